@@ -5,8 +5,10 @@ that try to escape from every form of the report."""
 from __future__ import annotations
 
 from spanproof.drawing.span_line import SpanLine
+from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.findings import CODES, Verdict
-from spanproof.report.model import Arrow, Bar, CheckResult, Drawing, Input, Report, Told
+from spanproof.recording.inputs import Input
+from spanproof.report.model import CheckResult, Report, Told
 
 T0 = 1_700_000_000_000_000_000
 CHECKOUT = "5b8efff798038103d269b633813fc60c"

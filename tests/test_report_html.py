@@ -10,8 +10,9 @@ import pytest
 from tests import samples
 
 from spanproof.drawing.waterfall import figure
+from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.report import html
-from spanproof.report.model import Arrow, Bar, Drawing, Report
+from spanproof.report.model import Report
 
 VOID = {"meta", "line", "rect", "path", "circle", "br"}
 

@@ -14,8 +14,8 @@ from rich.console import Console
 from tests import samples
 
 from spanproof.drawing.waterfall import text as waterfall
+from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.report import text
-from spanproof.report.model import Arrow, Bar, Drawing
 
 ESCAPE = re.compile(r"\x1b\[[0-9;]*m")
 BARS = set("▏▎▍▌▋▊▉█▐▕◆╌")

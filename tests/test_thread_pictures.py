@@ -19,6 +19,7 @@ from tests.oracles import threads as oracle
 from tests.test_report_html import Page
 
 from spanproof.cli import main
+from spanproof.drawing.characters import short
 from spanproof.execution import Execution, Op
 from spanproof.findings import Finding, Severity
 from spanproof.formats.std.reader import execution_of
@@ -30,7 +31,7 @@ from spanproof.topics.threads.pictures.edges import nearest
 from spanproof.topics.threads.pictures.model import MANY, Picture, Race, Timeline, WaitGraph
 from spanproof.topics.threads.pictures.sections import sections
 from spanproof.topics.threads.pictures.selection import thread_drawings
-from spanproof.topics.threads.pictures.sentences import heading, short
+from spanproof.topics.threads.pictures.sentences import heading
 from spanproof.topics.threads.pictures.svg import svg
 from spanproof.topics.threads.pictures.timeline import timeline
 

@@ -35,8 +35,8 @@ def parser() -> argparse.ArgumentParser:
 
 def _list(args: argparse.Namespace) -> int:
     from spanproof.cli.progress import progress
-    from spanproof.drawing.printable import printable
     from spanproof.findings.durations import duration, plural
+    from spanproof.findings.printable import printable
     from spanproof.report import faces as pipeline
 
     with progress([args.path]) as told:

@@ -10,8 +10,11 @@ import io
 from collections.abc import Callable, Iterable
 from typing import Final
 
+from rich.cells import cell_len, set_cell_size
 from rich.console import Console
 from rich.text import Text
+
+from spanproof.findings import Severity, Verdict
 
 WIDTH_PIPED: Final = 100
 # In the order of first appearance; none is red, which means a violation.
@@ -71,3 +74,25 @@ def service_styles(services: Iterable[str]) -> dict[str, str]:
     """A colour for each service, in the order of first appearance."""
     known = dict.fromkeys(services)
     return {s: SERVICE_STYLES[i % len(SERVICE_STYLES)] for i, s in enumerate(known)}
+
+
+VERDICT_STYLE: Final = {
+    Verdict.HOLDS: "bold green",
+    Verdict.VIOLATED: "bold red",
+    Verdict.UNKNOWN: "bold yellow",
+}
+
+
+SEVERITY_STYLE: Final = {Severity.ERROR: "red", Severity.WARNING: "yellow", Severity.NOTE: "cyan"}
+
+
+def short(text: str, n_cells: int) -> str:
+    """The text; cut in its middle where it is longer: names differ at their ends."""
+    if cell_len(text) <= n_cells:
+        return text
+    head = set_cell_size(text, max((n_cells - 1) // 2, 0)).rstrip()
+    room, at = n_cells - 1 - cell_len(head), len(text)
+    while at and room >= cell_len(text[at - 1]):
+        at -= 1
+        room -= cell_len(text[at])
+    return f"{head}…{text[at:].lstrip()}"

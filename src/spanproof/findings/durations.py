@@ -97,3 +97,33 @@ def ticks(length_ns: int, n_most: int) -> list[int]:
         max(step, -(-length_ns // (n_most * step)) * step) if length_ns // step > n_most else step
     )
     return list(range(0, length_ns + 1, step))
+
+
+def apart(
+    interval: tuple[int | None, int | None], more: str = "ahead", less: str = "behind"
+) -> str:
+    """Where an offset lies: "5 ms to 7 ms behind", "at least 3 s ahead"."""
+    low, high = interval
+    if low is None and high is None:
+        return f"any time {more} or {less}"
+    if low is not None and low >= 0:
+        return f"not {less}" if (low, high) == (0, None) else _between(low, high, more)
+    if high is not None and high <= 0:
+        most = None if low is None else -low
+        return f"not {more}" if (low, high) == (None, 0) else _between(-high, most, less)
+    sides = [] if low is None else [f"{duration(-low)} {less}"]
+    sides += [] if high is None else [f"{duration(high)} {more}"]
+    return f"at most {' and '.join(sides)}"
+
+
+def compared(interval: tuple[int | None, int | None]) -> str:
+    """The same, before the name of the other clock."""
+    return apart(interval, "ahead of")
+
+
+def _between(least: int, most: int | None, which: str) -> str:
+    if most is None:
+        return f"at least {duration(least)} {which}"
+    if duration(least) == duration(most):
+        return f"{duration(least)} {which}"
+    return f"{duration(least)} to {duration(most)} {which}"

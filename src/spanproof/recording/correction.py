@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from spanproof.drawing.printable import printable
 from spanproof.errors import TraceError
-from spanproof.findings.durations import duration, plural
+from spanproof.findings.durations import compared, duration, plural
+from spanproof.findings.printable import printable
 from spanproof.order.skew import Domain, Skew, corrected, solve
 from spanproof.order.vouched import Vouched
 from spanproof.table import Table
-from spanproof.topics.clocks.sentences import compared
 
 _CLOCKS_TOLD: Final = 10
 

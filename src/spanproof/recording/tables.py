@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from spanproof.recording.files import OnePath, Paths, Reading, read_files
-from spanproof.report.model import Input
+from spanproof.recording.inputs import Input
 from spanproof.table import Table
 from spanproof.table.facts import facts_of
 from spanproof.table.identity import Identity, identify

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from spanproof.drawing.printable import printable
 from spanproof.findings import CODES, Code, Severity, Verdict
 from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
 from spanproof.report.model import CheckResult, Report, Told
 
 

@@ -1,6 +1,6 @@
 """The report as one self-contained page, the traces drawn.
 
-Decides what stands on the page and in which order; templates/report.html.j2 is its markup,
+Decides what stands on the page and in which order; page.html.j2 is its markup,
 figure.py its geometry. Loads nothing from anywhere, and its content policy forbids that it
 could. Every text goes through `printable` and Jinja's escaping.
 """
@@ -12,14 +12,16 @@ from dataclasses import dataclass
 from importlib.resources import files
 from typing import TYPE_CHECKING, Any, Final
 
-from spanproof.drawing.printable import label, printable, words
+from spanproof.drawing.json_text import written
 from spanproof.drawing.spacetime.style import STYLE
 from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.figure import ROW_PX, Figure, figure, service_name
+from spanproof.drawing.waterfall.model import Drawing
 from spanproof.findings.durations import count, duration, moment, plural
+from spanproof.findings.printable import label, printable, words
+from spanproof.recording.inputs import Input
 from spanproof.report.groups import Group, groups, headline, met
-from spanproof.report.json_report import written
-from spanproof.report.model import Drawing, Input, Report, Told
+from spanproof.report.model import Report, Told
 from spanproof.topics.threads.pictures.style import BOTH
 
 if TYPE_CHECKING:
@@ -56,7 +58,7 @@ def render(report: Report) -> str:
     """The page. O(findings + bars); imports Jinja."""
     from jinja2 import Environment, StrictUndefined
 
-    source = files("spanproof.report").joinpath("templates/report.html.j2").read_text("utf-8")
+    source = files(__package__).joinpath("page.html.j2").read_text("utf-8")
     environment = Environment(
         autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True
     )

@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from typing import Final
 from xml.etree import ElementTree as ET
 
-from spanproof.drawing.printable import printable, words
 from spanproof.findings import CODES, Verdict
+from spanproof.findings.printable import printable, words
 from spanproof.report.groups import Group, groups, met
 from spanproof.report.model import CheckResult, Report
 

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from spanproof.drawing.spacetime.diagram import SpaceTimes, along
+from spanproof.drawing.spacetime.diagram import Path, SpaceTimes
 from spanproof.drawing.spacetime.model import SpaceTime
 from spanproof.drawing.waterfall.bars import Drawer
+from spanproof.drawing.waterfall.model import Drawing
 from spanproof.findings import Finding
-from spanproof.report.model import Drawing
 from spanproof.topics.speed.critical import Calls, calls_of, critical_rows
+from spanproof.topics.speed.critical.paths import Segment
 
 BARS_MAX: Final = 3000  # in one page: what a browser draws as SVG without a pause
 BARS_A_TRACE_MAX: Final = 1000
@@ -66,3 +67,8 @@ class _Diagrams:
             return None
         self._room -= len(diagram.stays)
         return diagram
+
+
+def along(segments: Iterable[Segment]) -> Path:
+    """The path as diagrams want it: without what was in flight, which no span shows."""
+    return [(s.row, s.start_ns, s.end_ns) for s in segments if not s.waits]

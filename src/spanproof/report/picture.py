@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from spanproof.drawing.spacetime.diagram import SPANS_MAX, SpaceTimes, along
+from spanproof.drawing.spacetime.diagram import SPANS_MAX, SpaceTimes
 from spanproof.drawing.spacetime.picture import Picture
 from spanproof.drawing.spacetime.svg import WIDTH_PX
 from spanproof.findings.durations import unread
 from spanproof.order import Order
 from spanproof.recording.files import Paths
+from spanproof.report.page import along
 from spanproof.report.run import judged, one_trace
 from spanproof.table import Table
 from spanproof.topics.speed.critical import Until, critical_rows

@@ -9,15 +9,17 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.drawing.waterfall.bars import Drawer, SpanLines, TraceLine
+from spanproof.drawing.waterfall.model import Drawing
 from spanproof.findings import CODES, Finding, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural, unread
 from spanproof.order import Order, build
 from spanproof.recording.assumptions import Groups, vouched_for
 from spanproof.recording.files import Paths
 from spanproof.recording.history_mappings import read_mappings
+from spanproof.recording.inputs import Input
 from spanproof.recording.rules import normalised
 from spanproof.recording.tables import describe, in_our_names, readings_of, table_of
-from spanproof.report.model import CheckResult, Drawing, Input, Report, Told
+from spanproof.report.model import CheckResult, Report, Told
 from spanproof.report.page import drawings
 from spanproof.report.registry import CHECKS
 from spanproof.report.subject import FINDINGS_MAX, NOTHING_KNOWN, Subject, Threads, chosen

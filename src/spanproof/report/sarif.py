@@ -13,11 +13,11 @@ from pathlib import PurePath
 from typing import Any, Final
 from urllib.parse import quote
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.json_text import plain, written
 from spanproof.drawing.span_line import SpanLine
 from spanproof.findings import CODES, Severity, Verdict
+from spanproof.findings.printable import printable
 from spanproof.report.groups import groups
-from spanproof.report.json_report import plain, written
 from spanproof.report.model import Report, Told
 from spanproof.report.pages import page
 

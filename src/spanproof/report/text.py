@@ -9,25 +9,21 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from rich.console import Console
 from rich.text import Text
 
-from spanproof.drawing.characters import captured
-from spanproof.drawing.printable import label, printable, words
+from spanproof.drawing.characters import SEVERITY_STYLE, VERDICT_STYLE, captured
 from spanproof.drawing.span_line import SpanLine
-from spanproof.findings import Severity, Verdict
 from spanproof.findings.durations import count, duration, plural
+from spanproof.findings.printable import label, printable, words
 from spanproof.report.groups import Group, groups, headline, judged_by, met
-from spanproof.report.model import CheckResult, Input, Report, Told
+from spanproof.report.model import CheckResult, Report, Told
 
-VERDICT_STYLE: Final = {
-    Verdict.HOLDS: "bold green",
-    Verdict.VIOLATED: "bold red",
-    Verdict.UNKNOWN: "bold yellow",
-}
-SEVERITY_STYLE: Final = {Severity.ERROR: "red", Severity.WARNING: "yellow", Severity.NOTE: "cyan"}
+if TYPE_CHECKING:  # a report is rendered without NumPy
+    from spanproof.recording.inputs import Input
+
 _SPANS_MAX: Final = 8  # named per finding; a cycle may have thousands
 _TRACES_MAX: Final = 4  # likewise
 _MESSAGE_MAX: Final = 1000

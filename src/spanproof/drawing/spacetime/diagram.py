@@ -8,7 +8,7 @@ picture looks.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -34,17 +34,11 @@ from spanproof.findings.durations import plural
 from spanproof.order import Order
 from spanproof.order.order import Rows
 from spanproof.table.identity import MISSING
-from spanproof.topics.speed.critical.paths import Segment as PathSegment
 
 SPANS_MAX: Final = 500
 DOTS_MAX: Final = 1000
 Path = Sequence[tuple[int, int, int]]
 """Critical path: (row, start, end) in Unix nanoseconds, along the path."""
-
-
-def along(segments: Iterable[PathSegment]) -> Path:
-    """The path as diagrams want it: without what was in flight, which no span shows."""
-    return [(s.row, s.start_ns, s.end_ns) for s in segments if not s.waits]
 
 
 class SpaceTimes:

@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len, set_cell_size
 
-from spanproof.drawing.printable import printable
 from spanproof.drawing.spacetime.model import Stay
 from spanproof.findings.durations import duration
+from spanproof.findings.printable import printable
 
 CHARACTER_PX: Final = 6.7  # the widest of the usual monospaced fonts at 11 px
 _FLAT: Final = 0.25  # the slope below which an arrow is nearly a line of text

@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from spanproof.drawing.printable import printable
 from spanproof.drawing.spacetime.axis import Axis, axis
 from spanproof.drawing.spacetime.labels import (
     CHARACTER_PX,
@@ -26,6 +25,7 @@ from spanproof.drawing.spacetime.labels import (
 from spanproof.drawing.spacetime.model import TIME, Message, SpaceTime
 from spanproof.drawing.spacetime.ticks import Tick, fold_labels, ticks
 from spanproof.findings.durations import duration
+from spanproof.findings.printable import printable
 
 LANE_PX: Final = 20
 BAR_PX: Final = 15

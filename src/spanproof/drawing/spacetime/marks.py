@@ -8,9 +8,9 @@ from __future__ import annotations
 import math
 from typing import Final, NamedTuple
 
-from spanproof.drawing.printable import escaped
 from spanproof.drawing.spacetime.labels import Text
 from spanproof.drawing.spacetime.layout import Arrow
+from spanproof.findings.printable import escaped
 
 _TIP_PX: Final = 8.0
 _BEND_PX: Final = 16.0

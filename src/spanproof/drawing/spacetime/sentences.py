@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.drawing.printable import printable
 from spanproof.drawing.spacetime.model import LOGICAL, Message, SpaceTime, Stay
 from spanproof.findings.durations import duration, moment, plural
+from spanproof.findings.printable import printable
 from spanproof.order.relations import ASSUMED, Relation
 
 _EARLY: Final = {  # relation: what its effect did too early

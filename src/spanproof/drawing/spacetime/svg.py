@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from spanproof.drawing.printable import escaped, printable
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
 from spanproof.drawing.spacetime.layout import BAR_PX, INSTANT_PX, MARGIN_PX, Bar, Layout, layout
 from spanproof.drawing.spacetime.legend import below, style_of
@@ -18,6 +17,7 @@ from spanproof.drawing.spacetime.marks import Drawn, arrow, line, number, text
 from spanproof.drawing.spacetime.model import SpaceTime, Stay
 from spanproof.drawing.spacetime.sentences import about_message, about_stay, description, heading
 from spanproof.drawing.spacetime.style import N_COLOURS, STYLE
+from spanproof.findings.printable import escaped, printable
 
 WIDTH_PX: Final = 1200
 WIDTH_MIN_PX: Final = 320

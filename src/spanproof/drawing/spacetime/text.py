@@ -23,12 +23,12 @@ from spanproof.drawing.characters import (
     width_of,
     write,
 )
-from spanproof.drawing.printable import printable
 from spanproof.drawing.spacetime.labels import fitted
 from spanproof.drawing.spacetime.model import LOGICAL, Message, SpaceTime, Stay
 from spanproof.drawing.spacetime.sentences import heading, lasting, name, violation
 from spanproof.findings import CODES
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.printable import printable
 from spanproof.order.relations import ASSUMED, Relation
 
 _GAP: Final = 2  # columns between processes: room for the head of an arrow

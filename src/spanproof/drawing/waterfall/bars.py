@@ -11,13 +11,13 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.drawing.span_line import SpanLine
+from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.errors import UsageError
 from spanproof.findings import Finding
 from spanproof.order import Order
 from spanproof.order.names import Names
 from spanproof.order.order import Rows
 from spanproof.order.tree import reading_order
-from spanproof.report.model import Arrow, Bar, Drawing
 from spanproof.table.identity import MISSING
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.concurrency import STACK

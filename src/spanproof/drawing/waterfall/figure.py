@@ -12,10 +12,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.findings import CODES, Severity
 from spanproof.findings.durations import duration, moment, ticks
-from spanproof.report.model import Arrow, Bar, Drawing
+from spanproof.findings.printable import printable
 
 ROW_PX: Final = 24
 HEAD_PX: Final = 26

@@ -15,6 +15,7 @@ from rich.console import Console
 from rich.text import Text
 
 from spanproof.drawing.characters import (
+    SEVERITY_STYLE,
     WIDTH_PIPED,
     as_text,
     in_ascii,
@@ -22,11 +23,10 @@ from spanproof.drawing.characters import (
     width_of,
     write,
 )
-from spanproof.drawing.printable import printable
+from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.findings import CODES, Severity
 from spanproof.findings.durations import duration, moment, plural, unread
-from spanproof.report.model import Arrow, Bar, Drawing
-from spanproof.report.text import SEVERITY_STYLE
+from spanproof.findings.printable import printable
 
 ROWS_MAX: Final = 500
 _BAR_WIDTH_MIN: Final = 12

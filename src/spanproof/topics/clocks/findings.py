@@ -16,6 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.findings import CODES, Finding
+from spanproof.findings.durations import compared
 from spanproof.order.names import Names
 from spanproof.order.relations import ASSUMED, DEFINITE, EDGE_KINDS, Relation
 from spanproof.order.skew import Constraint, Cycle, How, Skew, Violation
@@ -193,7 +194,7 @@ class Telling:
         cause, effect = violation.domains
         if violation.interval is None:
             return f"the clocks of {effect} and {cause} drift apart"
-        return f"the clock of {effect} is {sentences.compared(violation.interval)} that of {cause}"
+        return f"the clock of {effect} is {compared(violation.interval)} that of {cause}"
 
     def _early(self, violation: Violation) -> str:
         return sentences.early(violation, violation.early_ns, self.names)

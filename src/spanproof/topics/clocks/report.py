@@ -12,11 +12,11 @@ from typing import Any, Final, NamedTuple
 
 from rich.cells import cell_len, set_cell_size
 
-from spanproof.drawing.printable import label, printable
+from spanproof.drawing.json_text import written
 from spanproof.findings import Verdict
 from spanproof.findings.durations import duration, moment, plural
+from spanproof.findings.printable import label, printable
 from spanproof.order.skew import Domain, Interval, Model
-from spanproof.report.json_report import written
 from spanproof.topics.clocks.axis import axis_of, signed
 
 SCHEMA: Final = "spanproof.skew/1"

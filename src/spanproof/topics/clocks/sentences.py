@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from spanproof.findings.durations import duration, moment
+from spanproof.findings.durations import apart, duration, moment
 from spanproof.order.names import Names
 from spanproof.order.relations import ASSUMED, EDGE_KINDS, Relation
-from spanproof.order.skew import Constraint, Cycle, Interval, Step, Violation
+from spanproof.order.skew import Constraint, Cycle, Step, Violation
 
 _CLOCKS_TOLD: Final = 5  # of a longer circle; the evidence has them all
 
@@ -59,34 +59,6 @@ def impossible_if(assumed: Sequence[Sequence[str]]) -> str:
 def listed(parts: Sequence[str]) -> str:
     """ "a", "a and b", "a, b and c"."""
     return " and ".join(filter(None, [", ".join(parts[:-1]), *parts[-1:]]))
-
-
-def apart(interval: Interval, more: str = "ahead", less: str = "behind") -> str:
-    """Where an offset lies: "5 ms to 7 ms behind", "at least 3 s ahead"."""
-    low, high = interval
-    if low is None and high is None:
-        return f"any time {more} or {less}"
-    if low is not None and low >= 0:
-        return f"not {less}" if (low, high) == (0, None) else _between(low, high, more)
-    if high is not None and high <= 0:
-        most = None if low is None else -low
-        return f"not {more}" if (low, high) == (None, 0) else _between(-high, most, less)
-    sides = [] if low is None else [f"{duration(-low)} {less}"]
-    sides += [] if high is None else [f"{duration(high)} {more}"]
-    return f"at most {' and '.join(sides)}"
-
-
-def compared(interval: Interval) -> str:
-    """The same, before the name of the other clock."""
-    return apart(interval, "ahead of")
-
-
-def _between(least: int, most: int | None, which: str) -> str:
-    if most is None:
-        return f"at least {duration(least)} {which}"
-    if duration(least) == duration(most):
-        return f"{duration(least)} {which}"
-    return f"{duration(least)} to {duration(most)} {which}"
 
 
 def early(violation: Violation | Constraint, early_ns: int, names: Names) -> str:

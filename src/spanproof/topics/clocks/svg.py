@@ -11,8 +11,8 @@ from typing import Final
 
 from rich.cells import cell_len, set_cell_size
 
-from spanproof.drawing.printable import escaped, printable
 from spanproof.findings.durations import duration, moment, plural, ticks
+from spanproof.findings.printable import escaped, printable
 from spanproof.order.skew import Domain, Interval, Model
 from spanproof.topics.clocks.axis import Axis, axis_of, signed
 from spanproof.topics.clocks.report import SkewReport, offset, ordered, reason

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from fnmatch import fnmatchcase
 
-from spanproof.drawing.printable import printable
 from spanproof.errors import NotATraceError, UsageError
 from spanproof.findings.durations import unread
+from spanproof.findings.printable import printable
 from spanproof.recording.files import Paths, read_files
 from spanproof.table.metrics import Metrics
 from spanproof.topics.metrics.judge import judge

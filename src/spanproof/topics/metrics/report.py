@@ -12,10 +12,10 @@ from typing import Any, Final
 
 from rich.cells import cell_len, set_cell_size
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.json_text import written
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural
-from spanproof.report.json_report import written
+from spanproof.findings.printable import printable
 from spanproof.topics.metrics.ranks import Estimate
 from spanproof.topics.metrics.summaries import Summary
 

@@ -10,8 +10,8 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from spanproof.drawing.printable import escaped, printable
 from spanproof.findings.durations import duration, moment, plural, ticks
+from spanproof.findings.printable import escaped, printable
 from spanproof.topics.metrics.report import MetricsReport, number
 from spanproof.topics.metrics.summaries import Summary
 

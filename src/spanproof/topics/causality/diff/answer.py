@@ -7,9 +7,9 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.drawing.printable import printable
 from spanproof.errors import UsageError
 from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
 from spanproof.order import Order, build
 from spanproof.order.comparison import PAIRS_MAX, Change, Comparison, compare
 from spanproof.order.names import Names

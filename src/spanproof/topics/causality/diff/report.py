@@ -11,9 +11,9 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final, TypeVar
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.json_text import written
 from spanproof.findings.durations import duration, plural
-from spanproof.report.json_report import written
+from spanproof.findings.printable import printable
 
 SCHEMA: Final = "spanproof.diff/1"
 SAME: Final = "same"

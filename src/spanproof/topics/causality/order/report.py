@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
-from spanproof.drawing.printable import CHARACTERS_MAX, label, printable
+from spanproof.drawing.json_text import written
 from spanproof.drawing.tables import more, table
 from spanproof.findings.durations import plural, unread
-from spanproof.report.json_report import written
+from spanproof.findings.printable import CHARACTERS_MAX, label, printable
 
 SCHEMA: Final = "spanproof.order/1"
 _SHOWN: Final = 10  # spans that a line of the text names

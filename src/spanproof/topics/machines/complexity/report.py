@@ -8,8 +8,8 @@ from typing import Any, Final
 
 import msgspec
 
-from spanproof.drawing.printable import escaped, printable
 from spanproof.drawing.tables import table
+from spanproof.findings.printable import escaped, printable
 from spanproof.topics.machines.complexity.growth import Complexity, Growth
 
 _WORD_MAX: Final = 40

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from spanproof.drawing.printable import escaped, printable
 from spanproof.findings.durations import plural
+from spanproof.findings.printable import escaped, printable
 from spanproof.topics.machines.pram.report import Cell, Played
 
 CELLS_MAX: Final = 20_000  # that are drawn of one run

@@ -10,7 +10,7 @@ import math
 from collections.abc import Iterator
 from typing import Final
 
-from spanproof.drawing.printable import escaped, printable
+from spanproof.findings.printable import escaped, printable
 from spanproof.topics.machines.turing import Machine
 
 _TIP: Final = (

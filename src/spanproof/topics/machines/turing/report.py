@@ -6,8 +6,8 @@ import json
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
-from spanproof.drawing.printable import printable
 from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
 from spanproof.topics.machines.turing import Answer, Configuration, Machine, Result, Run, resume
 from spanproof.topics.machines.turing.acceleration import Accelerated
 from spanproof.topics.machines.turing.stepping import Stepper

@@ -15,8 +15,8 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.drawing.png import png
-from spanproof.drawing.printable import escaped, printable
 from spanproof.findings.durations import plural
+from spanproof.findings.printable import escaped, printable
 from spanproof.topics.machines.turing import Answer
 from spanproof.topics.machines.turing.engine import packed
 

@@ -8,9 +8,9 @@ from typing import Final
 
 import msgspec
 
-from spanproof.drawing.printable import printable
 from spanproof.drawing.tables import table
 from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
 from spanproof.topics.machines.turing import Machine, Result
 from spanproof.topics.machines.universal import Fetch, Simulation
 

@@ -11,8 +11,8 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len, set_cell_size
 
-from spanproof.drawing.printable import escaped, printable
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.printable import escaped, printable
 from spanproof.topics.speed.critical.report import CriticalPathReport, Name, name, share
 
 WIDTH_PX: Final = 1200

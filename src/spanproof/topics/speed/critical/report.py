@@ -10,10 +10,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from spanproof.drawing.printable import label, printable
+from spanproof.drawing.json_text import written
 from spanproof.drawing.tables import more, table
 from spanproof.findings.durations import duration, moment, plural, unread
-from spanproof.report.json_report import written
+from spanproof.findings.printable import label, printable
 
 SCHEMA: Final = "spanproof.critical-path/1"
 Name = tuple[str, str]

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.drawing.printable import escaped
+from spanproof.findings.printable import escaped
 from spanproof.topics.speed.scaling.estimate import AtWorkers
 from spanproof.topics.speed.scaling.intervals import Estimate, Fit
 from spanproof.topics.speed.scaling.report import Told

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.report.json_report import written
+from spanproof.drawing.json_text import written
 from spanproof.topics.speed.scaling.estimate import AtWorkers, Scaling
 from spanproof.topics.speed.scaling.intervals import Estimate
 from spanproof.topics.speed.scaling.laws import LAWS

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from spanproof.drawing.printable import printable
 from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
 from spanproof.topics.speed.scaling.estimate import Scaling
 from spanproof.topics.speed.scaling.intervals import Estimate, Fit
 from spanproof.topics.speed.scaling.laws import LAWS

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from spanproof.drawing.printable import escaped, printable
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.printable import escaped, printable
 from spanproof.topics.speed.scaling.curve import Box, curve
 from spanproof.topics.speed.scaling.report import ScalingReport, Told
 from spanproof.topics.speed.scaling.sentences import best, laws, number, title

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 import numpy as np
 
-from spanproof.drawing.printable import printable
+from spanproof.findings.printable import printable
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.recorded import Recorded
 from spanproof.topics.stores.report.wording import call, extent, when, who

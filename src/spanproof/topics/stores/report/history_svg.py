@@ -12,14 +12,14 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from spanproof.drawing.printable import escaped
+from spanproof.drawing.marks import LARGER, MARGIN_PX, middle, titled
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
 from spanproof.drawing.spacetime.marks import line, number, text
 from spanproof.findings.durations import plural
+from spanproof.findings.printable import escaped
 from spanproof.history import Outcome
 from spanproof.topics.stores.report.places import Band, Piece, bands
 from spanproof.topics.stores.report.selection import Bar, Drawing
-from spanproof.topics.threads.pictures.marks import LARGER, MARGIN_PX, middle, titled
 
 _BAR_PX: Final = 21
 _LINE_PX: Final = 31

@@ -1,6 +1,6 @@
 """Answers as one self-contained page: every history with its evidence drawn, and its lattice.
 
-Decides what stands on the page; templates/consistency.html.j2 is its markup. Loads nothing, runs
+Decides what stands on the page; page.html.j2 is its markup. Loads nothing, runs
 nothing, and its content policy forbids that it could. Every text goes through `printable` and
 Jinja's escaping.
 """
@@ -11,8 +11,8 @@ from collections.abc import Callable, Collection, Sequence
 from importlib.resources import files
 from typing import Any, Final
 
-from spanproof.drawing.printable import printable
-from spanproof.report.json_report import written
+from spanproof.drawing.json_text import written
+from spanproof.findings.printable import printable
 from spanproof.topics.stores.report import lattice_svg
 from spanproof.topics.stores.report.json_report import evidence_of
 from spanproof.topics.stores.report.model import Judged, promise
@@ -34,7 +34,7 @@ def render(histories: Sequence[Judged], *, why: Collection[str] = (), around: in
     """The page. O(what is drawn + histories); imports Jinja."""
     from jinja2 import Environment, StrictUndefined
 
-    source = files("spanproof.report").joinpath("templates/consistency.html.j2").read_text("utf-8")
+    source = files(__package__).joinpath("page.html.j2").read_text("utf-8")
     environment = Environment(
         autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True
     )

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
+from spanproof.drawing.json_text import written
 from spanproof.history import History, Transactions, operation, transaction
-from spanproof.report.json_report import written
 from spanproof.topics.stores.decision import Answer
 from spanproof.topics.stores.report.model import Judged, highest, promise
 from spanproof.topics.stores.report.sentences import overall

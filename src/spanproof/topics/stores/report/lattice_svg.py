@@ -11,13 +11,13 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.marks import MARGIN_PX, box, middle, titled
 from spanproof.drawing.spacetime.labels import CHARACTER_PX
 from spanproof.drawing.spacetime.marks import number
+from spanproof.findings.printable import printable
 from spanproof.topics.stores.report.layers import Layers, layers
 from spanproof.topics.stores.report.model import Judged, edges_of, promise
 from spanproof.topics.stores.report.sentences import SIGNS, reason
-from spanproof.topics.threads.pictures.marks import MARGIN_PX, box, middle, titled
 
 _BOX_PX: Final = 24
 _LINE_PX: Final = 14  # more for a second name

@@ -13,12 +13,12 @@ from typing import Any, Final, NamedTuple
 from rich.cells import cell_len
 from rich.text import Text as Line
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.marks import MARGIN_PX, box, titled, way
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
 from spanproof.drawing.spacetime.marks import text
+from spanproof.findings.printable import printable
 from spanproof.history import History, Transactions
 from spanproof.topics.stores.report.wording import call
-from spanproof.topics.threads.pictures.marks import MARGIN_PX, box, titled, way
 
 STEPS_MAX: Final = 12  # drawn of one ring
 _RINGS_MAX: Final = 3

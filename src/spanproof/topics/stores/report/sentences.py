@@ -9,9 +9,9 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from spanproof.drawing.printable import printable
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
 from spanproof.topics.stores.report.model import Judged, first, highest
 
 SIGNS: Final = {Verdict.HOLDS: "✓", Verdict.VIOLATED: "✗", Verdict.UNKNOWN: "?"}

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from typing import Any, Final
 
-from spanproof.drawing.printable import printable
+from spanproof.findings.printable import printable
 from spanproof.history import History, operation
 from spanproof.history.building import Operation, frozen, value_of
 from spanproof.topics.stores.linearizable.objects import STEPS, built_in

@@ -10,10 +10,11 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from spanproof.drawing.printable import escaped, printable
+from spanproof.drawing.marks import MARGIN_PX
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
 from spanproof.drawing.spacetime.marks import number, text
 from spanproof.findings import Verdict
+from spanproof.findings.printable import escaped, printable
 from spanproof.topics.stores.report import history_svg, lattice_svg, ring
 from spanproof.topics.stores.report.model import Judged, alike, highest, promise, worth_telling
 from spanproof.topics.stores.report.ring import rings
@@ -21,7 +22,6 @@ from spanproof.topics.stores.report.selection import AROUND, draw
 from spanproof.topics.stores.report.sentences import SIGNS, headline, overall, reason, summary
 from spanproof.topics.stores.report.style import STYLE
 from spanproof.topics.stores.report.wording import extent
-from spanproof.topics.threads.pictures.marks import MARGIN_PX
 
 WIDTH_PX: Final = 1100
 HISTORIES_MAX: Final = 30  # drawn; those that are violated first

@@ -13,10 +13,16 @@ from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
-from spanproof.drawing.characters import WIDTH_PIPED, as_text, in_ascii, width_of, write
-from spanproof.drawing.printable import printable, words
+from spanproof.drawing.characters import (
+    VERDICT_STYLE,
+    WIDTH_PIPED,
+    as_text,
+    in_ascii,
+    width_of,
+    write,
+)
 from spanproof.findings import Verdict
-from spanproof.report.text import VERDICT_STYLE
+from spanproof.findings.printable import printable, words
 from spanproof.topics.stores.decision import Answer
 from spanproof.topics.stores.report import strip
 from spanproof.topics.stores.report.model import (

@@ -10,8 +10,8 @@ import re
 from collections.abc import Hashable
 from typing import Any, Final
 
-from spanproof.drawing.printable import printable
 from spanproof.findings.durations import count, duration, moment, plural
+from spanproof.findings.printable import printable
 from spanproof.history import History, Transactions, operation, transaction
 from spanproof.history.building import Operation
 from spanproof.topics.stores.decision import Answer

@@ -12,22 +12,15 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.characters import short
+from spanproof.drawing.marks import LARGER, MARGIN_PX, Point, box, middle, titled, way
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text
 from spanproof.drawing.spacetime.marks import line, number, text
 from spanproof.drawing.spacetime.style import N_COLOURS
 from spanproof.findings.durations import plural
-from spanproof.topics.threads.pictures.marks import (
-    LARGER,
-    MARGIN_PX,
-    Point,
-    box,
-    middle,
-    titled,
-    way,
-)
+from spanproof.findings.printable import printable
 from spanproof.topics.threads.pictures.model import Race, Sync
-from spanproof.topics.threads.pictures.sentences import short, since, since_short
+from spanproof.topics.threads.pictures.sentences import since, since_short
 
 _ROW_PX: Final = 26
 _ACCESS_PX: Final = 44

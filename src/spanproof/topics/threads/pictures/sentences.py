@@ -6,10 +6,11 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from rich.cells import cell_len, set_cell_size
+from rich.cells import cell_len
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.characters import short
 from spanproof.findings.durations import duration, moment, plural
+from spanproof.findings.printable import printable
 from spanproof.topics.threads.pictures.model import (
     MANY,
     Held,
@@ -123,18 +124,6 @@ def cells_after(timeline: Timeline) -> int:
 def _clock(time_ns: int) -> str:
     """The time of day, UTC, to the nanosecond."""
     return moment(time_ns).partition("T")[2].rstrip("Z") or moment(time_ns)
-
-
-def short(text: str, n_cells: int) -> str:
-    """The text; cut in its middle where it is longer: names differ at their ends."""
-    if cell_len(text) <= n_cells:
-        return text
-    head = set_cell_size(text, max((n_cells - 1) // 2, 0)).rstrip()
-    room, at = n_cells - 1 - cell_len(head), len(text)
-    while at and room >= cell_len(text[at - 1]):
-        at -= 1
-        room -= cell_len(text[at])
-    return f"{head}…{text[at:].lstrip()}"
 
 
 def wanted(wait: Wait, n_cells: int = 200) -> str:

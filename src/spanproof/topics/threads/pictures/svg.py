@@ -10,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from spanproof.drawing.printable import escaped
+from spanproof.drawing.marks import MARGIN_PX
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
 from spanproof.drawing.spacetime.marks import number, text
+from spanproof.findings.printable import escaped
 from spanproof.topics.threads.pictures import race_svg as race
 from spanproof.topics.threads.pictures import timeline_svg as timeline
 from spanproof.topics.threads.pictures import waits_svg as waits
-from spanproof.topics.threads.pictures.marks import MARGIN_PX
 from spanproof.topics.threads.pictures.model import Picture, Race, Timeline, WaitGraph
 from spanproof.topics.threads.pictures.sentences import heading
 from spanproof.topics.threads.pictures.style import BOTH

@@ -13,10 +13,10 @@ from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
-from spanproof.drawing.characters import WIDTH_PIPED, as_text, in_ascii, width_of, write
-from spanproof.drawing.printable import printable
+from spanproof.drawing.characters import WIDTH_PIPED, as_text, in_ascii, short, width_of, write
 from spanproof.drawing.spacetime.axis import Axis, axis
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.printable import printable
 from spanproof.topics.threads.pictures.model import (
     MANY,
     Picture,
@@ -30,7 +30,6 @@ from spanproof.topics.threads.pictures.sentences import (
     file_of,
     heading,
     held,
-    short,
     since_short,
 )
 

@@ -11,15 +11,16 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.characters import short
+from spanproof.drawing.marks import LARGER, MARGIN_PX, box, middle, titled
 from spanproof.drawing.spacetime.axis import Axis, axis
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text
 from spanproof.drawing.spacetime.marks import line, number, text
 from spanproof.drawing.spacetime.style import N_COLOURS
 from spanproof.findings.durations import STEPS_NS, duration
-from spanproof.topics.threads.pictures.marks import LARGER, MARGIN_PX, box, middle, titled
+from spanproof.findings.printable import printable
 from spanproof.topics.threads.pictures.model import MANY, Lane, Stretch, Timeline
-from spanproof.topics.threads.pictures.sentences import cells_after, doing, short
+from spanproof.topics.threads.pictures.sentences import cells_after, doing
 
 _NARROW_PX: Final = 720  # below, lanes have their names above, not beside them
 _NAME_CELLS: Final = 24

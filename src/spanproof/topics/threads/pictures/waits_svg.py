@@ -12,21 +12,13 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from spanproof.drawing.printable import printable
+from spanproof.drawing.characters import short
+from spanproof.drawing.marks import LARGER, MARGIN_PX, PILL_PX, Point, box, pill, titled, way
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text
 from spanproof.drawing.spacetime.marks import text
-from spanproof.topics.threads.pictures.marks import (
-    LARGER,
-    MARGIN_PX,
-    PILL_PX,
-    Point,
-    box,
-    pill,
-    titled,
-    way,
-)
+from spanproof.findings.printable import printable
 from spanproof.topics.threads.pictures.model import Wait, Waiter, WaitGraph
-from spanproof.topics.threads.pictures.sentences import held, short, since, since_short, wanted
+from spanproof.topics.threads.pictures.sentences import held, since, since_short, wanted
 
 _CARD_MAX_PX: Final = 400
 _GAP_SHARE: Final = 0.23  # of the width, between the columns: a lock's name stands there

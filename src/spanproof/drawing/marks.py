@@ -11,10 +11,10 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from spanproof.drawing.printable import escaped
+from spanproof.drawing.characters import short
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text
 from spanproof.drawing.spacetime.marks import number, text
-from spanproof.topics.threads.pictures.sentences import short
+from spanproof.findings.printable import escaped
 
 MARGIN_PX: Final = 14
 LARGER: Final = 1.09  # letters of names, as to others

@@ -1,0 +1,48 @@
+"""A trace laid out as plain values: what every form of a waterfall is made from."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from spanproof.drawing.span_line import SpanLine
+
+if TYPE_CHECKING:  # it knows the order's relations, and with them NumPy
+    from spanproof.drawing.spacetime.model import SpaceTime
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Bar:
+    """A span in a drawing of its trace."""
+
+    span: SpanLine
+    depth: int
+    offset_ns: int | None  # from the drawing's start
+    missing_parent: bool = False
+    error: bool = False  # status is ERROR
+    codes: tuple[str, ...] = ()  # findings this span takes part in
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Arrow:
+    """A violating edge in a drawing, from cause to effect, by bar number."""
+
+    code: str
+    kind: str  # "parent", "link"
+    cause: int
+    effect: int
+    early_ns: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Drawing:
+    """A trace laid out: bars in display order, violating edges, what was left out."""
+
+    trace_id: str
+    start_ns: int
+    length_ns: int
+    bars: tuple[Bar, ...]
+    arrows: tuple[Arrow, ...] = ()
+    n_spans: int = 0  # in the trace; more than the bars where the drawing was cut
+    n_unread: int = 0  # parts of the input that could not be read
+    spacetime: SpaceTime | None = None  # the same trace, where its processes are worth a picture
