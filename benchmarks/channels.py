@@ -59,6 +59,7 @@ def channels(_n_spans: int, repeats: int) -> None:
     from opentelemetry.trace import NoOpTracer
 
     from spanproof.order import build
+    from spanproof.recording import Recording
     from spanproof.topics.messages.channel.judge import judge
 
     pieces = {
@@ -74,7 +75,9 @@ def channels(_n_spans: int, repeats: int) -> None:
             "–",
         )
     table = traced(N_JUDGED // 2).table()
-    r = Ratio(lambda: cpu(lambda: judge(build(table))), lambda: cpu(_loop(table)), repeats)
+    r = Ratio(
+        lambda: cpu(lambda: judge(Recording(build(table)))), lambda: cpu(_loop(table)), repeats
+    )
     row(
         f"every check of channels, {N_JUDGED:,} messages from the table",
         f"{N_JUDGED / r.piece:,.0f} messages/s; baseline {N_JUDGED / r.baseline:,.0f}",

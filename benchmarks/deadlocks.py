@@ -162,13 +162,15 @@ def _closed(past: list[int], sections: list, place: list[int], last: dict[int, l
 
 
 def deadlocks(_n_spans: int, repeats: int) -> None:
-    from spanproof.topics.threads.deadlock.judge import judge
+    from spanproof.topics.threads.deadlock.judge import judge_execution
 
     piece = trace(10_000, 16, share_paired=0.05)
-    found = judge(piece).counts.get("deadlock.predicted", 0)
+    found = judge_execution(piece).counts.get("deadlock.predicted", 0)
     assert found == plain(piece), "the baseline finds other deadlocks"
     r = Ratio(
-        lambda: cpu(lambda: judge(piece, limit=100)), lambda: cpu(lambda: plain(piece)), repeats
+        lambda: cpu(lambda: judge_execution(piece, limit=100)),
+        lambda: cpu(lambda: plain(piece)),
+        repeats,
     )
     row(
         f"deadlocks happened and predicted, {len(piece):,} events of 16 threads",
@@ -179,11 +181,11 @@ def deadlocks(_n_spans: int, repeats: int) -> None:
     for n_threads in (16, 128):
         whole = trace(1_000_000, n_threads)
         r = Ratio(
-            lambda e=whole: cpu(lambda: judge(e, limit=100)),
+            lambda e=whole: cpu(lambda: judge_execution(e, limit=100)),
             lambda e=whole: cpu(lambda: _counted(e)),
             repeats,
         )
-        counts = judge(whole, limit=0).counts
+        counts = judge_execution(whole, limit=0).counts
         row(
             f"deadlocks, 1,000,000 events of {n_threads} threads on 1,000 locks, "
             f"{counts['deadlock.lock_order']} circles of locks",

@@ -97,7 +97,7 @@ def races(_n_spans: int, repeats: int) -> None:
     from spanproof.formats.std.reader import execution_of
     from spanproof.formats.std.writer import to_text
     from spanproof.topics.threads.race.happens_before import room, unordered
-    from spanproof.topics.threads.race.judge import judge
+    from spanproof.topics.threads.race.judge import judge_execution
 
     for n_threads in (16, 128):
         made = trace(N_EVENTS, n_threads)
@@ -114,7 +114,7 @@ def races(_n_spans: int, repeats: int) -> None:
         pieces = {
             "STD text → FastTrack": (whole, "≥ 4 M events/s"),
             "arrays → FastTrack": (lambda e=made: unordered(e, room(e)), "≥ 50 M events/s"),
-            "arrays → all detectors": (lambda e=made: judge(e, limit=100), ""),
+            "arrays → all detectors": (lambda e=made: judge_execution(e, limit=100), ""),
         }
         for name, (piece, goal) in pieces.items():
             r = Ratio(lambda p=piece: cpu(p), lambda t=part: cpu(lambda: fasttrack(t)), repeats)

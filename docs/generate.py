@@ -22,6 +22,7 @@ import speed
 import wording
 
 import spanproof
+from spanproof.recording import Options
 
 REFERENCE: Final = Path(__file__).parent / "reference"
 HEAD: Final = "<!-- Written by docs/generate.py; change the code, not this page. -->\n\n"
@@ -125,7 +126,7 @@ def checks() -> str:
             ("sound", check.sound),
             ("complete", check.complete),
             ("cost", check.cost),
-            ("may be split by", check.partition),
+            ("may be split by", " and ".join(key.value for key in check.partition) or "nothing"),
             ("source", check.source),
             (
                 "findings",
@@ -442,6 +443,7 @@ def _properties(part: dict[str, Any]) -> str:
 def python() -> str:
     """Every exported name with its signature and docstring."""
     text = "# Python\n\nWhat `import spanproof` gives; each name is loaded when it is first used.\n"
+    text += f"\n## Options\n\n{inspect.getdoc(Options)}\n"
     for name in spanproof.__all__:
         value = getattr(spanproof, name)
         text += f"\n## {name}\n\n"
@@ -471,7 +473,9 @@ def _class(name: str, value: type) -> str:
             continue
         called = getattr(found, "__func__", found)  # of a class method
         function = getattr(found, "fget", getattr(found, "func", called))  # of a property
-        if not inspect.isfunction(function) or not function.__doc__:
+        if not inspect.isfunction(function) or (function.__doc__ or "Internal").startswith(
+            "Internal"
+        ):
             continue
         text += f"\n### {name}.{member}\n\n"
         if function is called:

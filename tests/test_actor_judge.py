@@ -15,6 +15,7 @@ from tests.channel_worlds import Own, Sdk
 
 from spanproof import order
 from spanproof.findings import CODES
+from spanproof.recording import Recording
 from spanproof.runtime.actors import (
     Actor,
     ActorDeadError,
@@ -34,7 +35,7 @@ from spanproof.vocabulary import concurrency as names
 
 def judged(program):
     table = table_of(spans_of(program))
-    return judge(order.build(table)), table
+    return judge(Recording(order.build(table))), table
 
 
 def shop(*names: str, **policy) -> Supervisor:
@@ -83,7 +84,7 @@ def test_a_sound_program_is_clean():
 
 
 def test_without_actors_there_is_nothing_to_say():
-    judgement = judge(order.build(table_of([])))
+    judgement = judge(Recording(order.build(table_of([]))))
     assert (judgement.counts, judgement.lacking) == ({}, "there are no spans of actors")
 
 
@@ -366,7 +367,7 @@ def test_the_last_to_give_up_counts_whichever_process_it_was(later):
         for span in spans_of(program):
             span._resource = resource
             spans.append(span)
-    one(judge(order.build(table_of(spans))), "actor.never_recovers")
+    one(judge(Recording(order.build(table_of(spans)))), "actor.never_recovers")
 
 
 # -- asking
@@ -427,7 +428,7 @@ def test_a_circle_is_found_while_it_hangs(way):
                 ref.cell.kill()
         return table
 
-    finding = one(judge(order.build(asyncio.run(program()))), "actor.ask_cycle")
+    finding = one(judge(Recording(order.build(asyncio.run(program())))), "actor.ask_cycle")
     assert finding.message == (
         "a0 → a1 → a0: each waits for the next one's answer, to the end of the recording"
     )
@@ -590,7 +591,7 @@ def test_a_limit_bounds_the_findings_and_never_the_counts():
             echo.tell(1)
 
     table = table_of(spans_of(program))
-    judgement = judge(order.build(table), limit=1)
+    judgement = judge(Recording(order.build(table)), limit=1)
     assert judgement.counts == {"actor.dead_letter": 3}
     assert len(judgement.findings) == 1
 
@@ -637,7 +638,7 @@ def test_whatever_stands_in_a_trace_there_is_an_answer(spans):
         for event, told in events:
             span.add_event(event, told, 1)
         span.end(end)
-    judgement = judge(order.build(recorder.table()))
+    judgement = judge(Recording(order.build(recorder.table())))
     assert sum(judgement.counts.values()) == len(judgement.findings)
     json.dumps([finding.evidence for finding in judgement.findings])
 
@@ -648,6 +649,6 @@ def test_the_order_of_the_spans_does_not_matter():
         await crash(system, clock, 10, 12)
 
     spans = spans_of(program)
-    there, back = (judge(order.build(table_of(s))) for s in (spans, spans[::-1]))
+    there, back = (judge(Recording(order.build(table_of(s)))) for s in (spans, spans[::-1]))
     assert there.counts == back.counts
     assert [f.message for f in there.findings] == [f.message for f in back.findings]

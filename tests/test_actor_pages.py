@@ -10,6 +10,7 @@ from tests.actor_worlds import Clock, Program, recorded
 
 from spanproof.findings import CODES
 from spanproof.order import build
+from spanproof.recording import Recording
 from spanproof.report.pages import page
 from spanproof.topics.messages.actor.judge import judge
 
@@ -31,7 +32,8 @@ def test_the_program_offends_and_is_mended(code, monkeypatch):
     clock = Clock()
     monkeypatch.setattr(time, "sleep", lambda s: clock.pass_ms(1000 * s))
     offending, mended = (
-        judge(build(recorded(program_of(text), clock))) for text in PROGRAM.findall(page(code))
+        judge(Recording(build(recorded(program_of(text), clock))))
+        for text in PROGRAM.findall(page(code))
     )
     assert set(offending.counts) == {code} | ALSO.get(code, set())
     assert mended.counts == {}, [finding.message for finding in mended.findings]

@@ -685,4 +685,4 @@ def test_messages_and_answers_order_what_actors_share():
             assert cell.value == 2
 
     asyncio.run(main())
-    assert race.judge(execution_of(identify(recorder.table()))).counts == {}
+    assert race.judge_execution(execution_of(identify(recorder.table()))).counts == {}

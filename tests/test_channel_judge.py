@@ -20,6 +20,7 @@ from tests.channel_worlds import Own, Sdk, recorded, settled
 
 from spanproof.findings import CODES
 from spanproof.order import build
+from spanproof.recording import Recording
 from spanproof.runtime.channels import Channel, ClosedError, Topic, in_order, request, select
 from spanproof.table import Table
 from spanproof.topics.messages.channel.judge import judge
@@ -28,7 +29,7 @@ from spanproof.vocabulary import concurrency as vocabulary
 
 
 def judged(table: Table, limit=None):
-    return judge(build(table), limit=limit)
+    return judge(Recording(build(table)), limit=limit)
 
 
 async def relay(tracer, *, fault=None, n=5, kind=Channel):

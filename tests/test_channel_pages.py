@@ -9,6 +9,7 @@ from tests.channel_worlds import recorded
 
 from spanproof.findings import CODES
 from spanproof.order import build
+from spanproof.recording import Recording
 from spanproof.report.pages import page
 from spanproof.topics.messages.channel.judge import judge
 
@@ -25,4 +26,4 @@ def test_the_program_offends_and_is_mended(code, capsys):
 def run(program):
     names = {}
     exec(compile(program, "page", "exec"), names)
-    return judge(build(recorded(names["program"])))
+    return judge(Recording(build(recorded(names["program"]))))

@@ -25,8 +25,9 @@ from spanproof.errors import LimitError, NotATraceError, TraceError, UsageError
 from spanproof.formats.clock_logs import reader as clock_log
 from spanproof.formats.clock_logs.notations import pattern_of
 from spanproof.formats.clock_logs.times import DATES, LogTime, log_time
+from spanproof.formats.how import How
+from spanproof.formats.readers import Reading, read_file
 from spanproof.formats.recognition import recognise
-from spanproof.recording.files import Reading, read_file
 from spanproof.runtime import VectorClock
 from spanproof.table import Table
 
@@ -80,7 +81,7 @@ def by_host(events):
 def log(text: str, tmp_path: Path, **options: object) -> Reading:
     path = tmp_path / "a.log"
     path.write_bytes(text.encode())
-    return read_file(str(path), **options)
+    return read_file(str(path), How(**options))
 
 
 # -- the published logs
@@ -90,7 +91,7 @@ def log(text: str, tmp_path: Path, **options: object) -> Reading:
 @pytest.mark.parametrize("name", sorted(REGEXES))
 def test_published_logs_are_read_whole(name, given_):
     regex = REGEXES[name] if given_ else None
-    reading = read_file(str(FOLDER / name), log_regex=regex)
+    reading = read_file(str(FOLDER / name), How(log_regex=regex))
     assert reading.format == "vector-clock-log"
     assert reading.left_out == ()
     reading.table.validate()
@@ -394,12 +395,12 @@ def test_broken_utf8_and_lines_without_end(tmp_path):
     with pytest.raises(TraceError, match="UTF-8") as caught:
         read_file(str(path))
     assert caught.value.place == "byte 10"
-    assert len(read_file(str(path), keep_going=True).table) == 1
+    assert len(read_file(str(path), How(keep_going=True)).table) == 1
     path.write_text('a {"a":1}\nx\n' + "y" * 70_000 + '\na {"a":2}\nz\n')
     with pytest.raises(LimitError, match="70,000 characters") as caught:
         read_file(str(path))
     assert caught.value.place == "line 3"
-    rest = read_file(str(path), keep_going=True)
+    rest = read_file(str(path), How(keep_going=True))
     assert (len(rest.table), rest.notes) == (2, {})
     with pytest.raises(LimitError, match="over the limit of 20"):
         clock_log.to_wire(np.frombuffer(b"x" * 30, np.uint8), max_bytes=20)

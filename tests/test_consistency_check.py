@@ -11,12 +11,13 @@ from tests.history_worlds import CODES_HERE, PROMISED, examples
 from tests.span_worlds import Span, traced
 from tests.test_history_spans import REGISTER, reads, write
 
+from spanproof import check
 from spanproof.findings import Judgement, Severity, Verdict
 from spanproof.formats.histories.spans_writer import spans_of
 from spanproof.history import History, operation
 from spanproof.history.recorded.accesses import accesses
 from spanproof.order import build
-from spanproof.report.faces import check
+from spanproof.recording import Recording
 from spanproof.runtime import locks
 from spanproof.runtime.memory import TracedCell, TracedDict, shown
 from spanproof.runtime.recorder import Recorder
@@ -29,8 +30,10 @@ A, B = {"who": "a"}, {"who": "b"}
 STALE = (write(0, 10, also=A), write(20, 30, 2, also=A), reads(40, 50, also=B))
 
 
-def judged(table: Table, **more: object) -> Judgement:
-    return judge(build(table), **more)  # type: ignore[arg-type]
+def judged(table: Table, mappings=()) -> Judgement:
+    recording = Recording(build(table))
+    recording.mappings = list(mappings)
+    return judge(recording)
 
 
 @pytest.mark.parametrize("code", CODES_HERE)

@@ -12,7 +12,7 @@ from tests import fuzz_otlp_protobuf as fuzz
 from tests.oracles.tables import table_of
 
 from spanproof.formats.otlp.protobuf_writer import encode
-from spanproof.recording.files import Reading, read_file
+from spanproof.formats.readers import Reading, read_file
 from spanproof.table import Table
 
 FOLDER = Path(__file__).parent / "data" / "otel" / "synthetic" / "coverage"

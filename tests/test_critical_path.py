@@ -19,8 +19,8 @@ from tests.notation import Sketch, table_of
 from tests.oracles import critical_path as oracle
 from tests.oracles.critical_path import Span
 
+from spanproof import read
 from spanproof.errors import LimitError, UsageError
-from spanproof.report.faces import read
 from spanproof.table import Table
 from spanproof.table.identity import identify
 from spanproof.topics.speed.critical import (

@@ -81,11 +81,11 @@ def test_the_package_docstring_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 
 def test_check_is_the_function_whatever_was_imported_before() -> None:
     import_module("spanproof.topics.causality.structure.judge")
-    assert spanproof.check is import_module("spanproof.report.faces").check
+    assert spanproof.check is import_module("spanproof.report.run").check
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(spanproof, "check", len)
         assert spanproof.check is len
-    assert spanproof.check is import_module("spanproof.report.faces").check
+    assert spanproof.check is import_module("spanproof.report.run").check
 
 
 # -- links
@@ -201,7 +201,7 @@ def test_every_figure_fact_and_note_of_a_report_is_documented() -> None:
 
 def test_every_note_that_a_reader_writes_is_documented() -> None:
     notes = set()
-    for path in (ROOT / "src/spanproof/ingest").glob("*.py"):
+    for path in (ROOT / "src/spanproof/formats").rglob("*.py"):
         text = path.read_text("utf-8")
         notes |= set(re.findall(r"notes\[\"(\w+)\"\]", text))
         for listed in re.findall(r"^_?NOTES: Final = \(([^)]*)\)", text, re.MULTILINE):

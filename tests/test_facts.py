@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from tests.few_ids import tables
 from tests.oracles.identity import Plain
 
-from spanproof.recording.files import read_file
+from spanproof.formats.readers import read_file
 from spanproof.table import Table
 from spanproof.table.facts import facts_of
 from spanproof.table.identity import identify

@@ -27,7 +27,7 @@ def errors(main: Callable[[Act, Act], object]) -> set[str]:
     with instrumented() as recorder:
         cell = TracedCell(0, name="x", tracer=recorder.get_tracer("test"))
         main(lambda: setattr(cell, "value", 1), lambda: cell.value)
-    found = race.judge(execution(recorder)).findings
+    found = race.judge_execution(execution(recorder)).findings
     return {f.code for f in found if CODES[f.code].severity is Severity.ERROR}
 
 

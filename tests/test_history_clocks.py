@@ -23,6 +23,9 @@ from spanproof.history import (
     transactions_of,
 )
 from spanproof.history.recorded import Recorded, histories
+from spanproof.order import build
+from spanproof.order.resolution import resolution_ns
+from spanproof.recording import Recording
 from spanproof.table.identity import identify
 from spanproof.topics.stores.levels import decide
 from spanproof.topics.stores.real_time import Clocks, decide_timed
@@ -166,7 +169,7 @@ def calls(ahead_ns: int) -> list[Span]:
 def test_servers_tell_how_far_clients_clocks_differ(ahead_ns: int) -> None:
     identity = identify(traced(calls(ahead_ns)))
     (told,) = histories(identity, [REGISTER])
-    timing = Timing(identity)
+    timing = Timing(Recording(build(identity)))
     assert decide_recorded(told, timing, [LIN])[LIN].verdict is Verdict.VIOLATED
     alone = replace(told, clock="host")
     expected = Verdict.HOLDS if ahead_ns < 0 else Verdict.UNKNOWN
@@ -197,7 +200,7 @@ def test_a_mapping_that_fits_no_span_proves_nothing(tmp_path: Path) -> None:
 def test_nothing_holds_by_what_was_not_told() -> None:
     identity = identify(traced([write(0, 1), Span(2, 3, {"f": "write", "k": "y"})]))
     (told,) = histories(identity, [REGISTER])
-    answer = decide_recorded(told, Timing(identity), [LIN])[LIN]
+    answer = decide_recorded(told, Timing(Recording(build(identity))), [LIN])[LIN]
     assert answer.verdict is Verdict.UNKNOWN
     assert answer.reason == "1 operation does not say what was written"
 
@@ -211,8 +214,8 @@ def script(*spans: Span) -> tuple[Recorded, Timing]:
     """As many calls beside them as it takes to see how the clock ticks."""
     others = [write(i * MS, i * MS + 300, i, key="other", host="a") for i in range(100, 120)]
     identity = identify(traced([*spans, *others]))
-    timing = Timing(identity)
-    (told,) = histories(identity, [REGISTER], coarse_ns=timing.coarse_ns)
+    timing = Timing(Recording(build(identity)))
+    (told,) = histories(identity, [REGISTER], coarse_ns=resolution_ns(identity))
     return told, timing
 
 

@@ -16,6 +16,7 @@ from tests.span_worlds import NOW, Span, traced
 from tests.strategies import traces_data
 from tests.transcript import ROOT
 
+from spanproof import read
 from spanproof.errors import UsageError
 from spanproof.findings import Verdict
 from spanproof.formats.histories import read_histories
@@ -28,7 +29,6 @@ from spanproof.history.recorded import Mapping, Recorded, histories
 from spanproof.history.recorded.mapping import Condition, Grouping, Part, source
 from spanproof.history.recorded.selection import functions_of
 from spanproof.recording.history_mappings import read_mappings
-from spanproof.report.faces import read
 from spanproof.runtime.recorder import Recorder
 from spanproof.table import Table
 from spanproof.table.identity import identify

@@ -11,7 +11,7 @@ import pytest
 
 from spanproof.execution import Execution, Op
 from spanproof.findings import Finding
-from spanproof.topics.threads.lock.judge import judge
+from spanproof.topics.threads.lock.judge import judge_execution
 
 
 def queue(
@@ -58,7 +58,7 @@ def queue(
 
 
 def found(execution: Execution) -> dict[str, Finding]:
-    return {finding.code: finding for finding in judge(execution).findings}
+    return {finding.code: finding for finding in judge_execution(execution).findings}
 
 
 def test_threads_that_come_back_to_a_queue_are_a_convoy() -> None:
@@ -96,7 +96,7 @@ def test_what_is_no_convoy(n_threads: int, think_ns: int, codes: set[str]) -> No
 
 def test_few_waits_are_no_finding_but_figures() -> None:
     execution, waited = queue(3, 2, think_ns=50, hold_ns=1000)
-    judgement = judge(execution)
+    judgement = judge_execution(execution)
     assert not judgement.findings
     assert judgement.figures == {
         "lock.acquisitions": 6,
@@ -107,7 +107,7 @@ def test_few_waits_are_no_finding_but_figures() -> None:
 
 def test_without_times_nothing_is_said() -> None:
     execution, _waited = queue(4, 10, think_ns=50, hold_ns=1000)
-    judgement = judge(replace(execution, time_ns=np.empty(0, np.int64)))
+    judgement = judge_execution(replace(execution, time_ns=np.empty(0, np.int64)))
     assert (judgement.findings, judgement.counts, judgement.figures) == ((), {}, {})
     assert judgement.lacking == "nothing was timed"
 
@@ -115,5 +115,5 @@ def test_without_times_nothing_is_said() -> None:
 def test_a_shifted_epoch_changes_no_length() -> None:
     execution, _waited = queue(4, 10, think_ns=50, hold_ns=1000)
     later = replace(execution, time_ns=execution.time_ns + 12345)
-    messages = [[f.message for f in judge(e).findings] for e in (execution, later)]
+    messages = [[f.message for f in judge_execution(e).findings] for e in (execution, later)]
     assert messages[0] == messages[1]

@@ -15,7 +15,8 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from spanproof.findings import Judgement
 from spanproof.formats.otlp.protobuf_reader import decode, decode_logs
 from spanproof.formats.otlp.wire import Wire
-from spanproof.order import Order, build
+from spanproof.recording import Recording
+from spanproof.table.mixed import Mixed
 from spanproof.topics.causality.logs.judge import judge
 
 SLOW = os.environ.get("NUMBA_DISABLE_JIT") == "1"
@@ -35,7 +36,7 @@ class Record(NamedTuple):
     host: str = "a"
 
 
-def order_of(spans: list[Span]) -> Order:
+def recording_of(spans: list[Span], logs) -> Recording:
     data = TracesData()
     for i, span in enumerate(spans):
         group = data.resource_spans.add()
@@ -47,7 +48,7 @@ def order_of(spans: list[Span]) -> Order:
             start_time_unix_nano=T0 + span.start * MS + 1,  # no whole milliseconds
             end_time_unix_nano=T0 + span.end * MS + 1,
         )
-    return build(decode(Wire.of([data.SerializeToString()])))
+    return Recording(Mixed(traces=decode(Wire.of([data.SerializeToString()])), logs=logs))
 
 
 def judged(spans: list[Span], *batches: list[Record]) -> Judgement:
@@ -62,7 +63,7 @@ def judged(spans: list[Span], *batches: list[Record]) -> Judgement:
             if record.span >= 0:
                 made.trace_id = bytes(15) + b"\1"
                 made.span_id = (record.span + 1).to_bytes(8)
-    return judge(order_of(spans), decode_logs(Wire.of([data.SerializeToString()])))
+    return judge(recording_of(spans, decode_logs(Wire.of([data.SerializeToString()]))))
 
 
 def plain(spans: list[Span], batches: list[list[Record]]) -> dict[str, int]:
@@ -152,7 +153,7 @@ def test_findings_are_bounded_and_counted(limit):
             span_id=bytes(7) + b"\1",
         )
     logs = decode_logs(Wire.of([data.SerializeToString()]))
-    found = judge(order_of(spans), logs, limit=limit)
+    found = judge(recording_of(spans, logs), limit=limit)
     assert found.counts == {"log.before_span": 3}
     assert len(found.findings) == (3 if limit is None else limit)
 

@@ -14,7 +14,8 @@ import pyarrow as pa
 import pytest
 
 from spanproof.errors import TraceError
-from spanproof.recording.files import Reading, read_file
+from spanproof.formats.how import How
+from spanproof.formats.readers import Reading, read_file
 from spanproof.recording.rules import normalise
 
 FOLDER = Path(__file__).parent / "data" / "otel" / "synthetic" / "malformed"
@@ -28,7 +29,7 @@ READ = [name for name in CASES if name not in REFUSED]
 
 
 def read(name: str, *, keep_going: bool = False) -> Reading:
-    return read_file(str(FOLDER / name), keep_going=keep_going)
+    return read_file(str(FOLDER / name), How(keep_going=keep_going))
 
 
 def test_the_corpus_is_whole():
@@ -141,7 +142,7 @@ def bomb_in_a_stream(path: Path) -> None:
 ASK = """
 import sys
 from spanproof.errors import LimitError
-from spanproof.ingest.reading import read_file
+from spanproof.formats.readers import read_file
 try:
     read_file(sys.argv[1])
 except LimitError as error:

@@ -15,7 +15,6 @@ import pytest
 import spanproof
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings import CODES
-from spanproof.report import faces as pipeline
 from spanproof.report.pages import page
 from spanproof.topics.metrics import report as told
 from spanproof.topics.metrics.answer import metric_report
@@ -101,7 +100,7 @@ def test_series_by_series_is_the_whole():
 def test_what_cannot_be_added_up_is_a_finding_with_its_points(path):
     code = "metric." + path.stem.replace("-", "_")
     (finding,) = metric_report(path).findings
-    report = pipeline.check(path)
+    report = spanproof.check(path)
     assert finding.code == code
     assert report.counts[code] == 1
     (said,) = [f for f in report.findings if f.code == code]
@@ -113,7 +112,7 @@ def test_what_cannot_be_added_up_is_a_finding_with_its_points(path):
 
 
 def test_ordinary_metrics_are_no_fault():
-    report = pipeline.check(SHOP)
+    report = spanproof.check(SHOP)
     assert {c: n for c, n in report.counts.items() if c.startswith("metric.")} == {}
 
 
@@ -194,7 +193,7 @@ def test_how_numbers_are_aggregated_is_a_trace_of_its_own(tmp_path):
     out = tmp_path / "aggregations.jsonl"
     metric_report(SHOP, names=["q*"], traces=str(out))
     spans = spanproof.read(out).spans.num_rows
-    assert (pipeline.check(out).verdict.value, spans) == ("holds", 11)  # five functions, both ways
+    assert (spanproof.check(out).verdict.value, spans) == ("holds", 11)  # five functions, both ways
     told = [
         {a["key"]: next(iter(a["value"].values())) for a in span["attributes"]}
         for line in out.read_text("utf-8").splitlines()
@@ -282,5 +281,5 @@ def test_the_example_of_a_page_offends_and_is_mended(code, tmp_path):
         metrics = [{"name": "m", **metric(text)}]
         document = {"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]}
         path = shop(tmp_path, [json.dumps(document)], "example.json")
-        found.append(list(pipeline.check(path, only="metric").counts))
+        found.append(list(spanproof.check(path, only="metric").counts))
     assert found == [[code], []]

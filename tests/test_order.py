@@ -17,13 +17,13 @@ from tests.oracles import order as oracle
 
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire, block, key_value
+from spanproof.formats.readers import read_file
 from spanproof.order import EDGE_KINDS, Order, Relation, build
 from spanproof.order.clocks import clock_domains
 from spanproof.order.event_order import build_events
 from spanproof.order.order import CAUSAL, EVERY
 from spanproof.order.pairs import reversed_pairs
 from spanproof.order.tree import reading_order
-from spanproof.recording.files import read_file
 from spanproof.table import Table
 
 GRAPHS = Path(__file__).parent / "data" / "otel" / "synthetic" / "graphs"

@@ -23,7 +23,7 @@ from spanproof.formats.otlp import protobuf_reader as otlp_protobuf
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.protobuf_writer import encode
 from spanproof.formats.otlp.wire import Wire, block, double, fixed32, fixed64, number, text, varint
-from spanproof.recording.files import read_file
+from spanproof.formats.readers import read_file
 from spanproof.table import Table, interning
 from spanproof.vocabulary.otlp import DIALECT_FIELD, Message, ValueType
 

@@ -14,9 +14,10 @@ import pytest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import MetricsData
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 
+import spanproof as package
 from spanproof import LimitError, Verdict, cli
-from spanproof.recording.files import read_file
-from spanproof.report import faces as pipeline
+from spanproof.formats.how import How
+from spanproof.formats.readers import read_file
 from spanproof.report.registry import CHECKS
 from spanproof.table.identity import identify
 from spanproof.topics.threads.race import search
@@ -132,7 +133,7 @@ def test_traces_are_listed_those_with_findings_first(capsys):
 
 
 def test_edges_that_nobody_could_compare_are_no_pass():
-    report = pipeline.check(DATA / "synthetic" / "graphs" / "zero-start.jsonl")
+    report = package.check(DATA / "synthetic" / "graphs" / "zero-start.jsonl")
     assert report.verdict is Verdict.UNKNOWN
     assert "2 edges" in report.checks[0].reason
 
@@ -140,7 +141,7 @@ def test_edges_that_nobody_could_compare_are_no_pass():
 def test_what_was_not_searched_is_told_beside_what_was_found(tmp_path, monkeypatch):
     monkeypatch.setattr(search, "SEARCHED_MAX", 0)
     (tmp_path / "a.std").write_text("T1|w(x)\nT2|w(x)\n")
-    (check,) = pipeline.check(tmp_path / "a.std", only="race").checks
+    (check,) = package.check(tmp_path / "a.std", only="race").checks
     assert check.verdict is Verdict.VIOLATED
     assert check.reason.startswith("1 time two threads access one location")
     assert "0 were searched" in check.reason
@@ -148,11 +149,11 @@ def test_what_was_not_searched_is_told_beside_what_was_found(tmp_path, monkeypat
 
 @pytest.mark.compiled
 def test_starts_cut_to_the_millisecond_are_named():
-    report = pipeline.check(DATA / "otel-demo" / "otel-demo.jsonl.gz", limit=None)
+    report = package.check(DATA / "otel-demo" / "otel-demo.jsonl.gz", limit=None)
     early = [f for f in report.findings if f.code == "causality.reversed_edge"]
     assert len(early) == 30
     assert all(f.evidence["within_resolution"] for f in early)
-    report = pipeline.check(DATA / "zipkin" / "messaging-kafka.json")
+    report = package.check(DATA / "zipkin" / "messaging-kafka.json")
     early = [f for f in report.findings if f.code == "causality.reversed_edge"]
     assert [f.evidence["within_resolution"] for f in early] == [False] * 3
 
@@ -225,7 +226,7 @@ def test_what_came_before_a_break_is_kept_if_told_to(tmp_path):
     path.write_bytes(packed[: len(packed) // 2])
     with pytest.raises(Exception, match="--keep-going"):
         read_file(str(path))
-    reading = read_file(str(path), keep_going=True)
+    reading = read_file(str(path), How(keep_going=True))
     assert 0 < len(reading.table) < 140
     assert "gzip data cut off" in str(reading.left_out[0])
 
@@ -234,7 +235,7 @@ def test_a_stray_line_is_one_line_lost(tmp_path):
     good = (DATA / "synthetic" / "graphs" / "two-roots.jsonl").read_text("utf-8")
     path = tmp_path / "log.jsonl"
     path.write_text(good + "a stray line\n" + good, "utf-8")
-    reading = read_file(str(path), keep_going=True)
+    reading = read_file(str(path), How(keep_going=True))
     assert (len(reading.table), len(reading.left_out)) == (4, 1)
     assert "line 2" in str(reading.left_out[0])
 
@@ -253,7 +254,7 @@ def test_zipkin_halves_are_halves_without_the_mark(tmp_path):
     path = tmp_path / "zipkin.json"
     path.write_text(json.dumps(spans), "utf-8")
     out = tmp_path / "out.pb"
-    pipeline.convert(path, str(out))
+    package.convert(path, str(out))
     identity = identify(read_file(str(out)).table)
     assert not identity.duplicate.any()
     assert (identity.parent == -1).sum() == 1

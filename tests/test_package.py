@@ -12,7 +12,6 @@ import pytest
 
 import spanproof
 from spanproof import cli
-from spanproof.report import faces as pipeline
 
 ROOT = Path(__file__).parent.parent
 DATA = ROOT / "tests" / "data" / "otel"
@@ -70,7 +69,7 @@ def test_files_are_judged_together(tmp_path):
     lines = whole.read_text("utf-8").splitlines(keepends=True)
     for part in range(3):  # links lead from file to file
         (tmp_path / f"{part}.jsonl").write_text("".join(lines[part::3]), "utf-8")
-    together, apart = pipeline.check(whole), pipeline.check(tmp_path)
+    together, apart = spanproof.check(whole), spanproof.check(tmp_path)
     assert len(apart.inputs) == 3
     assert apart.figures["order.edges"] == together.figures["order.edges"]
     assert apart.figures["causality.reversed_pairs"] == 24
@@ -85,26 +84,26 @@ def test_a_directory_may_hold_other_things(tmp_path):
     (tmp_path / "rotated.log").touch()
     (tmp_path / ".hidden").write_bytes(trace)
     (tmp_path / "trace").write_bytes(trace)
-    report = pipeline.check(tmp_path)
+    report = spanproof.check(tmp_path)
     assert report.counts == {"causality.reversed_edge": 1, "skew.explained": 1}
     passed_over = {Path(i.path).name for i in report.inputs if i.notes == {"not_a_trace": 1}}
     assert passed_over == {"README.md", "package.json", "rotated.log"}
     with pytest.raises(spanproof.TraceError, match="not a trace"):  # named, it is a mistake
-        pipeline.check([tmp_path / "README.md", tmp_path / "trace"])
+        spanproof.check([tmp_path / "README.md", tmp_path / "trace"])
     (tmp_path / "broken").write_bytes(trace[:-40])
     with pytest.raises(spanproof.TraceError, match="broken"):
-        pipeline.check(tmp_path)
+        spanproof.check(tmp_path)
     (tmp_path / "trace").unlink()
     (tmp_path / "broken").unlink()
     with pytest.raises(spanproof.TraceError, match="not a trace"):
-        pipeline.check(tmp_path)
+        spanproof.check(tmp_path)
 
 
 def test_an_interrupt_ends_with_a_line_and_130(monkeypatch, capsys):
     def interrupted(*_args, **_options):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(pipeline, "check", interrupted)
+    monkeypatch.setattr("spanproof.report.run.check", interrupted)
     assert cli.main(["check", "x.json"]) == 130
     assert capsys.readouterr().err == "spanproof: interrupted\n"
 
@@ -115,7 +114,7 @@ def test_nothing_is_left_of_an_output_that_was_interrupted(monkeypatch, tmp_path
     def interrupted(*_args):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(converting, "_write", interrupted)
+    monkeypatch.setattr(converting, "write", interrupted)
     source = str(DATA / "zipkin" / "skew.json")
     assert cli.main(["convert", source, str(tmp_path / "out.json")]) == 130
     assert list(tmp_path.iterdir()) == []

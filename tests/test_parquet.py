@@ -20,7 +20,7 @@ from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.parquet import file as parquet
 from spanproof.formats.parquet.file import read_parquet, write_parquet
-from spanproof.recording.files import read_file
+from spanproof.formats.readers import read_file
 from spanproof.table import Table
 
 DATA = Path(__file__).parent / "data" / "otel"

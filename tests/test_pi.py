@@ -11,6 +11,7 @@ from opentelemetry.trace import NoOpTracer
 from tests.channel_worlds import Own, Sdk, recorded, settled
 
 from spanproof.order import build
+from spanproof.recording import Recording
 from spanproof.runtime.pi import PiCalculusContext
 from spanproof.topics.messages.channel.judge import judge
 
@@ -51,7 +52,7 @@ async def propagation(tracer, *, leaks=False):
 @pytest.mark.parametrize("tasks", [True, False])
 def test_context_goes_from_parent_to_child(world, tasks):
     table = recorded(propagation, world, tasks=tasks)
-    judgement = judge(build(table))
+    judgement = judge(Recording(build(table)))
     assert judgement.counts == {}
     names = table.spans.column("name").to_pylist()
     ids, parents = (table.spans.column(c).to_pylist() for c in ("span_id", "parent_span_id"))
@@ -65,7 +66,7 @@ def test_context_goes_from_parent_to_child(world, tasks):
 
 
 def test_a_name_that_came_by_a_side_door_is_told():
-    judgement = judge(build(recorded(partial(propagation, leaks=True))))
+    judgement = judge(Recording(build(recorded(partial(propagation, leaks=True)))))
     assert judgement.counts == {"channel.out_of_scope": 1}
     (finding,) = judgement.findings
     assert finding.evidence["channel"].startswith("span#")

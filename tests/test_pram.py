@@ -16,6 +16,7 @@ import spanproof
 from spanproof import LimitError, UsageError
 from spanproof.formats.otlp.protobuf_writer import encode
 from spanproof.order import build
+from spanproof.recording import Recording
 from spanproof.recording.conversion import write_traces
 from spanproof.table import Table
 from spanproof.table.building import attributes
@@ -126,7 +127,7 @@ def told(model):
 
 
 def judged(steps, model):
-    return judge(build(trace_of(steps, told(model))))
+    return judge(Recording(build(trace_of(steps, told(model)))))
 
 
 @given(SCRIPTS, st.integers(0, 3))
@@ -223,8 +224,8 @@ def changed(table: Table, row: int, **values) -> Table:
 def test_a_value_from_nowhere_is_found():
     steps = run([following([([0], {0: 5}), ([0], {})])], [3], Model.EREW)
     table = trace_of(steps, told(Model.EREW))
-    assert judge(build(changed(table, 2))).counts == {}
-    [finding] = judge(build(changed(table, 2, VALUES_READ=(3,)))).findings
+    assert judge(Recording(build(changed(table, 2)))).counts == {}
+    [finding] = judge(Recording(build(changed(table, 2, VALUES_READ=(3,))))).findings
     assert finding.code == "pram.value"
     assert finding.message == (
         "any on erew, step 2, cell 0: processor 0 reads 3, and the cell holds 5"
@@ -243,14 +244,20 @@ def test_a_value_from_nowhere_is_found():
 )
 def test_what_cannot_be_read_is_no_pass(values, lacking):
     steps = run([following([([0], {0: 5}), ([0], {})])], [3], Model.EREW)
-    assert judge(build(changed(trace_of(steps, told(Model.EREW)), 2, **values))).lacking == lacking
+    assert (
+        judge(Recording(build(changed(trace_of(steps, told(Model.EREW)), 2, **values)))).lacking
+        == lacking
+    )
 
 
 def test_a_run_without_all_its_spans_or_with_no_known_model_is_unknown():
     steps = list(run([following([([0], {0: 5}), ([0], {})])], [3], Model.EREW))
     table = trace_of(steps, told(Model.EREW))
-    assert judge(build(changed(table, 0, WORK=3))).lacking
-    assert judge(build(changed(table, 0, MODEL="qrqw"))).lacking == "there is no model 'qrqw'"
+    assert judge(Recording(build(changed(table, 0, WORK=3)))).lacking
+    assert (
+        judge(Recording(build(changed(table, 0, MODEL="qrqw")))).lacking
+        == "there is no model 'qrqw'"
+    )
 
 
 # -- processors that are none

@@ -21,7 +21,7 @@ from spanproof.topics.threads.race import judge as race
 def test_deadlocks_are_those_of_all_schedules(seed: int) -> None:
     for run in programs.runs(seed, 100, n_threads=3, n_steps=7):
         found = execution(run.text)
-        judgement = deadlock.judge(found)
+        judgement = deadlock.judge_execution(found)
         events = oracle.parse(run.lines)
         cycles = {"lock_cycle", "lock_join_cycle", "join_cycle"}
         happened = set().union(*(groups(judgement, "actual", kind=kind) for kind in cycles))
@@ -49,7 +49,7 @@ def follows(found: Execution) -> dict[int, int]:
 @pytest.mark.parametrize("seed", range(10))
 def test_races_are_those_of_all_schedules(seed: int) -> None:
     for run in programs.runs(seed, 100, n_threads=3, n_steps=6):
-        findings = race.judge(execution(run.text)).findings
+        findings = race.judge_execution(execution(run.text)).findings
         schedulable, preserving = (
             {f.evidence["event"] for f in findings if f.code == code}
             for code in ("race.schedulable", "race.sync_preserving")

@@ -25,7 +25,7 @@ from spanproof.topics.threads.race import happens_before as ordering
 from spanproof.topics.threads.race import lines as race_lines
 from spanproof.topics.threads.race import search
 from spanproof.topics.threads.race import sync_preserving as preserving
-from spanproof.topics.threads.race.judge import judge
+from spanproof.topics.threads.race.judge import judge_execution
 
 FOLDER = Path(__file__).parent / "data/concurrency/races"
 CODES = {
@@ -64,7 +64,7 @@ EXPECTED = json.loads((FOLDER / "expected_events.json").read_text("utf-8"))
 
 @pytest.mark.parametrize("name", EXPECTED)
 def test_recorded_runs_have_the_races_they_are_known_for(name: str) -> None:
-    judgement = judge(read(name))
+    judgement = judge_execution(read(name))
     assert racy(judgement) == {code: set(events) for code, events in EXPECTED[name].items()}
     for code, name_ in CODES.items():
         assert judgement.counts.get(code, 0) == len(EXPECTED[name].get(name_, ()))
@@ -73,7 +73,7 @@ def test_recorded_runs_have_the_races_they_are_known_for(name: str) -> None:
 @pytest.mark.compiled
 def test_a_long_run_has_the_counts_it_is_known_for() -> None:
     execution = read("base/jigsaw.std")
-    found = racy(judge(execution))
+    found = racy(judge_execution(execution))
     with (FOLDER / "expected_counts.csv").open() as file:
         for row in csv.DictReader(file):
             if row["file"] == "base/jigsaw.std.gz" and row["fork_edges"] == "yes":
@@ -90,7 +90,7 @@ with (FOLDER / "injected_pairs.csv").open() as _file:
 
 @pytest.mark.parametrize("name", INJECTED)
 def test_each_injected_pair_is_predicted_or_hinted_at(name: str) -> None:
-    findings = judge(read(name), limit=100).findings
+    findings = judge_execution(read(name), limit=100).findings
     codes = {f.code for f in findings if f.evidence["location"] == "BUGGY_ADDR"}
     assert codes == {"race.sync_preserving" if INJECTED[name] else "race.lockset"}
 
@@ -103,7 +103,7 @@ SMALL = [json.loads(line) for line in CASES]
 def test_small_traces_have_the_races_that_exhausting_them_found(part: int) -> None:
     for case in SMALL[part::10]:
         exact = len(case["trace"]) <= 30
-        found = racy(judge(execution_of("\n".join(case["trace"])), exact=30 * exact))
+        found = racy(judge_execution(execution_of("\n".join(case["trace"])), exact=30 * exact))
         wanted = {name: set(case.get(f"{name}_racy_events", ())) for name in CODES.values()}
         wanted["predictable"] = (
             {later for _, later in case["predictable_pairs"]} if exact else set()
@@ -117,7 +117,7 @@ def test_small_traces_have_the_races_that_exhausting_them_found(part: int) -> No
 @pytest.mark.parametrize("seed", range(40))
 def test_random_runs_have_the_races_of_the_definitions(seed: int) -> None:
     lines = trace(seed, n_events=14, n_threads=4)
-    events, found = parsed(lines), racy(judge(execution_of("\n".join(lines)), exact=30))
+    events, found = parsed(lines), racy(judge_execution(execution_of("\n".join(lines)), exact=30))
     pairs = plain.predictable(events)
     assert found["hb"] == plain.happens_before(events)
     assert found["shb"] == plain.happens_before(events, schedulable=True)
@@ -140,7 +140,7 @@ def test_a_joined_thread_may_have_done_nothing(
 ) -> None:
     """Whatever stood in memory before."""
     monkeypatch.setattr(np, "empty", lambda shape, dtype=float: np.full(shape, 77, dtype))
-    found = racy(judge(of(text)))
+    found = racy(judge_execution(of(text)))
     assert found == dict.fromkeys(("hb", "shb", "sync_preserving"), racy_events)
 
 
@@ -157,7 +157,7 @@ def test_every_schedule_given_leads_to_its_race(seed: int) -> None:
     lines = trace(seed, n_events=24, n_threads=6)
     events = parsed(lines)
     threads = [event.thread for event in events]
-    for finding in judge(execution_of("\n".join(lines)), exact=16).findings:
+    for finding in judge_execution(execution_of("\n".join(lines)), exact=16).findings:
         if finding.code not in ("race.happens_before", "race.lockset"):
             evidence = finding.evidence
             pair = evidence["earlier_event"], evidence["event"]
@@ -212,7 +212,7 @@ def test_a_schedule_runs_if_the_definitions_let_it(seed: int) -> None:
 )
 def test_what_orders_two_accesses(text: str, ordered: bool, kept: bool) -> None:
     """In this run, and under every schedule."""
-    judgement = judge(of(text))
+    judgement = judge_execution(of(text))
     found, last = racy(judgement), len(text.split()) - 1
     assert found["hb"] == (set() if ordered else {last})
     assert found["sync_preserving"] == (set() if kept else {last})
@@ -234,10 +234,10 @@ def test_a_schedule_that_leaves_a_lock_with_somebody_does_not_run() -> None:
 @pytest.mark.parametrize("seed", range(10))
 def test_more_than_fits_at_once_changes_nothing(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     execution = execution_of("\n".join(trace(seed, n_events=80, n_threads=6)))
-    whole = judge(execution)
+    whole = judge_execution(execution)
     monkeypatch.setattr(preserving, "CELLS_MAX", 12)
     monkeypatch.setattr(search, "CELLS_MAX", 12)
-    assert judge(execution) == whole
+    assert judge_execution(execution) == whole
 
 
 def test_many_threads_in_turn_need_few_clocks_and_keep_their_races() -> None:
@@ -247,7 +247,7 @@ def test_many_threads_in_turn_need_few_clocks_and_keep_their_races() -> None:
     execution = execution_of("\n".join(lines))
     assert ordering.room(execution).width == 3
     n = len(execution)
-    assert racy(judge(execution))["shb"] == {n - 1}
+    assert racy(judge_execution(execution))["shb"] == {n - 1}
 
 
 def test_readers_at_once_are_remembered_each() -> None:
@@ -256,29 +256,29 @@ def test_readers_at_once_are_remembered_each() -> None:
     forks = [f"T0|fork({t})" for t in range(1, n)]
     reads = [f"T{t}|r(x{k})" for k in range(80) for t in range(1, n, 30)]
     text = "\n".join(["T0|w(x0)", *forks, *reads, "T1|w(x7)", "T31|w(x7)", "T31|r(x8)"])
-    found = racy(judge(execution_of(text)))
+    found = racy(judge_execution(execution_of(text)))
     assert found["shb"] == {len(forks) + 1 + len(reads), len(forks) + 2 + len(reads)}
 
 
 def test_a_lock_at_every_access_leaves_nothing_to_say() -> None:
     text = "T1|acq(l) T1|w(x) T1|rel(l) T2|acq(l) T2|acq(m) T2|w(x) T2|rel(m) T2|rel(l)"
-    judgement = judge(of(text))
+    judgement = judge_execution(of(text))
     assert (judgement.findings, judgement.counts, judgement.lacking) == ((), {}, "")
 
 
 def test_a_limit_tells_each_kind_once_under_its_strongest_code() -> None:
     loop = "\n".join("T1|w(x)|a\nT2|r(x)|b\nT1|w(y)|a\nT2|w(y)|c" for _ in range(5))
-    judgement = judge(execution_of(loop), limit=1)
+    judgement = judge_execution(execution_of(loop), limit=1)
     assert judgement.counts == {"race.schedulable": 2}
     (finding,) = judgement.findings
     assert (finding.evidence["location"], finding.evidence["events"]) == ("x", 9)
-    assert judge(execution_of(loop), limit=100).counts == judgement.counts
+    assert judge_execution(execution_of(loop), limit=100).counts == judgement.counts
 
 
 def test_the_evidence_names_both_accesses_and_the_edge_that_came_last() -> None:
     text = """T1|w(x)|a:1 T1|acq(l)|a:2 T1|rel(l)|a:3 T1|w(x)|a:4
               T2|acq(l)|b:1 T2|rel(l)|b:2 T2|acq(m)|b:3 T2|r(x)|b:4"""
-    (finding,) = judge(of(text), limit=5).findings
+    (finding,) = judge_execution(of(text), limit=5).findings
     assert finding.message == "x: T2 reads it at b:4, and T1 writes it at a:4"
     assert finding.evidence == {
         "event": 7,
@@ -300,21 +300,21 @@ def test_the_evidence_names_both_accesses_and_the_edge_that_came_last() -> None:
 
 
 def test_unknown_where_accesses_are_missing() -> None:
-    assert "no access" in judge(of("T1|acq(l) T1|rel(l)")).lacking
-    assert "dropped" in judge(replace(of("T1|r(x)"), lossy=True)).lacking
+    assert "no access" in judge_execution(of("T1|acq(l) T1|rel(l)")).lacking
+    assert "dropped" in judge_execution(replace(of("T1|r(x)"), lossy=True)).lacking
 
 
 def test_more_threads_than_clocks_have_room_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ordering, "BYTES_MAX", 4)
-    assert "2 threads at once" in judge(of("T1|w(x) T2|w(x)")).lacking
-    assert not judge(of("T1|w(x) T2|w(y)")).lacking
+    assert "2 threads at once" in judge_execution(of("T1|w(x) T2|w(x)")).lacking
+    assert not judge_execution(of("T1|w(x) T2|w(y)")).lacking
 
 
 def test_what_breaks_the_rules_of_locks_ends_what_is_judged() -> None:
     execution = of("T1|w(x) T2|w(x) T1|acq(l) T1|rel(l) T2|acq(l) T2|w(x) T1|w(x)")
     op = execution.op.copy()
     op[3] = Op.GIVE_UP  # the release is lost
-    judgement = judge(replace(execution, op=op))
+    judgement = judge_execution(replace(execution, op=op))
     assert "from event 4 on" in judgement.lacking
     assert racy(judgement)["shb"] == {1}
 
@@ -322,23 +322,23 @@ def test_what_breaks_the_rules_of_locks_ends_what_is_judged() -> None:
 def test_a_budget_that_is_spent_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "SEARCHED_MAX", 0)
     text = "T1|w(x) T1|acq(l) T1|rel(l) T2|acq(l) T2|rel(l) T2|w(x)"
-    assert "0 were searched" in judge(of(text), limit=1).lacking
-    assert racy(judge(of(text)))["sync_preserving"] == {5}
+    assert "0 were searched" in judge_execution(of(text), limit=1).lacking
+    assert racy(judge_execution(of(text)))["sync_preserving"] == {5}
 
 
 def test_windows_are_bounded_and_overlap() -> None:
     with pytest.raises(UsageError, match="31"):
-        judge(of("T1|r(x)"), exact=31)
+        judge_execution(of("T1|r(x)"), exact=31)
     idle = " ".join(f"T3|r(z{k})" for k in range(100))
     near = "T1|w(x) T1|acq(l) T1|rel(l) T2|acq(l) T2|rel(l) T2|w(x)"
-    judgement = judge(of(f"{idle} {near} {idle}"), exact=12)
+    judgement = judge_execution(of(f"{idle} {near} {idle}"), exact=12)
     assert racy(judgement)["predictable"] == {105}
     assert judgement.figures["race.windows"]["events"] == 12
 
 
 def test_the_same_execution_has_the_same_judgement() -> None:
     text = "\n".join(trace(3, n_events=120, n_threads=8))
-    assert judge(execution_of(text)) == judge(execution_of(text))
+    assert judge_execution(execution_of(text)) == judge_execution(execution_of(text))
     assert np.array_equal(execution_of(text).object, execution_of(text).object)
 
 
@@ -347,6 +347,6 @@ def test_a_hint_is_of_accesses_without_a_lock_in_common():
     under = "{t}|acq(l) {t}|r(x) {t}|w(x) {t}|rel(l)"
     both = " ".join(under.format(t=t) for t in ("T2", "T3"))
     text = f"T1|w(x) T1|fork(T2) T1|fork(T3) {both} T1|join(T2) T1|join(T3) T1|r(x)"
-    assert judge(execution_of(text.replace(" ", "\n"))).counts == {}
+    assert judge_execution(execution_of(text.replace(" ", "\n"))).counts == {}
     handed = "T1|w(x) T1|acq(l) T1|w(y) T1|rel(l) T2|acq(l) T2|r(y) T2|rel(l) T2|w(x)"
-    assert judge(execution_of(handed.replace(" ", "\n"))).counts == {"race.lockset": 1}
+    assert judge_execution(execution_of(handed.replace(" ", "\n"))).counts == {"race.lockset": 1}

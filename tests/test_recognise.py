@@ -13,11 +13,12 @@ from hypothesis import strategies as st
 from tests.strategies import traces_data
 
 from spanproof.errors import TraceError
+from spanproof.formats.how import How
 from spanproof.formats.otlp import frames
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import block, fixed64, text, varint
+from spanproof.formats.readers import read_file
 from spanproof.formats.recognition import recognise
-from spanproof.recording.files import read_file
 
 DATA = Path(__file__).parent / "data" / "otel"
 EXAMPLES = 10 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 60
@@ -116,7 +117,7 @@ def test_no_bytes_are_a_traceback(tmp_path_factory, data):
 
 def trouble(path: Path, *, keep_going: bool) -> TraceError | None:
     try:
-        read_file(str(path), keep_going=keep_going).table.validate()
+        read_file(str(path), How(keep_going=keep_going)).table.validate()
     except TraceError as error:
         return error
     return None

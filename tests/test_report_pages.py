@@ -15,13 +15,14 @@ from tests.oracles import skew
 from spanproof.findings import CODES
 from spanproof.formats.std.reader import execution_of
 from spanproof.report.pages import page
-from spanproof.report.registry import CHECKS, judge_of
+from spanproof.topics.threads.deadlock import judge as deadlock
+from spanproof.topics.threads.race import judge as race
 
 # A reversed edge is a fact, and what `skew` says of it comes with it.
 TOGETHER = {"causality.reversed_edge", "skew.impossible", "skew.contradiction", "skew.explained"}
 SPAN = re.compile(r"(\w+)@(\w+) (\d+)-(\d+)(?: <(\w+))?((?: ~\w+)*)(?: \|((?:[a-z]+\d+)+))?")
 EXAMPLE = re.compile(r"```text\n(.+?)\n```", re.DOTALL)
-OF_SPANS = {name for name, row in CHECKS.items() if row.needs == "order" and not row.about}
+OF_SPANS = {"causality", "structure", "skew"}
 WITHOUT_EVENTS = {"deadlock.transient"}  # STD cannot say that somebody gave up
 
 
@@ -117,7 +118,9 @@ def test_the_events_offend_and_are_mended(code: str) -> None:
     check = code.partition(".")[0]
     options = {"exact": 30} if code == "race.predictable" else {}
     offending, mended = (
-        judge_of(check)(execution_of("\n".join(events.split())), **options)
+        {"race": race, "deadlock": deadlock}[check].judge_execution(
+            execution_of("\n".join(events.split())), **options
+        )
         for events in EXAMPLE.findall(page(code))
     )
     assert code in offending.counts

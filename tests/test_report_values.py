@@ -11,8 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests import samples
 
-from spanproof.drawing import printable
-from spanproof.findings import Severity, durations
+from spanproof.findings import Severity, durations, printable
 from spanproof.report import groups
 
 UNITS = {

@@ -20,7 +20,7 @@ from tests.strategies import traces_data
 
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire
-from spanproof.recording.files import read_file
+from spanproof.formats.readers import read_file
 from spanproof.recording.rules import RULES, Touched, normalise, translate
 from spanproof.recording.rules.duplicate_exact import drop_copies
 from spanproof.recording.rules.shared_id import split

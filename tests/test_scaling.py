@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 from tests.oracles import parallelism as oracle
 from tests.span_worlds import Span, traced
 
+from spanproof import check
 from spanproof.errors import UsageError
-from spanproof.report.faces import check
 from spanproof.table import Table
 from spanproof.table.identity import identify
 from spanproof.topics.speed.critical.calls import calls_of

@@ -22,15 +22,16 @@ from tests import fuzz_otlp_protobuf as fuzz
 from tests.oracles import signals as oracle
 from tests.strategies import parts
 
+import spanproof
 from spanproof.errors import LimitError, TraceError
+from spanproof.formats.how import How
 from spanproof.formats.otlp import json_reader as otlp_json
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.formats.otlp.protobuf_reader import decode_logs, decode_metrics
 from spanproof.formats.otlp.protobuf_writer import encode
 from spanproof.formats.otlp.wire import Wire, block, double, fixed64, number, text
 from spanproof.formats.parquet.file import read_mixed, write_parquet
-from spanproof.recording.files import read_file
-from spanproof.report import faces as pipeline
+from spanproof.formats.readers import read_file
 from spanproof.table.batches import Batches
 from spanproof.table.mixed import Mixed
 from spanproof.table.series import series_of
@@ -190,7 +191,7 @@ DELIMITED = "otlp-protobuf-delimited"
 
 def test_one_message_holds_one_signal_and_says_so(tmp_path):
     """What reads traces reads it: the official class of their requests."""
-    mixed, told = pipeline.convert(str(COVERAGE / "mixed-signals.jsonl"), str(tmp_path / "a.pb"))
+    mixed, told = spanproof.convert(str(COVERAGE / "mixed-signals.jsonl"), str(tmp_path / "a.pb"))
     message = OFFICIAL["resourceSpans"].FromString((tmp_path / "a.pb").read_bytes())
     spans = [s for r in message.resource_spans for scope in r.scope_spans for s in scope.spans]
     assert len(spans) == len(mixed.traces) > 0
@@ -207,7 +208,7 @@ def test_mixed_files_survive_message_by_message(path, tmp_path):
     """Protobuf → JSON → Parquet → protobuf, held against the official classes."""
     stages = [str(tmp_path / name) for name in ("a.pb", "b.jsonl", "c.parquet", "d.pb")]
     for source, out in zip([str(path), *stages], stages, strict=False):
-        pipeline.convert(source, out, format=DELIMITED if out.endswith(".pb") else None)
+        spanproof.convert(source, out, format=DELIMITED if out.endswith(".pb") else None)
     raw = gzip.decompress(path.read_bytes()) if path.suffix == ".gz" else path.read_bytes()
     wanted = [official_of(line) for line in raw.splitlines()]
     names = [next(iter(json.loads(line))) for line in raw.splitlines()]
@@ -227,7 +228,7 @@ def test_mixed_files_survive_message_by_message(path, tmp_path):
 def test_requests_of_several_files_run_on(tmp_path):
     """A file's messages keep together, whatever signals they are of."""
     files = [COVERAGE / name for name in ("mixed-signals.jsonl", "logs.pb", "metrics.pb")]
-    mixed, _told = pipeline.convert(files, str(tmp_path / "all.pb"), format=DELIMITED)
+    mixed, _told = spanproof.convert(files, str(tmp_path / "all.pb"), format=DELIMITED)
     assert mixed.n_requests == 5
     assert sorted(set(mixed.metrics.numbers("resources", "request"))) == [1, 4]
     assert sorted(set(mixed.logs.numbers("resources", "request"))) == [2, 3]
@@ -312,7 +313,7 @@ def test_mistakes_in_json_have_their_place(metric, found, tmp_path):
     with pytest.raises(TraceError, match=found) as caught:
         read_file(str(path))
     assert "scopeMetrics[0].metrics[1]" in caught.value.place
-    reading = read_file(str(path), keep_going=True)
+    reading = read_file(str(path), How(keep_going=True))
     assert (len(reading.metrics), len(reading.left_out)) == (1, 1)
 
 

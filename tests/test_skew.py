@@ -24,6 +24,7 @@ from spanproof.errors import TraceError, UsageError
 from spanproof.findings import Verdict
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire, block, fixed64, key_value, text
+from spanproof.formats.readers import read_file
 from spanproof.kernels import hulls
 from spanproof.kernels import skew as kernels
 from spanproof.order.clocks import clock_domains
@@ -35,7 +36,6 @@ from spanproof.order.skew.affine import Affine
 from spanproof.order.skew.circulation import circulation
 from spanproof.order.skew.constraints import ENDS, clocked
 from spanproof.order.skew.drift import fit
-from spanproof.recording.files import read_file
 from spanproof.table import Table
 from spanproof.table.identity import identify
 from spanproof.table.views import values

@@ -29,9 +29,10 @@ from spanproof.findings.durations import moment
 from spanproof.order import Relation, build
 from spanproof.order.skew import Domain, Model
 from spanproof.order.vouched import Vouched
+from spanproof.recording import Recording
 from spanproof.recording.assumptions import vouched_for
-from spanproof.report import faces as pipeline
-from spanproof.report.registry import judge_of
+from spanproof.report.picture import waterfall
+from spanproof.report.registry import CHECKS
 from spanproof.table import Table
 from spanproof.topics.clocks import report
 from spanproof.topics.clocks import svg as skew_svg
@@ -49,7 +50,7 @@ def judged(
     spans: str | list[Sketch], limit: int | None = None, **vouched: tuple[object, ...]
 ) -> Judgement:
     order = build(table_of(spans), vouched=Vouched(**vouched))  # type: ignore[arg-type] # as given
-    return judge_of("skew")(order, limit=limit)
+    return CHECKS["skew"].judge(Recording(order), limit=limit)
 
 
 def the(spans: str | list[Sketch], code: str, **vouched: tuple[object, ...]) -> Finding:
@@ -212,7 +213,7 @@ def test_names_of_one_clock_are_one_clock():
     assert judged(spans).counts == {"skew.explained": 1}
     assert judged(spans, same_clock=(("web", "db"),)).counts == {"skew.impossible": 1}
     order = build(table_of(spans), vouched=Vouched(same_clock=(("web", "db"),)))
-    (found,) = judge_of("causality")(order).findings
+    (found,) = CHECKS["causality"].judge(Recording(order)).findings
     assert found.evidence["one_clock"] is True
 
 
@@ -301,7 +302,7 @@ def test_nobody_with_times_is_no_pass():
 
 
 def test_a_reversed_edge_that_skew_judges_is_drawn_once():
-    drawn, _n = pipeline.waterfall(str(DATA / "zipkin" / "messaging-kafka.json"))
+    drawn, _n = waterfall(str(DATA / "zipkin" / "messaging-kafka.json"))
     assert [arrow.code for arrow in drawn.arrows] == ["skew.impossible"] * 3
     codes = {code for bar in drawn.bars for code in bar.codes}
     assert codes == {"skew.impossible"}
@@ -555,7 +556,7 @@ def test_what_still_contradicts_itself_is_said(tmp_path):
 
 def test_whoever_knows_that_clocks_drift_gets_a_pass():
     path = MADE / "drift-strong.jsonl"
-    assert pipeline.check(path, only="skew").verdict is Verdict.UNKNOWN
-    assert pipeline.check(path, only="skew", model="drift").verdict is Verdict.HOLDS
+    assert spanproof.check(path, only="skew").verdict is Verdict.UNKNOWN
+    assert spanproof.check(path, only="skew", model="drift").verdict is Verdict.HOLDS
     with pytest.raises(UsageError, match="did you mean drift"):
-        pipeline.check(path, model="drifting")
+        spanproof.check(path, model="drifting")

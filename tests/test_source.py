@@ -13,8 +13,10 @@ import pytest
 
 from spanproof.errors import LimitError, SpanproofError, TraceError, UsageError
 from spanproof.formats import source
+from spanproof.formats.how import How
+from spanproof.formats.readers import read_file
 from spanproof.formats.source import open_source
-from spanproof.recording.files import expand, read_file, read_files
+from spanproof.recording.files import expand, read_files
 
 DATA = Path(__file__).parent / "data" / "otel" / "synthetic"
 GOOD = DATA / "malformed" / "control-good.json"
@@ -142,7 +144,7 @@ def test_messages_packed_one_by_one_have_a_limit_together(stored, monkeypatch):
     path = stored((len(frame).to_bytes(4) + frame) * 30)
     assert read_file(path).table.resources.num_rows == 30
     with pytest.raises(LimitError, match="unpacks to over 50,000 bytes"):
-        read_file(path, max_bytes=50_000)
+        read_file(path, How(max_bytes=50_000))
     monkeypatch.setattr(source, "_RATIO_FROM", 4000)
     monkeypatch.setattr(source, "RATIO_MAX", 10)
     with pytest.raises(LimitError, match=f"{path}:byte"):
@@ -157,7 +159,7 @@ def test_a_broken_message_among_packed_ones_is_left_out(stored):
     path = stored(b"".join(len(p).to_bytes(4) + p for p in parts))
     with pytest.raises(TraceError, match=f"byte {len(frame) + 8}: broken or cut off zstd"):
         read_file(path)
-    reading = read_file(path, keep_going=True)
+    reading = read_file(path, How(keep_going=True))
     assert len(reading.table) == 6
     assert [e.place for e in reading.left_out] == [f"byte {len(frame) + 8}"]
 
@@ -196,7 +198,7 @@ def test_what_is_no_regular_file_is_read_to_its_limit():
     with pytest.raises(TraceError, match="empty file"):
         read_file("/dev/null")
     with pytest.raises(LimitError, match="over the limit of 5,000 bytes"):
-        read_file("/dev/zero", max_bytes=5000)
+        read_file("/dev/zero", How(max_bytes=5000))
 
 
 def test_a_name_with_a_null_byte_is_the_callers_mistake():
@@ -237,10 +239,10 @@ def test_files_are_read_in_the_order_given_and_told_in_it():
     names = ["control-good.pb", "control-good.jsonl", "control-good.json"]
     paths = [str(DATA / "malformed" / name) for name in names] * 3
     told = []
-    readings = read_files(paths, told=told.append)
+    readings = read_files(paths, How(told=told.append))
     assert [r.path for r in readings] == paths
     assert [len(r.table) for r in readings] == [3, 6, 3] * 3
-    assert told == readings
+    assert told == [f"read {r.path}: {len(r.table)} spans" for r in readings]
 
 
 def test_one_broken_file_spoils_all_unless_told_to_go_on():
@@ -249,12 +251,12 @@ def test_one_broken_file_spoils_all_unless_told_to_go_on():
     image = str(DATA / "malformed" / "image.png")
     with pytest.raises(TraceError, match="pb-cut-last-byte"):
         read_files([good, broken, image])
-    readings = read_files([good, broken, image], keep_going=True)
+    readings = read_files([good, broken, image], How(keep_going=True))
     assert [len(r.table) for r in readings] == [3, 0, 0]
     assert [[e.path for e in r.left_out] for r in readings] == [[], [broken], [image]]
     with pytest.raises(TraceError, match="PNG"):
-        read_files([image, image], keep_going=True)
+        read_files([image, image], How(keep_going=True))
     with pytest.raises(UsageError, match="No such file"):  # a name is wrong in either case
-        read_files([good, "missing.json"], keep_going=True)
+        read_files([good, "missing.json"], How(keep_going=True))
     with pytest.raises(UsageError, match="no file"):
         read_files([])

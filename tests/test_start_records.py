@@ -18,11 +18,12 @@ from opentelemetry.trace import Link, SpanKind, StatusCode
 
 import spanproof
 from spanproof.errors import TraceError
+from spanproof.formats.how import How
 from spanproof.formats.otlp.json_reader import to_wire
 from spanproof.formats.otlp.start_records import open_spans
 from spanproof.formats.otlp.start_records_writer import encode_starts, starts_as_json
 from spanproof.formats.otlp.wire import Wire
-from spanproof.recording.files import read_file
+from spanproof.formats.readers import read_file
 from spanproof.recording.rules import normalise, translate
 from spanproof.runtime.recorder import Recorder
 from spanproof.table import Table
@@ -136,7 +137,7 @@ def test_a_broken_rest_is_an_error_or_left_out(tmp_path: Path) -> None:
     path = written(tmp_path / "a.pb", framed(logs(broken), logs(record(3))))
     with pytest.raises(TraceError, match="a record of a span's start is broken"):
         read_file(path)
-    reading = read_file(path, keep_going=True)
+    reading = read_file(path, How(keep_going=True))
     assert reading.table.spans["span_id"].to_pylist() == [bytes(7) + b"\x03"]
     assert len(reading.left_out) == 1
 

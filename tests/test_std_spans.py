@@ -19,9 +19,9 @@ from spanproof.execution.events import OPERAND, Operand
 from spanproof.execution.recorded import execution_of
 from spanproof.findings import Judgement
 from spanproof.formats.otlp.protobuf_writer import encode
+from spanproof.formats.readers import read_file
 from spanproof.formats.std import reader as std
 from spanproof.formats.std.spans import spans_of
-from spanproof.recording.files import read_file
 from spanproof.recording.rules import normalise
 from spanproof.table import Table
 from spanproof.table.identity import identify
@@ -95,7 +95,9 @@ def same(back: Execution, told: Execution) -> None:
 
 
 @every_run
-@pytest.mark.parametrize("judge", [race.judge, deadlock.judge], ids=["race", "deadlock"])
+@pytest.mark.parametrize(
+    "judge", [race.judge_execution, deadlock.judge_execution], ids=["race", "deadlock"]
+)
 def test_a_run_judged_from_its_spans_has_the_same_findings(
     path: Path, judge: Callable[..., Judgement]
 ) -> None:

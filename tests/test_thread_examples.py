@@ -11,7 +11,6 @@ import pytest
 
 import spanproof
 from spanproof.findings import Verdict
-from spanproof.report import faces as pipeline
 from spanproof.report.model import Report
 from spanproof.runtime import locks
 from spanproof.runtime.recorder import Recorder
@@ -33,14 +32,14 @@ def recorded(out: Path, *command: str, hangs: bool = False) -> Report:
     try:
         if hangs:
             assert "6 open" in process.stderr.readline()
-            report = pipeline.check(out)
+            report = spanproof.check(out)
             assert process.poll() is None
             return report
         assert process.wait(SECONDS_MAX) == 0
     finally:
         process.kill()
         process.communicate()
-    return pipeline.check(out)
+    return spanproof.check(out)
 
 
 def test_a_deadlock_is_told_while_the_program_hangs(tmp_path):

@@ -64,7 +64,7 @@ def case(name: str) -> Execution:
 
 
 def drawn(execution: Execution, **options: object) -> tuple[Picture, ...]:
-    return thread_drawings(execution, deadlock.judge(execution).findings, **options)
+    return thread_drawings(execution, deadlock.judge_execution(execution).findings, **options)
 
 
 def raced(first: int, second: int, on: str, code: str = "race.schedulable") -> Finding:

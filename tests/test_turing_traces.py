@@ -13,6 +13,7 @@ from tests.turing_worlds import machines_with_inputs, ran
 
 from spanproof import UsageError, build
 from spanproof.errors import LimitError
+from spanproof.recording import Recording
 from spanproof.runtime.recorder import Recorder
 from spanproof.table.values import python_value
 from spanproof.topics.machines.turing import Machine, Transition, parse
@@ -51,7 +52,7 @@ def test_a_trace_ends_where_the_run_does(world, max_steps, reach):
     table = trace_of(found, max_steps=max_steps, reach=reach)
     table.validate()
     order = build(table)
-    assert judge(order).counts == {}
+    assert judge(Recording(order)).counts == {}
     (run,) = runs_of(order)
     last, final = run.seen[-1], found.run.final
     assert (run.n_configurations, run.n_cells) == (found.run.steps + 1, found.run.cells)
@@ -95,7 +96,7 @@ def test_names_of_several_characters_are_lists():
     table = trace_of(found, max_steps=9, reach=1)
     tapes = [python_value(tape) for tape in table.attribute("spans", names.TAPE)[1:]]
     assert tapes == [["blank", "one", "one"], ["blank", "one", "blank"], ["blank"] * 3]
-    assert judge(build(table)).counts == {}
+    assert judge(Recording(build(table))).counts == {}
 
 
 def test_signs_beyond_ascii():
@@ -125,9 +126,11 @@ def test_a_sampled_run_says_so_and_is_judged():
     table = trace_of(found, max_steps=200, sampling=Sampling(every=10, ends=5))
     assert table.attribute("spans", names.EVERY)[0] == 10
     assert table.attribute("spans", names.ENDS)[0] == 5
-    judged = judge(build(table))
+    judged = judge(Recording(build(table)))
     assert (judged.counts, judged.covered["transitions"], judged.lacking) == ({}, 8, "")
-    alone = judge(build(trace_of(found, max_steps=200, sampling=Sampling(every=10, ends=0))))
+    alone = judge(
+        Recording(build(trace_of(found, max_steps=200, sampling=Sampling(every=10, ends=0))))
+    )
     assert alone.lacking == "no two configurations that were recorded are one step apart"
     with pytest.raises(LimitError, match="--every 5"):
         Sampling().steps(5_000_000)
@@ -151,7 +154,7 @@ def test_a_head_that_jumps_is_always_found(world, data):
     integers = attributes.column("int").to_pylist()
     integers[int(np.flatnonzero(head)[0])] += 4
     wrong = table.with_columns("span_attributes", {"int": _longs(integers)})
-    assert "turing.step" in judge(build(wrong)).counts
+    assert "turing.step" in judge(Recording(build(wrong))).counts
 
 
 def _longs(values):
@@ -172,7 +175,7 @@ def test_a_run_that_ended_takes_no_step():
     with TuringMachineTracer("1RA1RA", tracer=tracer) as running:
         running.step()
     assert running.result == "timeout"
-    assert judge(build(recorder.table())).counts == {}
+    assert judge(Recording(build(recorder.table()))).counts == {}
 
 
 def test_the_input_is_part_of_the_trace_id():

@@ -18,7 +18,7 @@ from tests.oracles.otlp_plain import attributes, only_span, traces_of
 from spanproof.errors import TraceError
 from spanproof.formats.foreign import attribute
 from spanproof.formats.otlp.wire import key_value
-from spanproof.formats.zipkin import looks_like, to_wire
+from spanproof.formats.zipkin.reader import looks_like, to_wire
 from spanproof.vocabulary.dialects import Dialect
 
 DATA = Path(__file__).parent / "data" / "otel"

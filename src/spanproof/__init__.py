@@ -20,9 +20,13 @@ if TYPE_CHECKING:
     from spanproof.findings import CODES, Finding, Severity, Verdict
     from spanproof.order import Order, build
     from spanproof.order.event_order import EventOrder, build_events
-    from spanproof.report.faces import check, convert, read, read_mixed
+    from spanproof.recording import Recording
+    from spanproof.recording.assumptions import Threads
+    from spanproof.recording.conversion import convert
+    from spanproof.recording.tables import read, read_mixed
     from spanproof.report.model import Report
     from spanproof.report.picture import draw
+    from spanproof.report.run import check
     from spanproof.runtime import CausalConsistencyTracker, LamportClock, VectorClock
     from spanproof.table import Table
     from spanproof.table.mixed import Mixed
@@ -33,11 +37,13 @@ if TYPE_CHECKING:
     from spanproof.topics.speed.critical.answer import critical_path
     from spanproof.topics.speed.scaling.answer import scaling
     from spanproof.topics.stores.answer import consistency
+    from spanproof.topics.stores.decision import Budget
     from spanproof.topics.stores.linearizable.specification import Spec
 
 __version__: Final = "0.1.0"
 
 _HOME: Final = {
+    "Budget": "spanproof.topics.stores.decision",
     "CODES": "spanproof.findings",
     "CausalConsistencyTracker": "spanproof.runtime",
     "EventOrder": "spanproof.order.event_order",
@@ -46,11 +52,13 @@ _HOME: Final = {
     "LimitError": "spanproof.errors",
     "Mixed": "spanproof.table.mixed",
     "Order": "spanproof.order",
+    "Recording": "spanproof.recording",
     "Report": "spanproof.report.model",
     "Severity": "spanproof.findings",
     "SpanproofError": "spanproof.errors",
     "Spec": "spanproof.topics.stores.linearizable.specification",
     "Table": "spanproof.table",
+    "Threads": "spanproof.recording.assumptions",
     "TraceError": "spanproof.errors",
     "UsageError": "spanproof.errors",
     "VectorClock": "spanproof.runtime",
@@ -58,21 +66,22 @@ _HOME: Final = {
     "build": "spanproof.order",
     "build_events": "spanproof.order.event_order",
     "causal_order": "spanproof.topics.causality.order.answer",
-    "check": "spanproof.report.faces",
+    "check": "spanproof.report.run",
     "consistency": "spanproof.topics.stores.answer",
-    "convert": "spanproof.report.faces",
+    "convert": "spanproof.recording.conversion",
     "critical_path": "spanproof.topics.speed.critical.answer",
     "diff": "spanproof.topics.causality.diff.answer",
     "draw": "spanproof.report.picture",
     "metric_report": "spanproof.topics.metrics.answer",
-    "read": "spanproof.report.faces",
-    "read_mixed": "spanproof.report.faces",
+    "read": "spanproof.recording.tables",
+    "read_mixed": "spanproof.recording.tables",
     "scaling": "spanproof.topics.speed.scaling.answer",
     "skew": "spanproof.topics.clocks.answer",
 }
 
 __all__ = [
     "CODES",
+    "Budget",
     "CausalConsistencyTracker",
     "EventOrder",
     "Finding",
@@ -80,11 +89,13 @@ __all__ = [
     "LimitError",
     "Mixed",
     "Order",
+    "Recording",
     "Report",
     "Severity",
     "SpanproofError",
     "Spec",
     "Table",
+    "Threads",
     "TraceError",
     "UsageError",
     "VectorClock",

@@ -88,29 +88,28 @@ def _window(text: str) -> int:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
-    from spanproof.findings import Severity
-    from spanproof.report import faces as pipeline
+    from spanproof.findings import FINDINGS_MAX, Severity
+    from spanproof.recording.assumptions import Threads
+    from spanproof.report.run import check
 
     form = options.output_form(args, FORMATS, args.paths)
-    with progress(args.paths) as told:
-        report = pipeline.check(
+    with options.reading(args, *args.paths) as how:
+        report = check(
             args.paths,
-            **options.reading(args),
             names=args.names,
             only=args.only,
             trust=args.trust,
             same_clock=args.same_clock,
             model=args.model,
-            threads=pipeline.Threads(
+            threads=Threads(
                 complete=args.recording == "complete",
                 non_reentrant=[n for n in args.non_reentrant.split(",") if n],
                 exact=args.exact,
             ),
             fail_on=Severity[args.fail_on.upper()],
-            limit=None if args.all else pipeline.FINDINGS_MAX,
+            limit=None if args.all else FINDINGS_MAX,
             draw=form == "html",
-            told=told,
+            **how,
         )
     if form == "text" and args.output == "-":
         from spanproof.cli.terminal import console

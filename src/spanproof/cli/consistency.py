@@ -143,12 +143,11 @@ def add_telling(parser: argparse.ArgumentParser) -> argparse._ArgumentGroup:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.topics.stores.answer import consistency
 
     form = options.output_form(args, FORMATS, args.paths)
     levels = _names(args.levels)
-    with progress(args.paths, search=True) as told:
+    with options.reading(args, *args.paths, search=True) as how:
         histories = consistency(
             args.paths,
             kind=args.object,
@@ -159,9 +158,7 @@ def run(args: argparse.Namespace) -> int:
             complete=False if args.incomplete else None,
             settling=args.settling,
             budget=args.budget,
-            keep_going=args.keep_going,
-            max_bytes=args.max_bytes,
-            told=told,
+            **how,
         )
     return report(histories, form, args)
 

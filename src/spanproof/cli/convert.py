@@ -55,12 +55,11 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.findings.durations import plural
-    from spanproof.report import faces as pipeline
+    from spanproof.recording.conversion import convert
 
-    with progress(args.paths) as told:
-        mixed, notes = pipeline.convert(
+    with options.reading(args, *args.paths) as how:
+        mixed, notes = convert(
             args.paths,
             args.out,
             format=args.format,
@@ -70,8 +69,7 @@ def run(args: argparse.Namespace) -> int:
             reference=args.reference,
             trust=args.trust,
             same_clock=args.same_clock,
-            **options.reading(args),
-            told=told,
+            **how,
         )
     for note in notes:
         sys.stderr.write(f"{note}\n")

@@ -76,11 +76,10 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.topics.speed.critical.answer import critical_path
 
     form = options.output_form(args, FORMATS, args.paths)
-    with progress(args.paths) as told:
+    with options.reading(args, *args.paths) as how:
         report = critical_path(
             args.paths,
             trace=args.trace,
@@ -88,8 +87,7 @@ def run(args: argparse.Namespace) -> int:
             across=args.across,
             what_if=args.what_if,
             correct_skew=args.correct_skew,
-            **options.reading(args),
-            told=told,
+            **how,
         )
     options.write(args, _rendered(report, form, args))
     return report.exit_status

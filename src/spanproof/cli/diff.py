@@ -57,12 +57,11 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.topics.causality.diff import report as wording
     from spanproof.topics.causality.diff.answer import diff
 
     form = options.output_form(args, FORMATS, [args.a, args.b])
-    with progress([args.a, args.b]) as told:
+    with options.reading(args, args.a, args.b) as how:
         report = diff(
             args.a,
             args.b,
@@ -71,8 +70,7 @@ def run(args: argparse.Namespace) -> int:
             match=args.match,
             causal=args.causal,
             every=args.all,
-            **options.reading(args),
-            told=told,
+            **how,
         )
     said = wording.json(report) if form == "json" else wording.text(report, every=args.all)
     options.write(args, said)

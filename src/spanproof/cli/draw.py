@@ -82,14 +82,13 @@ def _pixels(text: str) -> int:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.drawing.spacetime.text import render
     from spanproof.report.picture import draw
 
     form = options.output_form(args, FORMATS, args.path)
     if args.threads or args.path.endswith((".std", ".std.gz")):
         return _threads(args, form)
-    with progress([args.path]) as told:
+    with options.reading(args, args.path) as how:
         picture = draw(
             args.path,
             args.trace,
@@ -97,8 +96,7 @@ def run(args: argparse.Namespace) -> int:
             spans_max=args.rows or _ROWS[form],
             critical_path=None if args.no_critical_path else args.until,
             width=args.width,
-            **options.reading(args),
-            told=told,
+            **how,
         )
     if form == "text" and args.output == "-":
         _print(picture, args)
@@ -110,13 +108,12 @@ def run(args: argparse.Namespace) -> int:
 
 def _threads(args: argparse.Namespace, form: str) -> int:
     from spanproof.cli import terminal
-    from spanproof.cli.progress import progress
     from spanproof.topics.threads.answer import draw_threads
     from spanproof.topics.threads.pictures import text
     from spanproof.topics.threads.pictures.svg import svg
 
-    with progress([args.path]) as told:
-        pictures = draw_threads(args.path, by=args.by, **options.reading(args), told=told)
+    with options.reading(args, args.path) as how:
+        pictures = draw_threads(args.path, by=args.by, **how)
     if form == "text" and args.output == "-":
         ascii_only = args.ascii or not terminal.speaks_unicode()
         text.print_pictures(pictures, terminal.console(), ascii_only=ascii_only)

@@ -59,15 +59,8 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.stores.sources import histories_in
 
     form = options.output_form(args, FORMATS, args.paths)
-    found = list(
-        histories_in(
-            args.paths,
-            kind=args.object,
-            mapping=args.mapping,
-            keep_going=args.keep_going,
-            max_bytes=args.max_bytes,
-        )
-    )
+    with options.reading(args, *args.paths) as how:
+        found = list(histories_in(args.paths, kind=args.object, mapping=args.mapping, **how))
     if args.id is not None:
         found = [each for each in found if args.id in (each.id, each.path)]
     several = len(found) > 1

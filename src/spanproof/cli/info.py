@@ -19,23 +19,19 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
-    from spanproof.report import faces as pipeline
+    from spanproof.recording.output import written
+    from spanproof.recording.tables import inputs
 
-    with progress(args.paths) as told:
-        inputs = pipeline.inputs(
-            args.paths,
-            **options.reading(args),
-            told=told,
-        )
+    with options.reading(args, *args.paths) as how:
+        read = inputs(args.paths, **how)
     if args.format == "json":
         from spanproof.report import json_report
 
-        said = json_report.inputs(inputs)
+        said = json_report.inputs(read)
     else:
         from spanproof.report import text
 
-        said = text.inputs(inputs)
-    with pipeline.written("-") as file:
+        said = text.inputs(read)
+    with written("-") as file:
         file.write(said.encode())
     return 0

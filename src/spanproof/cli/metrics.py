@@ -73,24 +73,21 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.topics.metrics import report as metrics
     from spanproof.topics.metrics import svg as metrics_svg
     from spanproof.topics.metrics.answer import metric_report
     from spanproof.topics.metrics.summaries import STEPS_MAX
 
     form = options.output_form(args, FORMATS, args.paths)
-    with progress(args.paths) as told:
+    with options.reading(args, *args.paths) as how:
         report = metric_report(
             args.paths,
             by=None if args.series else [key for key in args.by.split(",") if key],
             names=args.metric,
             quantiles=args.quantiles,
-            keep_going=args.keep_going,
-            max_bytes=args.max_bytes,
             steps_max=metrics_svg.STEPS_MAX if form == "svg" else STEPS_MAX,
             traces=args.traces,
-            told=told,
+            **how,
         )
     if form == "json":
         options.write(args, metrics.json(report))

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Final, NoReturn, TypedDict
+from typing import TYPE_CHECKING, Final, NoReturn
+
+if TYPE_CHECKING:
+    from spanproof.recording import Options
 
 ENDINGS: Final = {  # of an output file: the format that it asks for
     ".json": "json", ".ndjson": "ndjson", ".svg": "svg", ".dot": "dot", ".gv": "dot",
@@ -90,9 +94,9 @@ def output_form(
 
 def write(args: argparse.Namespace, said: str, verdict: str = "") -> None:
     """The answer to its file or to standard output; of a file, standard error hears."""
-    from spanproof.report import faces as pipeline
+    from spanproof.recording.output import written
 
-    with pipeline.written(args.output) as file:
+    with written(args.output) as file:
         file.write(said.encode())
     if args.output != "-":
         sys.stderr.write(
@@ -110,18 +114,18 @@ def add_trace(parser: argparse.ArgumentParser) -> None:
     )
 
 
-class Reading(TypedDict):
-    """What the options of `add_reading` say."""
+@contextmanager
+def reading(args: argparse.Namespace, *paths: str, search: bool = False) -> Iterator[Options]:
+    """What the options of `add_reading` or `add_limits` say; meanwhile progress is shown."""
+    from spanproof.cli.progress import progress
 
-    keep_going: bool
-    max_bytes: int | None
-    log_regex: str | None
-
-
-def reading(args: argparse.Namespace) -> Reading:
-    return {
-        "keep_going": args.keep_going, "max_bytes": args.max_bytes, "log_regex": args.log_regex,
-    }  # fmt: skip
+    with progress(paths, search=search) as told:
+        yield {
+            "keep_going": args.keep_going,
+            "max_bytes": args.max_bytes,
+            "log_regex": getattr(args, "log_regex", None),
+            "told": told,
+        }
 
 
 def add_reading(parser: argparse.ArgumentParser) -> argparse._ArgumentGroup:

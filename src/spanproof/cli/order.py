@@ -55,12 +55,11 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.topics.causality.order import report as order
     from spanproof.topics.causality.order.answer import causal_order
 
     form = options.output_form(args, FORMATS, args.paths)
-    with progress(args.paths) as told:
+    with options.reading(args, *args.paths) as how:
         report = causal_order(
             args.paths,
             edges=args.edges,
@@ -68,8 +67,7 @@ def run(args: argparse.Namespace) -> int:
             span=args.span,
             why=args.why,
             draw=form == "dot",
-            **options.reading(args),
-            told=told,
+            **how,
         )
     rendered = {"json": order.json, "dot": order.dot}.get(form)
     options.write(args, (rendered(report) if rendered else order.text(report, top=args.top)))

@@ -3,22 +3,19 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from threading import Timer
-from typing import Protocol
 
 _LONG_BYTES = 4 * 2**20  # below this everything is over before it could be read
 _SOON_S = 1.0
 
 
-class Told(Protocol):
-    def __call__(self, what: str, /) -> None: ...
-
-
 @contextmanager
-def progress(paths: Sequence[str], *, search: bool = False) -> Iterator[Told | None]:
+def progress(
+    paths: Sequence[str], *, search: bool = False
+) -> Iterator[Callable[[str], None] | None]:
     """Give a function that shows its text, or None where nothing is to be shown.
 
     A `search` may be long whatever the size of its input: after a second it says what it is at.

@@ -68,19 +68,17 @@ def add_output(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.topics.speed.scaling.answer import scaling
 
     form = options.output_form(args, FORMATS, args.paths)
-    with progress(args.paths) as told:
+    with options.reading(args, *args.paths) as how:
         report = scaling(
             args.paths,
             run=args.run,
             workers=args.workers,
             predict=args.predict,
             trace=args.trace,
-            **options.reading(args),
-            told=told,
+            **how,
         )
     write(report, form, args)
     return report.exit_status

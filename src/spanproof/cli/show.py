@@ -34,18 +34,14 @@ def parser() -> argparse.ArgumentParser:
 
 
 def _list(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.findings.durations import duration, plural
     from spanproof.findings.printable import printable
-    from spanproof.report import faces as pipeline
+    from spanproof.recording.output import written
+    from spanproof.report.picture import traces
 
-    with progress([args.path]) as told:
-        listed = pipeline.traces(
-            args.path,
-            **options.reading(args),
-            told=told,
-        )
-    with pipeline.written("-") as file:
+    with options.reading(args, args.path) as how:
+        listed = traces(args.path, **how)
+    with written("-") as file:
         for trace in listed:
             facts = f"{plural(trace.n_spans, 'span')}, {duration(trace.length_ns)}"
             codes = "".join(f"  {code}" for code in trace.codes)
@@ -58,20 +54,13 @@ def _list(args: argparse.Namespace) -> int:
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.cli import terminal
-    from spanproof.cli.progress import progress
     from spanproof.drawing.waterfall.text import print_waterfall
-    from spanproof.report import faces as pipeline
+    from spanproof.report.picture import waterfall
 
     if args.list:
         return _list(args)
-    with progress([args.path]) as told:
-        drawing, n_traces = pipeline.waterfall(
-            args.path,
-            args.trace,
-            room=args.rows,
-            **options.reading(args),
-            told=told,
-        )
+    with options.reading(args, args.path) as how:
+        drawing, n_traces = waterfall(args.path, args.trace, room=args.rows, **how)
     console = terminal.console()
     print_waterfall(
         drawing, console, ascii_only=args.ascii or not terminal.speaks_unicode(), rows_max=args.rows

@@ -57,11 +57,10 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.topics.clocks.answer import skew
 
     form = options.output_form(args, FORMATS, args.paths)
-    with progress(args.paths) as told:
+    with options.reading(args, *args.paths) as how:
         report = skew(
             args.paths,
             model=args.model,
@@ -69,8 +68,7 @@ def run(args: argparse.Namespace) -> int:
             reference=args.reference,
             trust=args.trust,
             same_clock=args.same_clock,
-            **options.reading(args),
-            told=told,
+            **how,
         )
     options.write(args, _rendered(report, form, every=args.all), report.verdict.value)
     return report.exit_status

@@ -6,9 +6,14 @@ is one sentence, everything else stands in `evidence`.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
-from typing import Any
+from functools import reduce
+from typing import Any, Final
+
+FINDINGS_MAX: Final = 100  # listed of one code, unless all are asked for
 
 
 class Verdict(Enum):
@@ -76,3 +81,45 @@ class Judgement:
     covered: dict[str, Any] = field(default_factory=dict)
     figures: dict[str, Any] = field(default_factory=dict)
     lacking: str = ""
+
+    @staticmethod
+    def of(check: str, findings: Iterable[Finding], limit: int | None, **more: Any) -> Judgement:
+        """Of these findings: all are counted, the first `limit` of each code are kept."""
+        counts: Counter[str] = Counter()
+        kept = []
+        for finding in findings:
+            counts[finding.code] += 1
+            if limit is None or counts[finding.code] <= limit:
+                kept.append(finding)
+        return Judgement(check=check, findings=tuple(kept), counts=dict(counts), **more)
+
+    @staticmethod
+    def merged(parts: Sequence[Judgement], limit: int | None = None) -> Judgement:
+        """One check's answers about one or more parts, as one. Associative: windows can be folded.
+
+        Its counts are those of the whole if the parts keep to the check's `partition`.
+        What was covered and measured adds up; what one part lacks, the whole lacks.
+        """
+        (check,) = {part.check for part in parts}
+        reasons = (reason for part in parts for reason in part.lacking.split("; ") if reason)
+        return replace(
+            Judgement.of(check, (finding for part in parts for finding in part.findings), limit),
+            counts=reduce(_sum, (part.counts for part in parts)),
+            covered=reduce(_sum, (part.covered for part in parts)),
+            figures=reduce(_sum, (part.figures for part in parts)),
+            lacking="; ".join(dict.fromkeys(reasons)),
+        )
+
+    def within(self, rows: Sequence[int]) -> Judgement:
+        """The answer about a part, for the whole: the part's span i is `rows[i]` there."""
+        moved = (replace(f, rows=tuple(int(rows[row]) for row in f.rows)) for f in self.findings)
+        return replace(self, findings=tuple(moved))
+
+
+def _sum(a: Any, b: Any) -> Any:
+    """Whole numbers add up, tables by key; a flag must hold of both; else the first stands."""
+    if isinstance(a, dict):
+        return a | {key: _sum(a[key], value) if key in a else value for key, value in b.items()}
+    if isinstance(a, bool):
+        return a and b
+    return a + b if isinstance(a, int) else a

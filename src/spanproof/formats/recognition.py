@@ -112,8 +112,8 @@ def _json(text: bytes) -> str:
     outer = next((keys for keys in levels if keys), set())
     if any(_OTLP.match(key) for key in outer) or outer & {"batches", "trace"}:
         return "otlp-json"
-    from spanproof.formats import zipkin  # not needed, and not loaded, for OTLP
     from spanproof.formats.jaeger import reader as jaeger
+    from spanproof.formats.zipkin import reader as zipkin  # not needed, and not loaded, for OTLP
 
     if zipkin.looks_like(outer):
         return zipkin.FORMAT

@@ -1,1 +1,6 @@
-"""From paths and options to what was recorded: read, renamed, repaired, and written again."""
+"""From paths and options to one `Recording`: opened, renamed, repaired and ordered, once."""
+
+from spanproof.formats.how import Options
+from spanproof.recording.recording import Recording, Source
+
+__all__ = ["Options", "Recording", "Source"]

@@ -1,11 +1,14 @@
-"""What a caller vouches for, from the words of an option or an argument to a value."""
+"""What a caller knows that the data does not say: of clocks, and of threads."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from difflib import get_close_matches
+from typing import Final, NamedTuple
 
 from spanproof.errors import UsageError
+from spanproof.execution import Execution
 from spanproof.order.relations import Relation
 from spanproof.order.skew.answer import Model
 from spanproof.order.skew.system import TRUSTED
@@ -66,3 +69,36 @@ def _model(name: str) -> Model:
             f"did you mean {near[0]}?" if near else f"choose of {', '.join(models)}",
         )
     return models[name]
+
+
+class Threads(NamedTuple):
+    """What a caller knows of the executions, and how far they are searched.
+
+    `complete`: no thread did anything after the end of the recording. `non_reentrant`: names of
+    locks that their holder cannot take again. `exact`: events of a window that is searched whole.
+    """
+
+    complete: bool = False
+    non_reentrant: Sequence[str] = ()
+    exact: int = 0
+
+
+NOTHING_KNOWN: Final = Threads()
+
+
+def assumed(execution: Execution, threads: Threads) -> Execution:
+    """With what the caller knows of it. Raises UsageError for a lock that is not there."""
+    wanted = dict.fromkeys(threads.non_reentrant)
+    if not wanted and not threads.complete:
+        return execution
+    names = execution.locks.to_pylist()
+    row = {name: i for i, name in enumerate(names)}
+    if missing := [name for name in wanted if name not in row]:
+        near = get_close_matches(missing[0], names, n=1)
+        hint = f"did you mean {near[0]}?" if near else f"locks: {', '.join(names[:10])}"
+        raise UsageError(f"there is no lock {missing[0]!r}", hint)
+    return replace(
+        execution,
+        complete=threads.complete or execution.complete,
+        non_reentrant=execution.non_reentrant | {row[name] for name in wanted},
+    )

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+
+from spanproof.formats.readers import Reading
+from spanproof.table.facts import facts_of
+from spanproof.table.identity import Identity, identify
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -19,3 +23,30 @@ class Input:
     notes: dict[str, int] = field(default_factory=dict)  # oddity → times
     signals: dict[str, int] = field(default_factory=dict)  # "data_points", "log_records", …
     left_out: tuple[str, ...] = ()  # what --keep-going passed over, a sentence each
+
+
+def described(reading: Reading, identity: Identity | None = None) -> Input:
+    """The facts of one file's spans; `identity`: their ids, if those are resolved. O(rows)."""
+    facts = facts_of(identity or identify(reading.table))
+    return Input(
+        path=reading.path,
+        format=reading.format,
+        compression=reading.compression,
+        spans=len(reading.table),
+        traces=int(facts["traces"]),
+        bytes=reading.stored_bytes,
+        facts=facts,
+        notes=dict(sorted(reading.notes.items())),
+        signals=dict(sorted(reading.signals.items())),
+        left_out=tuple(f"{e.place}: {e.found}" if e.place else e.found for e in reading.left_out),
+    )
+
+
+def in_full(reading: Reading) -> Input:
+    """With the facts of its metrics and logs too: `spanproof info`."""
+    from spanproof.table.signal_facts import facts_of_logs, facts_of_metrics
+
+    read = described(reading)
+    of_metrics = facts_of_metrics(reading.metrics) if len(reading.metrics) else {}
+    of_logs = facts_of_logs(reading.logs) if len(reading.logs) else {}
+    return replace(read, facts={**read.facts, **of_metrics, **of_logs})

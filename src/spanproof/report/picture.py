@@ -1,34 +1,34 @@
-"""A file, a table or an order → the space-time diagram of one of its traces, as a picture."""
+"""A recording → one of its traces with its findings: a space-time diagram, or a waterfall."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import Unpack
 
 from spanproof.drawing.spacetime.diagram import SPANS_MAX, SpaceTimes
 from spanproof.drawing.spacetime.picture import Picture
 from spanproof.drawing.spacetime.svg import WIDTH_PX
+from spanproof.drawing.waterfall.bars import Drawer, SpanLines, TraceLine
+from spanproof.drawing.waterfall.model import Drawing
+from spanproof.findings import Finding
 from spanproof.findings.durations import unread
-from spanproof.order import Order
-from spanproof.recording.files import Paths
+from spanproof.recording import Options, Recording, Source
 from spanproof.report.page import along
-from spanproof.report.run import judged, one_trace
-from spanproof.table import Table
+from spanproof.report.registry import CHECKS
+from spanproof.report.run import judged, worst_first
 from spanproof.topics.speed.critical import Until, critical_rows
 
 
 def draw(
-    source: Paths | Table | Order,
+    source: Source,
     trace_id: str = "",
     *,
     axis: str | None = None,
     spans_max: int = SPANS_MAX,
     critical_path: Until | None = "root",
     width: int = WIDTH_PX,
-    keep_going: bool = False,
-    max_bytes: int | None = None,
-    log_regex: str | None = None,
-    told: Callable[[str], None] | None = None,
+    **options: Unpack[Options],
 ) -> Picture:
     """Draw a trace as a space-time diagram, its violations marked: `spanproof draw`.
 
@@ -39,10 +39,8 @@ def draw(
     on the critical path among them; the picture says what it leaves out. A notebook shows it
     as SVG, `print` as text. Raises as `check`, UsageError where no trace fits.
     """
-    drawer, findings = judged(
-        source, keep_going=keep_going, max_bytes=max_bytes, log_regex=log_regex, told=told
-    )
-    chosen, mine = one_trace(drawer, findings, trace_id)
+    drawer, findings = _judged(Recording.of(source, **options))
+    chosen, mine = _one_trace(drawer, findings, trace_id)
     identity = drawer.order.identity
     path = critical_rows(identity, chosen, until=critical_path) if critical_path else []
     diagram = SpaceTimes(drawer.order, drawer.lines).draw(
@@ -51,3 +49,42 @@ def draw(
     if drawer.n_unread:
         diagram = replace(diagram, left_out=(*diagram.left_out, unread(drawer.n_unread)))
     return Picture(diagram=diagram, n_traces=identity.n_traces, width=width)
+
+
+def traces(source: Source, **options: Unpack[Options]) -> Iterator[TraceLine]:
+    """The traces of a file, those with findings first, a line each: `spanproof show --list`."""
+    drawer, findings = _judged(Recording.of(source, **options))
+    return drawer.traces(findings)
+
+
+def waterfall(
+    source: Source, trace_id: str = "", *, room: int | None = None, **options: Unpack[Options]
+) -> tuple[Drawing, int]:
+    """One trace, chosen as in `draw`, and how many there are: `spanproof show`.
+
+    At most `room` spans of it, those that findings name among them.
+    """
+    drawer, findings = _judged(Recording.of(source, **options))
+    chosen, mine = _one_trace(drawer, findings, trace_id)
+    return drawer.draw(chosen, mine, room), drawer.order.identity.n_traces
+
+
+def _judged(recording: Recording) -> tuple[Drawer, list[Finding]]:
+    """What draws its traces, and every finding about spans, the worst first."""
+    recording = recording.in_spans
+    checks = [n for n, row in CHECKS.items() if row.signal == "traces" and row.concerns(recording)]
+    findings = [finding for finding in worst_first(judged(recording, checks, None)) if finding.rows]
+    return Drawer(recording.order, SpanLines(recording.order), len(recording.left_out)), findings
+
+
+def _one_trace(
+    drawer: Drawer, findings: Sequence[Finding], trace_id: str
+) -> tuple[int, list[Finding]]:
+    """(the number of the trace that is asked for, the findings in it).
+
+    That whose id begins with the text; without one, that of the first finding, else the first.
+    """
+    trace = drawer.order.identity.trace
+    worst = None if trace_id or not findings else int(trace[findings[0].rows[0]])
+    chosen = drawer.find(trace_id) if worst is None else worst
+    return chosen, [f for f in findings if any(trace[row] == chosen for row in f.rows)]

@@ -52,7 +52,7 @@ def size(text: str) -> tuple[int, int]:
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.cli.progress import progress
-    from spanproof.report import faces as pipeline
+    from spanproof.recording.output import written
     from spanproof.topics.machines.deciders import report
     from spanproof.topics.machines.deciders.census import take
 
@@ -60,6 +60,6 @@ def run(args: argparse.Namespace) -> int:
     n_states, n_symbols = args.size
     with progress([], search=True) as told:
         census = take(n_states, n_symbols, args.max_steps, told)
-    with pipeline.written(args.output) as file:
+    with written(args.output) as file:
         file.write((report.text if form == "text" else report.json)(census).encode())
     return 3 if census.undecided else 0

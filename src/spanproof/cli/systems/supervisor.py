@@ -37,11 +37,10 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.recording.output import refuse_inputs
-    from spanproof.report import faces as pipeline
+    from spanproof.recording.output import refuse_inputs, written
     from spanproof.topics.messages.actor.scenarios import supervise
 
     refuse_inputs(args.output, args.path)
-    with pipeline.written(args.output) as file:
+    with written(args.output) as file:
         file.writelines(supervise(args.path))
     return 0

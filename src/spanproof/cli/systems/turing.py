@@ -115,7 +115,7 @@ def _complexity(args: argparse.Namespace) -> int:
 
 def _accelerated(args: argparse.Namespace) -> int:
     from spanproof.errors import UsageError
-    from spanproof.report import faces as pipeline
+    from spanproof.recording.output import written
     from spanproof.topics.machines.turing import report
     from spanproof.topics.machines.turing.acceleration import accelerate
     from spanproof.topics.machines.turing.answer import machines
@@ -124,7 +124,7 @@ def _accelerated(args: argparse.Namespace) -> int:
         raise UsageError("--accelerate sees no configurations", "leave it out for traces, pictures")
     form = options.output_form(args, FORMATS[:2], _files(args))
     undecided = False
-    with pipeline.written(args.output) as file:
+    with written(args.output) as file:
         for source in args.machines:
             for name, machine in machines(source):
                 word = machine.read(args.input)
@@ -149,7 +149,7 @@ def run(args: argparse.Namespace) -> int:
     from itertools import chain, islice
 
     from spanproof.cli.progress import progress
-    from spanproof.report import faces as pipeline
+    from spanproof.recording.output import written
     from spanproof.topics.machines.turing import report
     from spanproof.topics.machines.turing.answer import answers, keep_traces, traced
     from spanproof.topics.machines.turing.pictures import diagram, picture
@@ -159,7 +159,7 @@ def run(args: argparse.Namespace) -> int:
     pictures = [diagram(args.diagram)] if args.diagram else []
     pictures += [picture(args.picture)] if args.picture else []
     undecided, traces = False, []
-    with progress([], search=True) as told, pipeline.written(args.output) as file:
+    with progress([], search=True) as told, written(args.output) as file:
         found = answers(args.machines, tape=args.input, max_steps=args.max_steps, told=told)
         first = list(islice(found, 2))
         one = form == "text" and len(first) == 1

@@ -56,7 +56,7 @@ def run(args: argparse.Namespace) -> int:
     from pathlib import Path
 
     from spanproof.cli.progress import progress
-    from spanproof.report import faces as pipeline
+    from spanproof.recording.output import written
     from spanproof.topics.machines.turing import Result
     from spanproof.topics.machines.turing.answer import keep_traces
     from spanproof.topics.machines.universal import report
@@ -69,7 +69,7 @@ def run(args: argparse.Namespace) -> int:
         options.write(args, "".join(lines))
         return 0
     status, traces = 0, []
-    with progress([], search=True) as told, pipeline.written(args.output) as file:
+    with progress([], search=True) as told, written(args.output) as file:
         found = simulated(args.machines, tape=args.input, max_steps=args.max_steps, told=told)
         first = list(islice(found, 2))
         one = form == "text" and len(first) == 1

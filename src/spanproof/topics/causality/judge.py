@@ -14,18 +14,18 @@ from spanproof.findings.durations import plural
 from spanproof.order import Order
 from spanproof.order.names import Names, covered
 from spanproof.order.pairs import reversed_pairs
+from spanproof.recording import Recording
 from spanproof.topics.causality.cycles import cycle_findings
 from spanproof.topics.causality.reversals import reversal_findings
 from spanproof.topics.causality.stale_clocks import clock_findings, unread
 
-__all__ = ["judge"]
 
-
-def judge(order: Order, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Reversed edges, cycles, stale clocks; at most `limit` findings a code, all of them counted.
 
     O(spans · log spans + links); `causality.reversed_pairs` within its own budget.
     """
+    order = recording.order
     names = Names(order.table)
     reversals, n_reversed = reversal_findings(order, names, limit)
     cycles, n_cycles = cycle_findings(order, names, limit)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from typing import Final, Literal
+from collections.abc import Iterable
+from typing import Final, Literal, Unpack
 
 from spanproof.errors import UsageError
 from spanproof.findings import Verdict
@@ -11,14 +11,11 @@ from spanproof.findings.durations import unread
 from spanproof.order.names import Names
 from spanproof.order.skew import Model, Skew, solve
 from spanproof.order.vouched import Vouched
+from spanproof.recording import Options, Recording, Source
 from spanproof.recording.assumptions import Groups, vouched_for
-from spanproof.recording.files import Paths
-from spanproof.recording.rules import normalised
-from spanproof.recording.tables import table_of
-from spanproof.table import Table
-from spanproof.table.identity import identify
 from spanproof.topics.clocks.evidence import cycle_data, step_data
-from spanproof.topics.clocks.judge import Telling, unjudged
+from spanproof.topics.clocks.findings import Telling
+from spanproof.topics.clocks.judge import unjudged
 from spanproof.topics.clocks.report import Said, SkewReport
 
 FINDINGS_MAX: Final = 10  # of one code, in sentences
@@ -26,17 +23,14 @@ _VIOLATIONS: Final = ("parent_start", "sync_end", "link_start")  # a link's end 
 
 
 def skew(
-    source: Paths | Table,
+    source: Source,
     *,
     model: Literal["constant", "drift"] = "constant",
     resolution: Literal["auto", "off"] = "auto",
     reference: str | None = None,
     trust: str | Iterable[str] = (),
     same_clock: Groups = (),
-    keep_going: bool = False,
-    max_bytes: int | None = None,
-    log_regex: str | None = None,
-    told: Callable[[str], None] | None = None,
+    **options: Unpack[Options],
 ) -> SkewReport:
     """Which clocks can have timed the spans of files, directories and globs, or of a table.
 
@@ -48,12 +42,9 @@ def skew(
     vouched = vouched_for(trust, same_clock, model)
     if resolution not in {"auto", "off"}:
         raise UsageError(f"there is no resolution {resolution!r}", "choose of auto, off")
-    table, n_unread = table_of(
-        source, keep_going=keep_going, max_bytes=max_bytes, log_regex=log_regex, told=told
-    )
-    if told:
-        told(f"reconciling the clocks of {len(table):,} spans")
-    identity, _touched = normalised(identify(table))
+    recording = Recording.of(source, **options).in_spans
+    recording.how.progress(f"reconciling the clocks of {len(recording.spans):,} spans")
+    identity, vouched = recording.identity, recording.assuming(vouched).vouched
     found = solve(
         identity,
         model=Model.DRIFT if vouched.drifting else Model.CONSTANT,
@@ -62,7 +53,7 @@ def skew(
         same_clock=vouched.same_clock,
         trust=vouched.trust,
     )
-    lacking = unread(n_unread) if n_unread else ""
+    lacking = unread(len(recording.left_out)) if recording.left_out else ""
     return report_of(found, Names(identity.table), vouched, lacking)
 
 

@@ -15,19 +15,19 @@ from spanproof.findings.durations import plural
 from spanproof.order import Order
 from spanproof.order.names import Names
 from spanproof.order.skew import Model, Skew, solve
+from spanproof.recording import Recording
 from spanproof.topics.clocks.evidence import missing
 from spanproof.topics.clocks.findings import Telling
 
-__all__ = ["Telling", "judge", "unjudged"]
 
-
-def judge(order: Order, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `skew`; at most `limit` findings each, all counted.
 
     By constant offsets, unless the order's caller says that clocks drift; what else is vouched
     for makes assumed edges definite and clocks one.
     O(spans + links) and a sort; for d clocks with e pairs that talk O(d · e) at worst.
     """
+    order = recording.order
     try:
         return _judged(order, limit)
     except LimitError as error:  # of clocks, whose number no other check minds

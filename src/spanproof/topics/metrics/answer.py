@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from fnmatch import fnmatchcase
+from typing import Unpack
 
 from spanproof.errors import NotATraceError, UsageError
 from spanproof.findings.durations import unread
 from spanproof.findings.printable import printable
-from spanproof.recording.files import Paths, read_files
-from spanproof.table.metrics import Metrics
+from spanproof.recording import Options, Recording, Source
 from spanproof.topics.metrics.judge import judge
 from spanproof.topics.metrics.report import MetricsReport
 from spanproof.topics.metrics.summaries import QUANTILES, STEPS_MAX, summaries
@@ -19,16 +19,14 @@ SHOWN = 3  # names, where none is the one asked for
 
 
 def metric_report(
-    source: Paths | Metrics,
+    source: Source,
     *,
     by: Sequence[str] | None = (),
     names: Sequence[str] = (),
     quantiles: Sequence[float] = QUANTILES,
-    keep_going: bool = False,
-    max_bytes: int | None = None,
     steps_max: int = STEPS_MAX,
     traces: str | None = None,
-    told: Callable[[str], None] | None = None,
+    **options: Unpack[Options],
 ) -> MetricsReport:
     """What the metrics of files, directories and globs say, or those of a table.
 
@@ -38,14 +36,8 @@ def metric_report(
     `traces`: a file for how long numbers take to aggregate, with and without vector instructions.
     Raises TraceError as `check`, and where there are no metrics.
     """
-    lacking = ""
-    if isinstance(source, Metrics):
-        metrics = source
-    else:
-        readings = read_files(source, keep_going=keep_going, max_bytes=max_bytes)
-        metrics = Metrics.concat(reading.metrics for reading in readings)
-        if n := sum(len(reading.left_out) for reading in readings):
-            lacking = unread(n)
+    recording = Recording.of(source, **options)
+    metrics = recording.metrics
     if not metrics.n_points:
         raise NotATraceError(
             "there are no metric points", "", "spanproof info FILE says what a file holds"
@@ -54,10 +46,9 @@ def metric_report(
         from spanproof.topics.metrics.aggregations import record_aggregations
 
         record_aggregations(metrics, traces, only=names)
-    if told:
-        told(f"aggregating {metrics.n_points:,} points")
+    recording.how.progress(f"aggregating {metrics.n_points:,} points")
     rows, over = summaries(metrics, by=by, quantiles=quantiles, steps_max=steps_max)
-    judgement = judge(metrics, limit=FINDINGS_MAX)
+    judgement = judge(recording, limit=FINDINGS_MAX)
     wanted = [row for row in rows if not names or any(fnmatchcase(row.name, n) for n in names)]
     if rows and not wanted:
         known = sorted({row.name for row in rows})
@@ -79,5 +70,5 @@ def metric_report(
         metrics=tuple(wanted),
         findings=tuple(findings),
         findings_left_out=0 if names else sum(judgement.counts.values()) - len(findings),
-        lacking=lacking,
+        lacking=unread(len(recording.left_out)) if recording.left_out else "",
     )

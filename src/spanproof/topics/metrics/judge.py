@@ -16,13 +16,12 @@ import numpy as np
 
 from spanproof.findings import CODES, Finding, Judgement
 from spanproof.findings.durations import count, duration, plural
+from spanproof.recording import Recording
 from spanproof.table.metrics import Metrics
 from spanproof.topics.metrics.distributions import Histograms
 from spanproof.topics.metrics.labels import Labels
 from spanproof.topics.metrics.streams import Stream, streams
 from spanproof.vocabulary.metrics import Temporality
-
-__all__ = ["judge"]
 
 _COUNTED_TWICE: Final = "metric.counted_twice"
 _TWO_WRITERS: Final = "metric.two_writers"
@@ -30,8 +29,9 @@ _SILENT_RESET: Final = "metric.silent_reset"
 _MISCOUNTED: Final = "metric.miscounted"
 
 
-def judge(metrics: Metrics, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """A finding for each series and code, with the first two points; at most `limit` a code."""
+    metrics = recording.metrics
     labels = Labels(metrics)
     findings: list[Finding] = []
     counts: Counter[str] = Counter()

@@ -5,14 +5,14 @@ Decides which levels a verdict is about where nobody says: the strongest that th
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from difflib import get_close_matches
-from typing import Any, Final
+from typing import Any, Final, Unpack
 
 from spanproof.errors import UsageError
+from spanproof.formats.how import How
 from spanproof.history import NEVER, History, Transactions
-from spanproof.recording.files import Paths
-from spanproof.table import Table
+from spanproof.recording import Options, Recording, Source
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.levels import levels_of
 from spanproof.topics.stores.report.model import Judged
@@ -27,7 +27,7 @@ _STRONGEST: Final = {  # lattice: with real time, and where there are sessions a
 
 
 def consistency(
-    source: Paths | Table | History | Transactions,
+    source: Source | History | Transactions,
     *,
     kind: str | None = None,
     initial: Any = ...,
@@ -37,9 +37,7 @@ def consistency(
     complete: bool | None = None,
     settling: int | None = None,
     budget: Budget | None = None,
-    keep_going: bool = False,
-    max_bytes: int | None = None,
-    told: Callable[[str], None] | None = None,
+    **options: Unpack[Options],
 ) -> tuple[Judged, ...]:
     """What histories allow their clients to rely on: `spanproof consistency`.
 
@@ -55,6 +53,7 @@ def consistency(
     """
     if kind is not None:
         _expect_known(kind)
+    how = source.how if isinstance(source, Recording) else How(**options)
     found, passed = [], list[str]()
     for each in histories_in(
         source,
@@ -63,15 +62,13 @@ def consistency(
         mapping=mapping,
         complete=complete,
         settling=settling,
-        keep_going=keep_going,
-        max_bytes=max_bytes,
+        **options,
     ):
         name = each.id or each.path
         if ids and name not in ids:
             passed.append(name)
             continue
-        if told is not None:
-            told(f"judging {name}")
+        how.progress(f"judging {name}")
         answers = each.decide(levels, budget)
         found.append(
             Judged(

@@ -9,7 +9,6 @@ vocabulary/consistency.py.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
@@ -17,9 +16,8 @@ from spanproof.errors import TraceError
 from spanproof.findings import CODES, Finding, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.history import History, Transactions, operation, transaction
-from spanproof.history.recorded import Mapping, Recorded, histories
-from spanproof.history.recorded.accesses import accesses
-from spanproof.order import Order
+from spanproof.history.recorded import Recorded
+from spanproof.recording import Recording
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.lattice import strongest
 from spanproof.topics.stores.levels import levels_of, no_level
@@ -49,27 +47,24 @@ _SHOWN: Final = 20
 _NOUN: Final = {History: "operation", Transactions: "transaction"}
 
 
-def judge(order: Order, *, limit: int | None = None, mappings: Sequence[Mapping] = ()) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `consistency`, a finding for each history and code; at most `limit` of each.
 
     Histories are those that the mappings describe, else what the spans say of themselves, and
     accesses of shared variables. A promised level costs what its judge does; any other at most
     half a million steps.
     """
-    timing = Timing(order.identity, order.vouched)
+    timing = Timing(recording)
     try:
-        found = histories(order.identity, mappings, coarse_ns=timing.coarse_ns)
+        found = recording.histories
     except TraceError as error:  # of an object that nobody knows, which no other check minds
         return Judgement(
             check=NAME,
-            covered={"spans": len(order.table)},
+            covered={"spans": len(recording.spans)},
             lacking=f"{error.found} ({error.hint})",
         )
-    if (shared := accesses(order.identity)) is not None:
-        found.append(shared)
     findings: list[Finding] = []
-    counts: Counter[str] = Counter()
-    levels, lacking = {}, _nothing(found, len(order.table))
+    levels, lacking = {}, _nothing(found, len(recording.spans))
     for recorded in found:
         if not len(recorded.history):
             continue
@@ -85,16 +80,13 @@ def judge(order: Order, *, limit: int | None = None, mappings: Sequence[Mapping]
             for answer in promised
             if answer.verdict is Verdict.UNKNOWN
         ]
-        for finding in (*_mapping(recorded), *_violations(recorded, answers)):
-            counts[finding.code] += 1
-            if limit is None or counts[finding.code] <= limit:
-                findings.append(finding)
-    return Judgement(
-        check=NAME,
-        findings=tuple(findings),
-        counts=dict(counts),
+        findings += (*_mapping(recorded), *_violations(recorded, answers))
+    return Judgement.of(
+        NAME,
+        findings,
+        limit,
         covered={
-            "spans": len(order.table),
+            "spans": len(recording.spans),
             "histories": len(found),
             "operations": sum(len(recorded.history) for recorded in found),
         },

@@ -19,10 +19,8 @@ from spanproof.history import History, Transactions
 from spanproof.history.operations import Codes, Rows
 from spanproof.history.recorded import Recorded
 from spanproof.order.clocks import clock_domains
-from spanproof.order.resolution import resolution_ns
 from spanproof.order.skew import Skew, solve
-from spanproof.order.vouched import NOTHING, Vouched
-from spanproof.table.identity import Identity
+from spanproof.recording import Recording
 from spanproof.topics.stores.decision import Answer, Budget, unknown
 from spanproof.topics.stores.levels import decide
 from spanproof.topics.stores.real_time import Clocks, decide_timed
@@ -31,14 +29,15 @@ from spanproof.topics.stores.real_time import Clocks, decide_timed
 class Timing:
     """The clocks of one trace; how they differ is worked out when it is first asked for."""
 
-    def __init__(self, identity: Identity, vouched: Vouched = NOTHING) -> None:
-        self._identity, self._vouched = identity, vouched
+    def __init__(self, recording: Recording) -> None:
+        self._identity, self._vouched = recording.identity, recording.vouched
+        self._coarse_ns = recording.resolution_ns
 
     def clocks(self, recorded: Recorded) -> Clocks:
         """Those of a history's operations, as far as its mapping trusts them."""
         history = recorded.history
         domain, names = self._domains
-        late_ns = self.coarse_ns[history.row] - 1 if history.row.size else 0
+        late_ns = self._coarse_ns[history.row] - 1 if history.row.size else 0
         of = domain[history.row] if history.row.size else np.zeros(len(history), np.int32)
         if recorded.clock == "trust" or np.unique(of).size < 2:
             return Clocks(of=np.zeros_like(of), widen_ns=recorded.widen_ns, late_ns=late_ns)
@@ -59,11 +58,6 @@ class Timing:
             widen_ns=recorded.widen_ns,
             late_ns=late_ns,
         )
-
-    @cached_property
-    def coarse_ns(self) -> Rows:
-        """int64[spans]: how coarse the times of each are."""
-        return resolution_ns(self._identity)
 
     @cached_property
     def _domains(self) -> tuple[Codes, list[str]]:

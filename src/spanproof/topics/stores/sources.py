@@ -6,11 +6,11 @@ Decides which of the two a file is, and says how spans became operations.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Unpack
 
 import numpy as np
 
@@ -23,12 +23,9 @@ from spanproof.history.operations import Rows
 from spanproof.history.recorded import Mapping, Recorded, histories
 from spanproof.history.recorded.sessions import overlaps
 from spanproof.order.names import Names
+from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import Paths, expand
 from spanproof.recording.history_mappings import read_mappings
-from spanproof.recording.rules import normalised
-from spanproof.recording.tables import table_of
-from spanproof.table import Table
-from spanproof.table.identity import identify
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.real_time import aligned
 from spanproof.topics.stores.recorded import Timing, decide_read, decide_recorded
@@ -65,15 +62,14 @@ class Found(NamedTuple):
 
 
 def histories_in(
-    source: Paths | Table | History | Transactions,
+    source: Source | History | Transactions,
     *,
     kind: str | None = None,
     initial: Any = ...,
     mapping: str | None = None,
     complete: bool | None = None,
     settling: int | None = None,
-    keep_going: bool = False,
-    max_bytes: int | None = None,
+    **options: Unpack[Options],
 ) -> Iterator[Found]:
     """Every history of the files, or of a trace in memory; or the one that is given.
 
@@ -91,10 +87,15 @@ def histories_in(
     if mapping and not mappings:
         raise UsageError(f"{mapping} describes no history", "it begins with [history.NAME]")
     mappings = [_changed(each, kind, initial) for each in mappings]
-    if isinstance(source, Table):
-        yield from _recorded("table", (source, 0), mappings, initial, known)
+    if not isinstance(source, str | os.PathLike | Iterable):
+        recording = Recording.of(source, **options).in_spans
+        if not mappings:
+            mappings = source.mappings if isinstance(source, Recording) else read_mappings()
+        path = ", ".join(read.path for read in recording.inputs)
+        yield from _recorded(path, recording, mappings, initial, known)
         return
     traces: dict[str, NotATraceError | None] = {}
+    max_bytes = options.get("max_bytes")
     with pipes_kept():  # what is no history is read once more, as a trace
         for name in _named(source):
             traces[name] = None
@@ -106,9 +107,9 @@ def histories_in(
                     continue
                 del traces[name]
                 yield from (_found(name, id_, known.of(history)) for id_, history in found)
-        read = _trace(traces, max_bytes, keep_going=keep_going) if traces else None
+        read = _trace(traces, options) if traces else None
     if read:
-        yield from _recorded(", ".join(traces), read, mappings, initial, known)
+        yield from _recorded(", ".join(traces), read, mappings or read_mappings(), initial, known)
 
 
 def _named(source: Paths) -> Iterator[str]:
@@ -117,13 +118,11 @@ def _named(source: Paths) -> Iterator[str]:
         yield from [os.fspath(path)] if Path(path).is_dir() else expand(path)
 
 
-def _trace(
-    files: dict[str, NotATraceError | None], max_bytes: int | None, *, keep_going: bool
-) -> tuple[Table, int]:
-    """(the files as one trace, how many parts could not be read): an exporter may have begun a new
+def _trace(files: dict[str, NotATraceError | None], options: Options) -> Recording:
+    """The files as one trace, read now: an exporter may have begun a new
     file at any time. Where one is no trace either, what was said of it as a history is told."""
     try:
-        return table_of(list(files), keep_going=keep_going, max_bytes=max_bytes)
+        return Recording.of(list(files), **options).in_spans
     except NotATraceError as error:
         raise files.get(error.path) or error from None
 
@@ -165,16 +164,14 @@ def _changed(mapping: Mapping, kind: str | None, initial: Any) -> Mapping:
 
 
 def _recorded(
-    path: str, read: tuple[Table, int], mappings: list[Mapping], initial: Any, known: _Known
+    path: str, recording: Recording, mappings: list[Mapping], initial: Any, known: _Known
 ) -> Iterator[Found]:
-    """The histories of a trace, of which so many parts could not be read."""
-    table, n_unread = read
+    """The histories of a trace."""
+    n_unread = len(recording.left_out)
     unread = (f"{plural(n_unread, 'part')} of the traces could not be read",) * bool(n_unread)
-    identity = normalised(identify(table))[0]
-    timing, names = Timing(identity), Names(identity.table)
-    found = histories(
-        identity, mappings or read_mappings(), initial=initial, coarse_ns=timing.coarse_ns
-    )
+    identity = recording.identity
+    timing, names = Timing(recording), Names(identity.table)
+    found = histories(identity, mappings, initial=initial, coarse_ns=recording.resolution_ns)
     if not found:
         raise UsageError(f"{path}: no span says what was asked of what", _HINT)
     for recorded in found:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Final
+from collections.abc import Iterable, Sequence
+from os import PathLike
+from typing import Final, Unpack
 
 import numpy as np
 
@@ -15,11 +16,8 @@ from spanproof.order.comparison import PAIRS_MAX, Change, Comparison, compare
 from spanproof.order.names import Names
 from spanproof.order.order import CAUSAL, EVERY, Rows
 from spanproof.order.tree import reading_order
-from spanproof.recording.files import Paths as Inputs
-from spanproof.recording.rules import normalised
-from spanproof.recording.tables import table_of
-from spanproof.table import Table
-from spanproof.table.identity import MISSING, Identity, identify
+from spanproof.recording import Options, Recording, Source
+from spanproof.table.identity import MISSING, Identity
 from spanproof.topics.causality.diff.report import (
     DIFFERENT,
     SAME,
@@ -36,18 +34,15 @@ TRACES_MAX: Final = 1_000  # that are compared at once
 
 
 def diff(
-    a: Inputs | Table,
-    b: Inputs | Table,
+    a: Source,
+    b: Source,
     *,
     trace: str = "",
     trace_b: str = "",
     match: str = "auto",
     causal: bool = False,
     every: bool = False,
-    keep_going: bool = False,
-    max_bytes: int | None = None,
-    log_regex: str | None = None,
-    told: Callable[[str], None] | None = None,
+    **options: Unpack[Options],
 ) -> DiffReport:
     """What differs between the orders of two traces: vanished, appeared, moved, reordered spans.
 
@@ -61,15 +56,12 @@ def diff(
         raise UsageError("standard input can be one of the two only", "name a file")
     sides, left_out = [], 0
     for source in (a, b):
-        table, n_unread = table_of(
-            source, keep_going=keep_going, max_bytes=max_bytes, log_regex=log_regex, told=told
-        )
-        left_out += n_unread
-        sides.append(_Traces(normalised(identify(table))[0], _name(source)))
+        recording = Recording.of(source, **options).in_spans
+        left_out += len(recording.left_out)
+        sides.append(_Traces(recording.identity, _name(recording.source)))
     one, two = sides
     pairs, only_a, only_b = _chosen(one, two, trace, trace_b)
-    if told:
-        told(f"comparing {plural(len(pairs), 'trace')}")
+    recording.how.progress(f"comparing {plural(len(pairs), 'trace')}")
     limit = None if every else PAIRS_MAX
     relations = CAUSAL if causal else EVERY
     return DiffReport(
@@ -88,8 +80,8 @@ def diff(
     )
 
 
-def _name(source: Inputs | Table) -> str:
-    if isinstance(source, Table):
+def _name(source: Source) -> str:
+    if not isinstance(source, str | PathLike | Iterable):
         return "a table"
     paths = [source] if isinstance(source, str) or not isinstance(source, Sequence) else source
     return ", ".join(map(str, paths))

@@ -13,20 +13,18 @@ from __future__ import annotations
 import numpy as np
 
 from spanproof.findings import Judgement
-from spanproof.order import Order
-from spanproof.table.logs import Logs
+from spanproof.recording import Recording
 from spanproof.topics.causality.logs.records import Records, records_of
 from spanproof.topics.causality.logs.sentences import Telling
 
-__all__ = ["judge"]
 
-
-def judge(order: Order, logs: Logs, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `log`; at most `limit` findings each, all of them counted.
 
     A finding of `out_of_order` or `same_time` is about a batch, and names its first records.
     O(spans + records · log records).
     """
+    order, logs = recording.order, recording.logs
     records = records_of(order, logs)
     telling = Telling(order, logs, records)
     early = np.flatnonzero(records.early_ns > 0)

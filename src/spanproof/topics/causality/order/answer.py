@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Final
+from typing import Final, Unpack
 
 import numpy as np
 
@@ -22,12 +22,8 @@ from spanproof.order.names import Names
 from spanproof.order.points import END, EVENT
 from spanproof.order.processes import processes_of
 from spanproof.order.relations import EDGE_KINDS, Relation
-from spanproof.recording.files import Paths
-from spanproof.recording.rules import normalised
+from spanproof.recording import Options, Recording, Source
 from spanproof.recording.selection import alone, only
-from spanproof.recording.tables import table_of
-from spanproof.table import Table
-from spanproof.table.identity import identify
 from spanproof.topics.causality.order.report import (
     Because,
     Cone,
@@ -45,17 +41,14 @@ _KINDS: Final = {"definite": CERTAIN, "usual": USUAL}
 
 
 def causal_order(
-    source: Paths | Table,
+    source: Source,
     *,
     edges: str | Iterable[str] = "usual",
     trace: str = "",
     span: str = "",
     why: tuple[str, str] | None = None,
     draw: bool = False,
-    keep_going: bool = False,
-    max_bytes: int | None = None,
-    log_regex: str | None = None,
-    told: Callable[[str], None] | None = None,
+    **options: Unpack[Options],
 ) -> OrderReport:
     """The order of the starts, ends and events of each trace: `spanproof order`.
 
@@ -65,17 +58,14 @@ def causal_order(
     diagram needs. Raises UsageError and TraceError as `check`.
     """
     relations = _relations(edges)
-    table, n_unread = table_of(
-        source, keep_going=keep_going, max_bytes=max_bytes, log_regex=log_regex, told=told
-    )
-    identity = normalised(identify(table))[0]
+    recording = Recording.of(source, **options).in_spans
+    identity = recording.identity
     if trace:
         identity = alone(identity, trace)
-    if told:
-        told(f"ordering {len(identity.table):,} spans")
+    recording.how.progress(f"ordering {len(identity.table):,} spans")
     order = build_events(identity, relations=relations)
     report = _Report(order, Names(identity.table)).report(span, why, draw=draw)
-    return replace(report, left_out={**report.left_out, "unread": n_unread})
+    return replace(report, left_out={**report.left_out, "unread": len(recording.left_out)})
 
 
 def _relations(edges: str | Iterable[str]) -> Collection[Relation]:

@@ -11,16 +11,16 @@ from collections.abc import Iterator
 from spanproof.findings import CODES, Finding, Judgement
 from spanproof.order import Order
 from spanproof.order.names import Names, covered
+from spanproof.recording import Recording
 from spanproof.topics.causality.structure import shapes
 
-__all__ = ["judge"]
 
-
-def judge(order: Order, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `structure`; at most `limit` findings each, all of them counted.
 
     O(spans · log spans).
     """
+    order = recording.order
     names = Names(order.table)
     findings: list[Finding] = []
     counts: dict[str, int] = {}

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from random import Random
 
 from spanproof.order import build
+from spanproof.recording import Recording
 from spanproof.table import Table
 from spanproof.topics.machines.pram import Model, Program, play
 from spanproof.topics.machines.pram.judge import judge
@@ -59,7 +60,7 @@ def played(
 def _told(table: Table, program: Program, given: list[int], answers: list[list[int]]) -> Played:
     """What a trace says of the program, beside its input and its answers."""
     order = build(table)
-    judgement = judge(order)
+    judgement = judge(Recording(order))
     [(run, measures)] = measured(runs_of(order))
     found = [f for f in judgement.findings if f.code == "pram.conflict"]
     forbidden = {(f.evidence["step"], f.evidence["cell"]) for f in found}

@@ -7,38 +7,25 @@ and its processors. O(accesses). Source: Fortune & Wyllie 1978; JáJá 1992, §1
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from itertools import islice
+from itertools import chain
 from typing import Any
 
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
-from spanproof.order import Order
+from spanproof.recording import Recording
 from spanproof.topics.machines.pram import sentences as telling
 from spanproof.topics.machines.pram.measures import measured
 from spanproof.topics.machines.pram.memory import MODELS, conflicts, impossible
 from spanproof.topics.machines.pram.runs import Run, runs_of
 
-__all__ = ["judge"]
 
-
-def judge(order: Order, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Both codes of `pram`; at most `limit` findings each, all of them counted."""
-    runs = runs_of(order)
-    findings: list[Finding] = []
-    counts: dict[str, int] = {}
-    for code, found in (
-        ("pram.conflict", _conflicts(runs)),
-        ("pram.value", _impossible(runs)),
-    ):
-        told = list(islice(found, limit))
-        n = len(told) + sum(1 for _ in found)
-        findings += told
-        if n:
-            counts[code] = n
-    return Judgement(
-        check="pram",
-        findings=tuple(findings),
-        counts=counts,
+    runs = runs_of(recording.order)
+    return Judgement.of(
+        "pram",
+        chain(_conflicts(runs), _impossible(runs)),
+        limit,
         covered={"spans": len(runs) + sum(run.work for run in runs), "runs": len(runs)},
         figures=_figures(runs),
         lacking=_lacking(runs),

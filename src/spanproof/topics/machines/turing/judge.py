@@ -11,30 +11,22 @@ from itertools import chain
 
 from spanproof.findings import CODES, Finding, Judgement
 from spanproof.findings.durations import plural
-from spanproof.order import Order
+from spanproof.recording import Recording
 from spanproof.topics.machines.turing.runs import TracedRun, runs_of
 from spanproof.topics.machines.turing.steps import Fault, faults, wrong_end
 
-__all__ = ["judge"]
 
-
-def judge(order: Order, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `turing`; at most `limit` findings each, all of them counted.
 
     O(spans log spans + cells recorded).
     """
-    runs = runs_of(order)
-    findings: list[Finding] = []
-    counts: dict[str, int] = {}
-    for run in runs:
-        for fault in chain(faults(run), wrong_end(run)):
-            counts[fault.code] = counts.get(fault.code, 0) + 1
-            if limit is None or counts[fault.code] <= limit:
-                findings.append(_finding(fault))
-    return Judgement(
-        check="turing",
-        findings=tuple(findings),
-        counts=counts,
+    runs = runs_of(recording.order)
+    found = (fault for run in runs for fault in chain(faults(run), wrong_end(run)))
+    return Judgement.of(
+        "turing",
+        map(_finding, found),
+        limit,
         covered={
             "spans": sum(run.n_configurations for run in runs),
             "transitions": sum(1 for run in runs for _pair in run.pairs()),

@@ -10,35 +10,27 @@ Source: Erlang/OTP, supervisor; Agha 1986; Sen 1968.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import islice
 
 from spanproof.findings import CODES, Finding, Judgement
 from spanproof.order import Order
+from spanproof.recording import Recording
 from spanproof.topics.messages.actor import asks, mailboxes, supervision
 from spanproof.topics.messages.actor.decisions import Decisions
 from spanproof.topics.messages.actor.recorded import Recorded
 from spanproof.topics.messages.actor.shape import Told
 from spanproof.vocabulary import concurrency as names
 
-__all__ = ["judge"]
 
-
-def judge(order: Order, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `actor`; at most `limit` findings each, all of them counted."""
+    order = recording.order
     recorded = Recorded(order)
-    found: list[Finding] = []
-    counts: dict[str, int] = {}
-    for code, shape in _every(order, recorded):
-        findings = [_finding(code, told) for told in islice(shape, limit)]
-        n_found = len(findings) + sum(1 for _told in shape)
-        if n_found:
-            counts[code] = n_found
-        found += findings
+    findings = (_finding(code, told) for code, shape in _every(order, recorded) for told in shape)
     handled, lost = recorded.handles.size, recorded.has(names.RESULT, names.DEAD_LETTER).sum()
-    return Judgement(
-        check="actor",
-        findings=tuple(found),
-        counts=counts,
+    return Judgement.of(
+        "actor",
+        findings,
+        limit,
         covered={
             "spans": len(recorded),
             "events": len(order.table.events),

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 from spanproof.findings import CODES, Finding, Judgement
 from spanproof.findings.durations import plural
-from spanproof.order import Order
+from spanproof.recording import Recording
 from spanproof.topics.messages.channel.delivery import duplicate, reordered, use_after_close
 from spanproof.topics.messages.channel.fate import Fate, ended, lost
 from spanproof.topics.messages.channel.flow import growing, starved_branch
@@ -21,12 +21,10 @@ from spanproof.topics.messages.channel.shape import Shape
 from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.channel.waits import Waits, abandoned, stalled
 
-__all__ = ["judge"]
 
-
-def judge(order: Order, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `channel`; at most `limit` findings each, all of them counted."""
-    traffic = Traffic(order)
+    traffic = Traffic(recording.order)
     if not len(traffic):
         return Judgement(
             check="channel",

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from difflib import get_close_matches
-from typing import Final
+from typing import Final, Unpack
 
 import numpy as np
 
@@ -14,12 +14,9 @@ from spanproof.errors import LimitError, UsageError
 from spanproof.order.names import Names
 from spanproof.order.skew import solve
 from spanproof.order.vouched import NOTHING
+from spanproof.recording import Options, Recording, Source
 from spanproof.recording.correction import without_skew
-from spanproof.recording.files import Paths as Inputs
-from spanproof.recording.rules import normalised
 from spanproof.recording.selection import alone
-from spanproof.recording.tables import table_of
-from spanproof.table import Table
 from spanproof.table.identity import Identity, Mask, Rows, identify
 from spanproof.topics.speed.critical.calls import Nanoseconds, calls_of
 from spanproof.topics.speed.critical.paths import Paths, Until, critical_paths
@@ -42,17 +39,14 @@ _ASKED: Final = re.compile(r"(?P<name>.+)=\s*(?P<percent>\d+(?:\.\d+)?)\s*%", re
 
 
 def critical_path(
-    source: Inputs | Table,
+    source: Source,
     *,
     trace: str = "",
     until: Until = "root",
     across: bool = False,
     what_if: str | Iterable[str] = (),
     correct_skew: bool = False,
-    keep_going: bool = False,
-    max_bytes: int | None = None,
-    log_regex: str | None = None,
-    told: Callable[[str], None] | None = None,
+    **options: Unpack[Options],
 ) -> CriticalPathReport:
     """The critical paths of files, directories and globs, or of a table.
 
@@ -66,17 +60,14 @@ def critical_path(
     that late clocks show before their causes. Files are normalised as `check` does it.
     Raises UsageError and TraceError as `check`, UsageError for an operation that does not occur.
     """
-    table, left_out = table_of(
-        source, keep_going=keep_going, max_bytes=max_bytes, log_regex=log_regex, told=told
-    )
-    if told:
-        told(f"finding the critical paths of {len(table):,} spans")
+    recording = Recording.of(source, **options).in_spans
+    recording.how.progress(f"finding the critical paths of {len(recording.spans):,} spans")
     asked = (what_if,) if isinstance(what_if, str) else tuple(what_if)
     if asked and until != "root":
         raise UsageError("what-if is about the root's end", "ask without --until last")
     if trace and across:
         raise UsageError("links lead to other traces: one alone has none", "leave --trace out")
-    identity = normalised(identify(table))[0]
+    identity = recording.identity
     corrected: list[str] = []
     if correct_skew:  # by all traces together: they share their clocks
         table, corrected = without_skew(identity.table, None, NOTHING)
@@ -87,7 +78,9 @@ def critical_path(
     calls = calls_of(identity)
     paths = critical_paths(calls, until=until, across=across)
     report = _report(paths, totals_of(paths), work_span(calls, until=until), asked)
-    return replace(report, left_out=left_out, skewed=skewed, corrected=tuple(corrected))
+    return replace(
+        report, left_out=len(recording.left_out), skewed=skewed, corrected=tuple(corrected)
+    )
 
 
 def _skewed(identity: Identity) -> int:

@@ -2,18 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Final
+from collections.abc import Sequence
+from typing import Final, Unpack
 
 import numpy as np
 
 from spanproof.errors import UsageError
-from spanproof.recording.files import Paths as Inputs
-from spanproof.recording.rules import normalised
+from spanproof.recording import Options, Recording, Source
 from spanproof.recording.selection import alone
-from spanproof.recording.tables import table_of
-from spanproof.table import Table
-from spanproof.table.identity import identify
 from spanproof.topics.speed.critical.calls import calls_of
 from spanproof.topics.speed.scaling.estimate import Scaling, scaling_of
 from spanproof.topics.speed.scaling.report import Foretold, ScalingReport, Told
@@ -24,16 +20,13 @@ _BEYOND: Final = 2  # times the most workers measured: what lies further is extr
 
 
 def scaling(
-    source: Inputs | Table,
+    source: Source,
     *,
     run: str = "",
     workers: str | int = "",
     predict: Sequence[int] = (),
     trace: str = "",
-    keep_going: bool = False,
-    max_bytes: int | None = None,
-    log_regex: str | None = None,
-    told: Callable[[str], None] | None = None,
+    **options: Unpack[Options],
 ) -> ScalingReport:
     """How runs in files, directories and globs, or in a table, scale with their workers.
 
@@ -47,10 +40,8 @@ def scaling(
     """
     if any(n < 1 for n in predict):
         raise UsageError(f"{min(predict)} workers", "ask for 1 or more")
-    table, unread = table_of(
-        source, keep_going=keep_going, max_bytes=max_bytes, log_regex=log_regex, told=told
-    )
-    identity = normalised(identify(table))[0]
+    recording = Recording.of(source, **options).in_spans
+    identity = recording.identity
     if trace:
         identity = alone(identity, trace)
     runs = runs_of(calls_of(identity), run=run, workers=str(workers))
@@ -60,11 +51,13 @@ def scaling(
     answers = []
     # Those that say most first: with workers, with many runs.
     for name, members in sorted(series.items(), key=_least_first):
-        if told:
-            told(f"fitting {len(members):,} runs")
+        recording.how.progress(f"fitting {len(members):,} runs")
         answers.append(_told(scaling_of(name, members), runs, predict))
     return ScalingReport(
-        spans=len(identity.table), series=tuple(answers), left_out=runs.left_out, unread=unread
+        spans=len(identity.table),
+        series=tuple(answers),
+        left_out=runs.left_out,
+        unread=len(recording.left_out),
     )
 
 

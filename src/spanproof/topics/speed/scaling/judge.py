@@ -8,47 +8,45 @@ multiprocessing timing anomalies, for what the last tasks cost.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from itertools import islice
+from collections.abc import Callable
 from math import isfinite
 from typing import Any, Final
 
 from spanproof.findings import CODES, Finding, Judgement
 from spanproof.findings.durations import duration, plural
-from spanproof.order import Order
+from spanproof.recording import Recording
 from spanproof.topics.speed.critical import calls_of
 from spanproof.topics.speed.scaling.runs import Run, runs_of
 from spanproof.vocabulary import parallel as names
-
-__all__ = ["judge"]
 
 CLAIM_OFF: Final = 0.05  # the part by which a speed-up may be off: times are rounded, clocks differ
 LOSS: Final = 0.9  # a speed-up below that is none, and no noise
 IDLE: Final = 0.25  # of the time, after a worker found nothing left to do
 
-_Told = tuple[str, dict[str, Any]]
+_Fault = tuple[str, dict[str, Any]]
 
 
-def judge(order: Order, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `parallelism`, an execution each, in the table's order. O(spans log spans)."""
+    order = recording.order
     calls = calls_of(order.identity)
     runs = [run for run in runs_of(calls).found if run.series.name == names.PARALLEL_EXECUTION]
     claims = order.table.attribute("spans", names.SPEEDUP)
-    rules: dict[str, Callable[[Run], _Told | None]] = {
+    rules: dict[str, Callable[[Run], _Fault | None]] = {
         "parallelism.claim": lambda run: _claim(run, claims[run.row]),
         "parallelism.loss": _loss,
         "parallelism.stragglers": _stragglers,
     }
-    findings: list[Finding] = []
-    counts: dict[str, int] = {}
-    for code, rule in rules.items():
-        found = [(run, told) for run in runs if (told := rule(run))]
-        counts |= {code: len(found)} if found else {}
-        findings += islice(_findings(code, found), limit)
-    return Judgement(
-        check="parallelism",
-        findings=tuple(findings),
-        counts=counts,
+    findings = (
+        _finding(code, run, *said)
+        for code, rule in rules.items()
+        for run in runs
+        if (said := rule(run))
+    )
+    return Judgement.of(
+        "parallelism",
+        findings,
+        limit,
         covered={
             "spans": len(order.table),
             "executions": len(runs),
@@ -57,18 +55,17 @@ def judge(order: Order, *, limit: int | None = None) -> Judgement:
     )
 
 
-def _findings(code: str, found: list[tuple[Run, _Told]]) -> Iterator[Finding]:
-    for run, (message, evidence) in found:
-        yield Finding(
-            code=code,
-            severity=CODES[code].severity,
-            message=message,
-            rows=(run.row,),
-            evidence={"workers": run.workers, "length_ns": run.length_ns, **evidence},
-        )
+def _finding(code: str, run: Run, message: str, evidence: dict[str, Any]) -> Finding:
+    return Finding(
+        code=code,
+        severity=CODES[code].severity,
+        message=message,
+        rows=(run.row,),
+        evidence={"workers": run.workers, "length_ns": run.length_ns, **evidence},
+    )
 
 
-def _claim(run: Run, claimed: Any) -> _Told | None:
+def _claim(run: Run, claimed: Any) -> _Fault | None:
     """A speed-up that is not that of the times beside it."""
     told = isinstance(claimed, int | float) and not isinstance(claimed, bool)
     if not told or not isfinite(claimed) or not run.sequential_ns:
@@ -83,7 +80,7 @@ def _claim(run: Run, claimed: Any) -> _Told | None:
     )
 
 
-def _loss(run: Run) -> _Told | None:
+def _loss(run: Run) -> _Fault | None:
     """Several workers that are slower than one alone."""
     if not run.sequential_ns or (run.workers or 1) < 2:
         return None
@@ -97,7 +94,7 @@ def _loss(run: Run) -> _Told | None:
     )
 
 
-def _stragglers(run: Run) -> _Told | None:
+def _stragglers(run: Run) -> _Fault | None:
     """The last tasks keep few workers busy, and the others idle."""
     if (run.workers or 1) < 2 or run.idle < IDLE:
         return None

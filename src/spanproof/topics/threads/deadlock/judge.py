@@ -17,6 +17,7 @@ import numpy as np
 
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
+from spanproof.recording import Recording
 from spanproof.topics.threads.deadlock import sentences_actual as telling_waits
 from spanproof.topics.threads.deadlock import sentences_predicted as telling_orders
 from spanproof.topics.threads.deadlock.classes import class_pairs
@@ -38,15 +39,18 @@ from spanproof.topics.threads.deadlock.prediction import (
     first_meeting,
 )
 from spanproof.topics.threads.deadlock.waits import LOCK, Waits
+from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import Holds, holds_of
-
-__all__ = ["judge"]
-
 
 NOTHING: Final = "no operation of a thread on a lock, a signal or another thread was recorded"
 
 
-def judge(execution: Execution, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+    """Every execution of the recording."""
+    return of_each(recording, judge_execution, limit)
+
+
+def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgement:
     """Every code of `deadlock`; at most `limit` findings each, all of them counted."""
     if not len(execution):
         return Judgement(check="deadlock", covered=_covered(execution), lacking=NOTHING)

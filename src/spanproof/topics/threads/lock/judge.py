@@ -14,17 +14,22 @@ import numpy as np
 
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
+from spanproof.recording import Recording
+from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import holds_of
 from spanproof.topics.threads.lock.convoys import convoys_of
 from spanproof.topics.threads.lock.sentences import contention, convoy
 from spanproof.topics.threads.lock.times import Contention, Times, contentions_of
 
-__all__ = ["judge"]
-
 _LOCKS_TOLD = 5  # in the figures
 
 
-def judge(execution: Execution, *, limit: int | None = None) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+    """Every execution of the recording."""
+    return of_each(recording, judge_execution, limit)
+
+
+def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgement:
     """Both codes of `lock`, a finding a lock, that with the longest waits first."""
     covered = {
         "spans": int(np.unique(execution.row[execution.row >= 0]).size),

@@ -9,6 +9,7 @@ were dropped. Refuses to know where events come from.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import partial
 from itertools import repeat
 from typing import Any, Final
 
@@ -19,18 +20,27 @@ from spanproof.execution import Execution, Op
 from spanproof.execution.events import Ints
 from spanproof.execution.sections import matched
 from spanproof.findings import Finding, Judgement
+from spanproof.recording import Recording
+from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.race import happens_before as ordering
 from spanproof.topics.threads.race.locksets import unguarded
 from spanproof.topics.threads.race.search import Races, Search
 from spanproof.topics.threads.race.sentences import Telling
 
-__all__ = ["judge"]
-
 EXACT_MAX: Final = 30
 SCHEDULED: Final = ("race.schedulable", "race.sync_preserving")
 
 
-def judge(execution: Execution, *, limit: int | None = None, exact: int = 0) -> Judgement:
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+    """Every execution of the recording."""
+    exact = recording.threads.exact
+    judgement = of_each(recording, partial(judge_execution, exact=exact), limit)
+    if windows := judgement.figures.get("race.windows"):
+        windows["events"] = exact  # the length of each, which does not add up
+    return judgement
+
+
+def judge_execution(execution: Execution, *, limit: int | None = None, exact: int = 0) -> Judgement:
     """Every code of `race`; at most `limit` findings each, all of them counted.
 
     With a limit one finding for the first race of each location and pair of places, under the

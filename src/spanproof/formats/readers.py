@@ -1,0 +1,213 @@
+"""From a file to its tables: unpack, recognise, and ask the format's row of `READERS`.
+
+Every format is translated into OTLP protobuf, and one decoder makes the columns; Parquet is columns
+already, and STD has no spans. A reader is loaded when a file needs it. Nothing is repaired here.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from io import BytesIO
+from typing import Any, Final, Self
+
+import numpy as np
+
+from spanproof.errors import TraceError
+from spanproof.execution import Execution
+from spanproof.formats.how import AS_USUAL, How
+from spanproof.formats.otlp import frames
+from spanproof.formats.otlp.protobuf_reader import collect
+from spanproof.formats.otlp.signals import apart
+from spanproof.formats.otlp.wire import Wire
+from spanproof.formats.recognition import LOG, STD, UTF8_BOM, recognise
+from spanproof.formats.source import MAX_BYTES, Source, open_source
+from spanproof.table import Table
+from spanproof.table.batches import Batches
+from spanproof.table.logs import Logs
+from spanproof.table.metrics import Metrics
+from spanproof.table.mixed import Mixed
+
+_TABLES: Final[dict[str, Any]] = {"traces": Table, "metrics": Metrics, "logs": Logs}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reading:
+    """A file's table, and what is to be said about the file."""
+
+    path: str
+    format: str
+    compression: str
+    stored_bytes: int
+    table: Table  # its traces
+    metrics: Metrics = field(default_factory=Metrics.empty)
+    logs: Logs = field(default_factory=Logs.empty)
+    notes: Counter[str] = field(default_factory=Counter)
+    signals: Counter[str] = field(default_factory=Counter)  # how much it holds that is no trace
+    left_out: tuple[TraceError, ...] = ()
+    execution: Execution | None = None  # of threads, where the file holds no spans but that
+
+    @classmethod
+    def of(cls, held: Mixed) -> Self:
+        """Tables that the caller has in memory, described as if they were a file."""
+        return cls(
+            path="table",
+            format="arrow",
+            compression="",
+            stored_bytes=sum(table.nbytes for table in held.tables),
+            table=held.traces,
+            metrics=held.metrics,
+            logs=held.logs,
+            signals=_signals(held),
+        )
+
+    @property
+    def mixed(self) -> Mixed:
+        """Traces, metrics and logs, their requests counted together."""
+        return Mixed(traces=self.table, metrics=self.metrics, logs=self.logs)
+
+    def in_spans(self) -> Self:
+        """The same, with events of threads as spans: for whoever knows nothing but spans."""
+        if self.execution is None:
+            return self
+        from spanproof.formats.std.spans import spans_of
+
+        return replace(self, table=spans_of(self.execution), execution=None)
+
+
+def read_file(path: str, how: How = AS_USUAL) -> Reading:
+    """One file ("-" is standard input) as a table; with `log_regex`, a log with vector clocks.
+
+    Raises TraceError with file and place where it cannot be read whole; with `keep_going`
+    the readable rest, and `left_out` says what is missing. Time linear in the input, memory
+    at most about 3 times the unpacked input.
+    """
+    try:
+        source = open_source(path, max_bytes=how.max_bytes, keep_going=how.keep_going)
+        name = recognise(source.data) if how.log_regex is None else LOG
+        read = next(read for family, read in READERS.items() if name.startswith(family))
+        return read(source, name, how)
+    except TraceError as error:
+        raise error.within(path) from None
+
+
+def _otlp_protobuf(source: Source, name: str, how: How) -> Reading:
+    wires = apart(frames.cut(source.data, name, max_bytes=how.max_bytes, keep_going=how.keep_going))
+    return _decoded(source, name, wires, how)
+
+
+def _otlp_json(source: Source, _name: str, how: How) -> Reading:
+    from spanproof.formats.otlp.json_reader import is_lines, to_wire
+
+    if source.data[:3].tobytes() == UTF8_BOM:
+        source.notes["byte_order_mark"] = 1
+        source.data = source.data[3:]
+    lines = is_lines(source.data)
+    wires = {"traces": to_wire(source.data, lines=lines, keep_going=how.keep_going)}
+    known = {error.args for error in wires["traces"].left_out}
+    for signal in ("metrics", "logs"):
+        if wires["traces"].signals[f"resource_{signal}"]:
+            wire = to_wire(source.data, signal, lines=lines, keep_going=how.keep_going)
+            # Broken lines are found each time, and the names of others' keys counted.
+            wire.left_out = [error for error in wire.left_out if error.args not in known]
+            known |= {error.args for error in wire.left_out}
+            wires[signal] = wire
+    return _decoded(source, "otlp-jsonl" if lines else "otlp-json", wires, how)
+
+
+def _jaeger(source: Source, name: str, how: How) -> Reading:
+    from spanproof.formats.foreign import in_microseconds
+    from spanproof.formats.jaeger.reader import FORMAT, to_wire
+
+    read = _decoded(source, name, {"traces": to_wire(source.data, keep_going=how.keep_going)}, how)
+    return replace(read, table=in_microseconds(read.table)) if name == FORMAT else read
+
+
+def _zipkin(source: Source, name: str, how: How) -> Reading:
+    from spanproof.formats.foreign import in_microseconds
+    from spanproof.formats.zipkin.reader import marked, to_wire
+
+    read = _decoded(source, name, {"traces": to_wire(source.data, keep_going=how.keep_going)}, how)
+    return replace(read, table=in_microseconds(marked(read.table)))
+
+
+def _clock_log(source: Source, name: str, how: How) -> Reading:
+    from spanproof.formats.clock_logs.reader import to_wire
+
+    wire = to_wire(source.data, how.log_regex, keep_going=how.keep_going, max_bytes=how.max_bytes)
+    return _decoded(source, name, {"traces": wire}, how)
+
+
+def _parquet(source: Source, name: str, how: How) -> Reading:
+    from spanproof.formats.parquet.file import read_mixed
+
+    held = read_mixed(BytesIO(source.data.tobytes()), max_bytes=how.max_bytes or MAX_BYTES)
+    return _reading(source, name, {}, held)
+
+
+def _std(source: Source, name: str, _how: How) -> Reading:
+    from spanproof.formats.std.reader import execution_of
+
+    execution = execution_of(source.data)
+    reading = _reading(source, name, {}, Mixed())
+    return replace(reading, execution=execution, signals=Counter(events=len(execution)))
+
+
+READERS: Final[dict[str, Callable[[Source, str, How], Reading]]] = {
+    "otlp-protobuf": _otlp_protobuf,
+    "otlp-json": _otlp_json,
+    "jaeger": _jaeger,
+    "zipkin": _zipkin,
+    LOG: _clock_log,
+    "parquet": _parquet,
+    STD: _std,
+}
+"""By how the name begins that `recognise` gives."""
+
+
+def _decoded(source: Source, name: str, wires: dict[str, Wire], how: How) -> Reading:
+    """The tables of the messages; behind the traces, the spans that log records announce."""
+    source.data = np.zeros(0, np.uint8)  # the text is no longer needed
+    announced = Table.empty()
+    if "logs" in wires:
+        from spanproof.formats.otlp.start_records import open_spans, without_announcements
+
+        announced = open_spans(wires["logs"], keep_going=how.keep_going)
+    columns = {
+        signal: collect(wire, signal, keep_going=how.keep_going, bounded=how.max_bytes is None)
+        for signal, wire in wires.items()
+    }
+    for wire in wires.values():
+        wire.data = np.zeros(0, np.uint8)  # not needed while the columns are joined
+    found: dict[str, Any] = {}
+    for signal, wire in wires.items():
+        table: Batches = _TABLES[signal](**columns.pop(signal).batches())
+        found[signal] = table if wire.numbers is None else table.numbered(wire.numbers)
+    if len(announced):
+        found["logs"] = without_announcements(found["logs"])
+        found["traces"] = Table.concat([found["traces"], announced])
+    return _reading(source, name, wires, Mixed(**found))
+
+
+def _reading(source: Source, name: str, wires: dict[str, Wire], held: Mixed) -> Reading:
+    left_out = [error for wire in wires.values() for error in wire.left_out]
+    return Reading(
+        path=source.path,
+        format=name,
+        compression=source.compression,
+        stored_bytes=source.stored_bytes,
+        table=held.traces,
+        metrics=held.metrics,
+        logs=held.logs,
+        notes=sum((wire.notes for wire in wires.values()), source.notes + Counter()),
+        signals=_signals(held),
+        left_out=tuple(e.within(source.path) for e in (*source.left_out, *left_out)),
+    )
+
+
+def _signals(held: Mixed) -> Counter[str]:
+    """How much there is beside traces."""
+    return +Counter(
+        metrics=len(held.metrics), data_points=held.metrics.n_points, log_records=len(held.logs)
+    )

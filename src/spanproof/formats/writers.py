@@ -1,0 +1,69 @@
+"""From tables to a file: which formats can be written, and by whom."""
+
+from __future__ import annotations
+
+from typing import BinaryIO, Final
+
+from spanproof.errors import UsageError
+from spanproof.table import Table
+from spanproof.table.identity import identify
+from spanproof.table.mixed import Mixed
+
+FORMATS: Final = {  # name: (file endings, what it is)
+    "otlp-json": ((".json",), "one OTLP/JSON document"),
+    "otlp-jsonl": ((".jsonl", ".ndjson"), "OTLP/JSON lines, a request a line"),
+    "otlp-protobuf": (
+        (".pb", ".otlp", ".bin", ".binpb"),
+        "one OTLP protobuf message, so of one signal: traces before metrics before logs",
+    ),
+    "otlp-protobuf-delimited": ((), "a protobuf message a request, each behind its length"),
+    "parquet": ((".parquet",), "Parquet, a row a span, a metric or a log record"),
+    "std": ((".std",), "STD text, an event of a thread a line, for RAPID and others"),
+}
+
+
+def by_ending(out: str) -> str:
+    for name, (endings, _what) in FORMATS.items():
+        if out.lower().endswith(endings):
+            return name
+    raise UsageError(
+        f"{out}: no format goes by that ending",
+        "name it: --format " + "|".join(FORMATS),
+    )
+
+
+def write(mixed: Mixed, name: str, file: BinaryIO) -> None:
+    tables = mixed.tables
+    if name == "parquet":
+        from spanproof.formats.parquet.file import write_parquet
+
+        write_parquet(mixed, file)
+    elif name == "std":
+        file.write(_events(mixed.traces))
+    elif name == "otlp-protobuf":
+        from spanproof.formats.otlp.protobuf_writer import encode
+
+        file.write(encode(tables[0]))
+    elif name == "otlp-protobuf-delimited":
+        from spanproof.formats.otlp.delimited import write_delimited
+
+        write_delimited(mixed, file)
+    else:
+        from spanproof.formats.otlp import json_writer as otlp_json
+
+        writer = otlp_json.write_json if name == "otlp-json" else otlp_json.write_json_lines
+        writer(tables[0], file, *tables[1:])
+
+
+def _events(table: Table) -> bytes:
+    """What threads did, as text. Raises UsageError where the spans tell nothing of it."""
+    from spanproof.execution.recorded import execution_of
+    from spanproof.formats.std.writer import to_text
+
+    execution = execution_of(identify(table))
+    if not len(execution):
+        raise UsageError(
+            "no span tells what a thread did to a lock or to memory",
+            "docs/reference/semantic-conventions.md names those that do",
+        )
+    return to_text(execution)

@@ -1,0 +1,89 @@
+"""What a source holds, whatever is assumed of it: read, renamed and repaired once.
+
+Recordings that differ in their assumptions alone share one `Contents`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cached_property
+from typing import Literal, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from spanproof.formats.how import How
+from spanproof.formats.readers import Reading
+from spanproof.order import Order
+from spanproof.recording.files import Paths, read_files
+from spanproof.recording.inputs import Input, described
+from spanproof.recording.names import read_names, renamed
+from spanproof.recording.rules import normalised
+from spanproof.table import Table
+from spanproof.table.identity import Identity, identify
+from spanproof.table.metrics import Metrics
+from spanproof.table.mixed import Mixed
+
+Held = Paths | Table | Metrics | Mixed | Order
+"""Files, directories and globs; or what is in memory already."""
+
+
+class Repaired(NamedTuple):
+    """The spans of all inputs as one table, after every rule."""
+
+    identity: Identity
+    repairs: dict[str, int]  # rule → spans that it touched
+    resources: npt.NDArray[np.int64]  # where those of each input end
+
+
+class Contents:
+    """`read` gives the inputs; `given` are spans that their caller has repaired as it saw fit."""
+
+    def __init__(self, read: Callable[[], list[Reading]], given: Identity | None = None) -> None:
+        self._read, self._given = read, given
+
+    @cached_property
+    def readings(self) -> list[Reading]:
+        return self._read()
+
+    @cached_property
+    def inputs(self) -> tuple[Input, ...]:
+        if len(self.readings) == 1:
+            return (described(self.readings[0], self._unrepaired),)
+        return tuple(map(described, self.readings))
+
+    @cached_property
+    def _unrepaired(self) -> Identity:
+        return self._given or identify(Table.concat(read.table for read in self.readings))
+
+    @cached_property
+    def repaired(self) -> Repaired:
+        resources = np.cumsum([read.table.resources.num_rows for read in self.readings])
+        unrepaired = self._unrepaired
+        del self._unrepaired
+        if "inputs" in vars(self) and all(read.execution is None for read in self.readings):
+            # Nothing asks for the files' own spans again, and they would double the memory.
+            empty = Table.empty()
+            self.readings = [replace(read, table=empty) for read in self.readings]
+        identity, touched = (unrepaired, []) if self._given else normalised(unrepaired)
+        return Repaired(identity, {each.rule: each.count for each in touched}, resources)
+
+
+def readings_of(source: Held, names: str | Literal[False] | None, how: How) -> list[Reading]:
+    """Each input, under our names where the file `names` maps others to them."""
+    if isinstance(source, Order):
+        return [Reading.of(Mixed(traces=source.table))]
+    ours = {} if names is False else read_names(names)  # its mistakes before any long read
+    if isinstance(source, Table):
+        source = Mixed(traces=source)
+    elif isinstance(source, Metrics):
+        source = Mixed(metrics=source)
+    readings = [Reading.of(source)] if isinstance(source, Mixed) else read_files(source, how)
+    return [_renamed(reading, ours) for reading in readings] if ours else readings
+
+
+def _renamed(reading: Reading, names: dict[str, str]) -> Reading:
+    table, n = renamed(reading.table, names)
+    return replace(reading, table=table, notes=reading.notes + Counter(renamed=n))

@@ -1,0 +1,200 @@
+"""`Recording`: what somebody wrote down of a run, opened once and asked by everything.
+
+Decides what belongs to one run: all that its source holds, in files or in memory, be it the whole
+or one window of a stream. Refuses to know what is right: judges do.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cached_property, partial
+from typing import Final, Literal, Unpack
+
+import numpy as np
+import numpy.typing as npt
+
+from spanproof.errors import TraceError, UsageError
+from spanproof.execution import Execution
+from spanproof.formats.how import AS_USUAL, How, Options
+from spanproof.history.recorded import Mapping, Recorded, histories
+from spanproof.order import Order, build
+from spanproof.order.resolution import resolution_ns
+from spanproof.order.vouched import NOTHING, Vouched
+from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed
+from spanproof.recording.contents import Contents, Held, readings_of
+from spanproof.recording.history_mappings import read_mappings
+from spanproof.recording.inputs import Input
+from spanproof.table import Table
+from spanproof.table.identity import Identity
+from spanproof.table.logs import Logs
+from spanproof.table.metrics import Metrics
+
+_NAMES: Final = (
+    ("spans", "name"),
+    ("events", "name"),
+    ("span_attributes", "key"),
+    ("event_attributes", "key"),
+)
+
+
+class Recording:
+    """One run, opened once: `Recording(source, *, names=None, **options)`.
+
+    The source is files, directories and globs, a table of any signal, a `Mixed` (such as one window
+    of a stream) or an `Order`, which is taken as it is. `names` is the TOML file that maps names
+    and describes histories: by default `spanproof.toml` if it is there, with False none.
+    Each part is made when it is first asked for, and that is when reading may raise TraceError.
+    `check`, `skew`, `draw` and the other questions take a recording in place of paths.
+    """
+
+    def __init__(
+        self,
+        source: Held,
+        *,
+        names: str | Literal[False] | None = None,
+        **options: Unpack[Options],
+    ) -> None:
+        self.source, self.names, self.how = source, names, How(**options)
+        given = source if isinstance(source, Order) else None
+        self.vouched, self.threads = given.vouched if given else NOTHING, NOTHING_KNOWN
+        read = partial(readings_of, source, names, self.how)
+        self._contents = Contents(read, given.identity if given else None)
+
+    @staticmethod
+    def of(
+        source: Source, names: str | Literal[False] | None = False, /, **options: Unpack[Options]
+    ) -> Recording:
+        """Internal: the recording that a question is given, or that of its source."""
+        if not isinstance(source, Recording):
+            How(**options)  # `names=` is no option: not every question may rename
+            return Recording(source, names=names, **options)
+        if names or How(**options) != AS_USUAL:
+            raise UsageError("the recording is open already", "give options to Recording(…)")
+        return source
+
+    def assuming(self, vouched: Vouched = NOTHING, threads: Threads = NOTHING_KNOWN) -> Recording:
+        """Internal: the same contents, with what else a caller knows beyond the data."""
+        vouched = self.vouched if vouched == NOTHING else vouched
+        threads = self.threads if threads == NOTHING_KNOWN else threads
+        same = (vouched, threads) == (self.vouched, self.threads)
+        return self if same else self._with(self._contents, vouched, threads)
+
+    def _with(self, contents: Contents, vouched: Vouched, threads: Threads) -> Recording:
+        other = Recording(self.source, names=self.names)
+        other.how, other._contents = self.how, contents
+        other.vouched, other.threads = vouched, threads
+        return other
+
+    # -- what was read
+
+    @property
+    def inputs(self) -> tuple[Input, ...]:
+        """Each file as it stood, or the table in memory."""
+        return self._contents.inputs
+
+    @property
+    def left_out(self) -> tuple[TraceError, ...]:
+        """What `keep_going` passed over."""
+        return tuple(error for read in self._contents.readings for error in read.left_out)
+
+    @cached_property
+    def metrics(self) -> Metrics:
+        """The metrics of all inputs."""
+        return Metrics.concat(read.metrics for read in self._contents.readings)
+
+    @cached_property
+    def logs(self) -> Logs:
+        """The log records of all inputs."""
+        return Logs.concat(read.logs for read in self._contents.readings)
+
+    # -- spans and their order
+
+    @property
+    def spans(self) -> Table:
+        """The spans of all inputs, after every repair. Findings name rows of this table."""
+        return self.identity.table
+
+    @property
+    def identity(self) -> Identity:
+        """By row of `spans`: its trace, its resource and its parent."""
+        return self._contents.repaired.identity
+
+    @property
+    def repairs(self) -> dict[str, int]:
+        """How many spans each rule of normalisation touched."""
+        return dict(self._contents.repaired.repairs)
+
+    @cached_property
+    def order(self) -> Order:
+        """What happened before what."""
+        if isinstance(given := self.source, Order):
+            return given if given.vouched == self.vouched else replace(given, vouched=self.vouched)
+        self.how.progress(f"ordering {len(self.spans):,} spans")
+        return build(self.identity, vouched=self.vouched)
+
+    @cached_property
+    def resolution_ns(self) -> npt.NDArray[np.int64]:
+        """By row of `spans`: how coarse its times are."""
+        return resolution_ns(self.identity)
+
+    def input_of(self, row: int) -> str:
+        """The path of the input that a span came from."""
+        ends, resource = self._contents.repaired.resources, self.identity.resource[row]
+        return self._contents.readings[int(np.searchsorted(ends, resource, side="right"))].path
+
+    def mentions(self, *names: str) -> bool:
+        """Whether a span, an event or an attribute of one has any of these names."""
+        return not self._mentioned.isdisjoint(names)
+
+    @cached_property
+    def _mentioned(self) -> set[str]:
+        return {name for column in _NAMES for name in self.spans.codes(*column)[1].to_pylist()}
+
+    # -- what threads did, and what stores answered
+
+    @property
+    def event_files(self) -> list[tuple[str, Execution]]:
+        """Internal: executions that were read as such (STD), and have neither spans nor times."""
+        readings = self._contents.readings
+        return [(read.path, read.execution) for read in readings if read.execution is not None]
+
+    @property
+    def in_spans(self) -> Recording:
+        """Internal: the same run with those as spans too, for questions that know nothing else."""
+        return self._in_spans if self.event_files else self
+
+    @cached_property
+    def _in_spans(self) -> Recording:
+        readings = [read.in_spans() for read in self._contents.readings]
+        return self._with(Contents(readings.copy), self.vouched, self.threads)
+
+    @cached_property
+    def executions(self) -> tuple[tuple[str, Execution], ...]:
+        """What threads did: as spans say it, under the path "", and each file of events."""
+        found = self.event_files
+        if len(self.spans) or not found:
+            from spanproof.execution.recorded import execution_of
+
+            found.insert(0, ("", execution_of(self.identity)))
+        return tuple((path, assumed(execution, self.threads)) for path, execution in found)
+
+    @cached_property
+    def mappings(self) -> list[Mapping]:
+        """Internal: which spans are operations on stores, as far as the file of names says it."""
+        return [] if self.names is False else read_mappings(self.names)
+
+    @cached_property
+    def histories(self) -> tuple[Recorded, ...]:
+        """What clients asked of stores and of shared variables, and the answers.
+
+        Raises TraceError where spans name an object that nobody knows.
+        """
+        from spanproof.history.recorded.accesses import accesses
+
+        found = histories(self.identity, self.mappings, coarse_ns=self.resolution_ns)
+        shared = accesses(self.identity)
+        return tuple(found) if shared is None else (*found, shared)
+
+
+Source = Held | Recording
+"""What a question may be asked of."""
