@@ -96,8 +96,8 @@ def _options(group: Any) -> Iterator[tuple[str, str, str]]:
 
 def findings() -> str:
     """Every code in a table, then its page as `spanproof explain` prints it."""
-    from spanproof.findings import CODES
     from spanproof.report.pages import page
+    from spanproof.report.registry import CODES
 
     rows = (
         (f"[`{name}`](#{name.replace('.', '')})", row.severity.label, row.title)
@@ -116,8 +116,7 @@ def findings() -> str:
 
 
 def checks() -> str:
-    from spanproof.findings import CODES
-    from spanproof.report.registry import CHECKS
+    from spanproof.report.registry import CHECKS, CODES
 
     text = "# Checks\n"
     for check in CHECKS.values():

@@ -18,9 +18,9 @@ from unittest.mock import patch
 from tests.actor_worlds import Clock, recorded
 from tests.test_actor_pages import PROGRAM, program_of
 
-from spanproof.findings import CODES
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.report.pages import page
+from spanproof.report.registry import CODES
 
 FOLDER = Path(__file__).parent / "data" / "concurrency" / "actors"
 LARGE = 100_000

@@ -16,9 +16,9 @@ from pathlib import Path
 from tests.channel_worlds import recorded
 from tests.test_channel_pages import PROGRAM
 
-from spanproof.findings import CODES
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.report.pages import page
+from spanproof.report.registry import CODES
 
 FOLDER = Path(__file__).parent / "data" / "concurrency" / "channels"
 FILE = "shop.py"

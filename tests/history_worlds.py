@@ -7,7 +7,6 @@ import re
 from dataclasses import replace
 from typing import Any, Final
 
-from spanproof.findings import CODES
 from spanproof.history import (
     History,
     Operation,
@@ -17,6 +16,7 @@ from spanproof.history import (
     transactions_of,
 )
 from spanproof.report.pages import page
+from spanproof.report.registry import CODES
 
 EXAMPLE: Final = re.compile(r"```text\n(.+?)```", re.DOTALL)
 _LINE: Final = re.compile(r"(\w+): (.+?) +(\d+)-(\d+)")

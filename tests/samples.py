@@ -6,9 +6,10 @@ from __future__ import annotations
 
 from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
-from spanproof.findings import CODES, Verdict
+from spanproof.findings import Verdict
 from spanproof.recording.inputs import Input
 from spanproof.report.model import CheckResult, Report, Told
+from spanproof.report.registry import CODES
 
 T0 = 1_700_000_000_000_000_000
 CHECKOUT = "5b8efff798038103d269b633813fc60c"
@@ -203,6 +204,7 @@ def holding() -> Report:
         findings=(),
         drawings=(
             Drawing(
+                legend=CODES,
                 trace_id=LATE,
                 start_ns=T0,
                 length_ns=0,
@@ -215,6 +217,7 @@ def holding() -> Report:
 
 
 CHECKOUT_DRAWING = Drawing(
+    legend=CODES,
     trace_id=CHECKOUT,
     start_ns=T0,
     length_ns=700_000_000,
@@ -234,6 +237,7 @@ CHECKOUT_DRAWING = Drawing(
     n_spans=8,
 )
 LATE_DRAWING = Drawing(
+    legend=CODES,
     trace_id=LATE,
     start_ns=T0,
     length_ns=10_000,

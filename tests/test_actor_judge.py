@@ -14,8 +14,8 @@ from tests.actor_worlds import Clock, Echo, settle, spans_of, table_of
 from tests.channel_worlds import Own, Sdk
 
 from spanproof import order
-from spanproof.findings import CODES
 from spanproof.recording import Recording
+from spanproof.report.registry import CODES
 from spanproof.runtime.actors import (
     Actor,
     ActorDeadError,

@@ -8,10 +8,10 @@ import time
 import pytest
 from tests.actor_worlds import Clock, Program, recorded
 
-from spanproof.findings import CODES
 from spanproof.order import build
 from spanproof.recording import Recording
 from spanproof.report.pages import page
+from spanproof.report.registry import CODES
 from spanproof.topics.messages.actor.judge import judge
 
 PROGRAM = re.compile(r"^```python\n(.+?)^```$", re.MULTILINE | re.DOTALL)

@@ -15,8 +15,9 @@ from tests.oracles import metrics as plain
 
 from spanproof.errors import UsageError
 from spanproof.kernels import metric_lanes
-from spanproof.topics.metrics import SimdMetricAggregator, aggregate, tree, vectors
+from spanproof.topics.metrics import tree, vectors
 from spanproof.topics.metrics.aggregator import FUNCTIONS, one_by_one
+from spanproof.topics.metrics.api import SimdMetricAggregator, aggregate
 
 # A busy machine is no fault.
 UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])

@@ -18,9 +18,9 @@ import pyarrow as pa
 import pytest
 from tests.channel_worlds import Own, Sdk, recorded, settled
 
-from spanproof.findings import CODES
 from spanproof.order import build
 from spanproof.recording import Recording
+from spanproof.report.registry import CODES
 from spanproof.runtime.channels import Channel, ClosedError, Topic, in_order, request, select
 from spanproof.table import Table
 from spanproof.topics.messages.channel.judge import judge

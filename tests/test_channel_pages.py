@@ -7,10 +7,10 @@ import re
 import pytest
 from tests.channel_worlds import recorded
 
-from spanproof.findings import CODES
 from spanproof.order import build
 from spanproof.recording import Recording
 from spanproof.report.pages import page
+from spanproof.report.registry import CODES
 from spanproof.topics.messages.channel.judge import judge
 
 PROGRAM = re.compile(r"^```python\n(.+?)^```$", re.MULTILINE | re.DOTALL)

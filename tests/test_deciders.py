@@ -24,7 +24,7 @@ from spanproof.topics.machines.deciders.certificates import (
     Neighbourhoods,
     TranslatedCycle,
 )
-from spanproof.topics.machines.turing import Result, parse, resume
+from spanproof.topics.machines.turing.api import Result, parse, resume
 from spanproof.topics.machines.turing.configuration import initial
 
 DATA = Path(__file__).parent / "data" / "machines"

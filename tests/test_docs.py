@@ -16,9 +16,8 @@ from tests.transcript import ROOT, Folder, Rewriting, check, renewed_page
 
 import spanproof
 from spanproof.cli import COMMANDS, systems
-from spanproof.findings import CODES
 from spanproof.recording.rules import RULES
-from spanproof.report.registry import CHECKS
+from spanproof.report.registry import CHECKS, CODES
 from spanproof.table.schema import SCHEMAS
 
 PAGES = sorted(

@@ -14,8 +14,8 @@ from functools import partial
 import pytest
 from tests.recorded import execution, instrumented
 
-from spanproof.findings import CODES
 from spanproof.findings.verdicts import Severity
+from spanproof.report.registry import CODES
 from spanproof.runtime import TracedCell
 from spanproof.topics.threads.race import judge as race
 

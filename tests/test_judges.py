@@ -16,14 +16,14 @@ from tests.notation import Sketch, parse, span_id, table_of
 from tests.oracles import order as oracle
 from tests.test_order import sketches
 
-from spanproof.findings import CODES, Finding, Judgement, Severity
+from spanproof.findings import Finding, Judgement, Severity
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire, block, fixed64, key_value, text
 from spanproof.formats.readers import read_file
 from spanproof.order import build
 from spanproof.recording import Recording
 from spanproof.recording.rules import normalise
-from spanproof.report.registry import CHECKS
+from spanproof.report.registry import CHECKS, CODES
 from spanproof.table import Table
 
 DATA = Path(__file__).parent / "data" / "otel"

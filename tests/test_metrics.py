@@ -14,8 +14,8 @@ import pytest
 
 import spanproof
 from spanproof.errors import TraceError, UsageError
-from spanproof.findings import CODES
 from spanproof.report.pages import page
+from spanproof.report.registry import CODES
 from spanproof.topics.metrics import report as told
 from spanproof.topics.metrics.answer import metric_report
 from spanproof.topics.metrics.ranks import Estimate

@@ -21,8 +21,8 @@ from spanproof.recording.conversion import write_traces
 from spanproof.table import Table
 from spanproof.table.building import attributes
 from spanproof.table.values import python_value
-from spanproof.topics.machines.pram import PROGRAMS, Model, play, run
 from spanproof.topics.machines.pram.answer import played
+from spanproof.topics.machines.pram.api import PROGRAMS, Model, play, run
 from spanproof.topics.machines.pram.judge import judge
 from spanproof.topics.machines.pram.spans import trace_of
 from spanproof.topics.machines.pram.svg import svg

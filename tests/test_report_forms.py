@@ -14,10 +14,11 @@ import pytest
 from tests import samples
 
 from spanproof.errors import UsageError
-from spanproof.findings import CODES, Severity, Verdict
+from spanproof.findings import Severity, Verdict
 from spanproof.report import json_report, junit, sarif
 from spanproof.report.model import SCHEMA
 from spanproof.report.pages import page
+from spanproof.report.registry import CODES
 from spanproof.report.schema import schema
 
 

@@ -12,9 +12,9 @@ import pytest
 from tests import notation
 from tests.oracles import skew
 
-from spanproof.findings import CODES
 from spanproof.formats.std.reader import execution_of
 from spanproof.report.pages import page
+from spanproof.report.registry import CODES
 from spanproof.topics.threads.deadlock import judge as deadlock
 from spanproof.topics.threads.race import judge as race
 

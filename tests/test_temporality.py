@@ -8,7 +8,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from spanproof.errors import UsageError
-from spanproof.topics.metrics import timeline, to_cumulative, to_delta
+from spanproof.topics.metrics.api import timeline, to_cumulative, to_delta
 from spanproof.topics.metrics.temporality import CUMULATIVE, DELTA
 
 # A busy machine is no fault.

@@ -19,7 +19,7 @@ from tests.transcript import (
 )
 
 from spanproof.cli import COMMANDS
-from spanproof.findings import CODES
+from spanproof.report.registry import CODES
 
 TRANSCRIPTS = sorted((ROOT / "tests/transcripts").glob("*.txt"))
 # Interpreted kernels read the larger examples in minutes.
@@ -45,10 +45,10 @@ def test_every_code_has_a_transcript_that_finds_it(code: str) -> None:
     assert any(f" {code}: " in m["told"] for m in TRANSCRIPT.finditer(text))
 
 
-def test_every_code_is_explained_in_a_transcript() -> None:
-    text = (ROOT / "tests/transcripts/explain.txt").read_text("utf-8")
-    for code in CODES:
-        assert f"$ spanproof explain {code}\n# {code}\n" in text
+@pytest.mark.parametrize("code", CODES)
+def test_every_code_is_explained(code: str, tmp_path: Path) -> None:
+    answer = Folder(tmp_path).run(f"spanproof explain {code}")
+    assert (answer.status, answer.out.partition("\n")[0]) == (0, f"# {code}")
 
 
 def test_every_command_and_every_exit_status_occurs() -> None:

@@ -12,15 +12,8 @@ from tests.oracles import turing as oracle
 from tests.turing_worlds import machines, machines_with_inputs
 
 from spanproof import TraceError, UsageError
-from spanproof.topics.machines.turing import (
-    Machine,
-    Transition,
-    parse,
-    print_line,
-    resume,
-    run,
-    yaml_table,
-)
+from spanproof.topics.machines.turing import yaml_table
+from spanproof.topics.machines.turing.api import Machine, Transition, parse, print_line, resume, run
 from spanproof.topics.machines.turing.configuration import initial
 
 CHAMPIONS = {  # steps, symbols that are no blank, cells

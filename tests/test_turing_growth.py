@@ -13,8 +13,8 @@ from spanproof import UsageError
 from spanproof.topics.machines.complexity import report
 from spanproof.topics.machines.complexity.answer import complexity, words_of
 from spanproof.topics.machines.complexity.growth import CLASSES, growth
-from spanproof.topics.machines.turing import parse
 from spanproof.topics.machines.turing.answer import machines
+from spanproof.topics.machines.turing.api import parse
 
 LENGTHS = range(1, 25)
 MACHINES = {  # time, and T(n); space

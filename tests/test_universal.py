@@ -14,7 +14,8 @@ from hypothesis import strategies as st
 from tests.turing_worlds import machines_with_inputs
 
 from spanproof import TraceError
-from spanproof.topics.machines.turing import Arrays, parse, resume, run, yaml_table
+from spanproof.topics.machines.turing import yaml_table
+from spanproof.topics.machines.turing.api import Arrays, parse, resume, run
 from spanproof.topics.machines.turing.configuration import initial
 from spanproof.topics.machines.turing.stepping import Stepper
 from spanproof.topics.machines.universal import UNIVERSAL, decode, encode, fetches, simulate, widths

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hypothesis import strategies as st
 
-from spanproof.topics.machines.turing import Answer, Machine, Transition, run
+from spanproof.topics.machines.turing.api import Answer, Machine, Transition, run
 
 
 @st.composite

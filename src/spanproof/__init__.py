@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from spanproof.errors import LimitError, SpanproofError, TraceError, UsageError
-    from spanproof.findings import CODES, Finding, Severity, Verdict
+    from spanproof.findings import Finding, Severity, Verdict
     from spanproof.order import Order, build
     from spanproof.order.event_order import EventOrder, build_events
     from spanproof.recording import Recording
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from spanproof.recording.tables import read, read_mixed
     from spanproof.report.model import Report
     from spanproof.report.picture import draw
+    from spanproof.report.registry import CODES
     from spanproof.report.run import check
     from spanproof.runtime import CausalConsistencyTracker, LamportClock, VectorClock
     from spanproof.table import Table
@@ -44,7 +45,7 @@ __version__: Final = "0.1.0"
 
 _HOME: Final = {
     "Budget": "spanproof.topics.stores.decision",
-    "CODES": "spanproof.findings",
+    "CODES": "spanproof.report.registry",
     "CausalConsistencyTracker": "spanproof.runtime",
     "EventOrder": "spanproof.order.event_order",
     "Finding": "spanproof.findings",
@@ -131,7 +132,7 @@ def __dir__() -> list[str]:
 
 
 class _Root(ModuleType):
-    """Keeps `check` the function: importing the room of that name would put its module here."""
+    """Keeps `check` the function: importing the face of that name would put its module here."""
 
     @property
     def check(self) -> Any:

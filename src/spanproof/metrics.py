@@ -1,5 +1,10 @@
-"""Released path of `spanproof.topics.metrics`."""
+"""Released path of `spanproof.topics.metrics.api`."""
+
+from typing import TYPE_CHECKING
 
 from spanproof.released import face
 
-__getattr__ = face("spanproof.topics.metrics")
+if TYPE_CHECKING:
+    from spanproof.topics.metrics.api import *  # noqa: F403 - a face
+
+face(__name__, "topics.metrics.api")

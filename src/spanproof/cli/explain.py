@@ -17,8 +17,8 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.findings import CODES
     from spanproof.report.pages import page
+    from spanproof.report.registry import CODES
 
     if args.code is None:
         for code, row in CODES.items():

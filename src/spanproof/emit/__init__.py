@@ -1,5 +1,10 @@
 """Released path of `spanproof.runtime.recorder`."""
 
+from typing import TYPE_CHECKING
+
 from spanproof.released import face
 
-__getattr__ = face("spanproof.runtime.recorder")
+if TYPE_CHECKING:
+    from spanproof.runtime.recorder import *  # noqa: F403 - a face
+
+face(__name__, "runtime.recorder")

@@ -1,6 +1,5 @@
-"""Verdicts, findings and their codes. Refuses to know Arrow and the judges."""
+"""Verdicts, findings and judgements as data; times, counts and strangers' text in safe words."""
 
-from spanproof.findings.codes import CODES, Code
-from spanproof.findings.verdicts import FINDINGS_MAX, Finding, Judgement, Severity, Verdict
+from spanproof.findings.verdicts import FINDINGS_MAX, Code, Finding, Judgement, Severity, Verdict
 
-__all__ = ["CODES", "FINDINGS_MAX", "Code", "Finding", "Judgement", "Severity", "Verdict"]
+__all__ = ["FINDINGS_MAX", "Code", "Finding", "Judgement", "Severity", "Verdict"]

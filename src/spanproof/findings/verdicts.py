@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
 from functools import reduce
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 FINDINGS_MAX: Final = 100  # listed of one code, unless all are asked for
 
@@ -65,6 +65,18 @@ class Finding:
     @property
     def check(self) -> str:
         return self.code.partition(".")[0]
+
+
+class Code(NamedTuple):
+    """What is said of every finding of one code; the long form is its page."""
+
+    severity: Severity
+    title: str
+    why: str
+    todo: str
+
+
+UNLISTED: Final = Code(Severity.WARNING, "", "", "")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,1 +1,1 @@
-"""Holds the released path of `spanproof.recording.names`."""
+"""Holds the released path of `spanproof.recording.names`. Readers of files are in `formats`."""

@@ -1,5 +1,10 @@
 """Released path of `spanproof.recording.names`."""
 
+from typing import TYPE_CHECKING
+
 from spanproof.released import face
 
-__getattr__ = face("spanproof.recording.names")
+if TYPE_CHECKING:
+    from spanproof.recording.names import *  # noqa: F403 - a face
+
+face(__name__, "recording.names")

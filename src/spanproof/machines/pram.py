@@ -1,5 +1,10 @@
-"""Released path of `spanproof.topics.machines.pram`."""
+"""Released path of `spanproof.topics.machines.pram.api`."""
+
+from typing import TYPE_CHECKING
 
 from spanproof.released import face
 
-__getattr__ = face("spanproof.topics.machines.pram")
+if TYPE_CHECKING:
+    from spanproof.topics.machines.pram.api import *  # noqa: F403 - a face
+
+face(__name__, "topics.machines.pram.api")

@@ -1,5 +1,10 @@
-"""Released path of `spanproof.topics.machines.turing`."""
+"""Released path of `spanproof.topics.machines.turing.api`."""
+
+from typing import TYPE_CHECKING
 
 from spanproof.released import face
 
-__getattr__ = face("spanproof.topics.machines.turing")
+if TYPE_CHECKING:
+    from spanproof.topics.machines.turing.api import *  # noqa: F403 - a face
+
+face(__name__, "topics.machines.turing.api")

@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from spanproof.findings import CODES, Code, Severity, Verdict
+from spanproof.findings import Code, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.report.model import CheckResult, Report, Told
+from spanproof.report.registry import CODES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

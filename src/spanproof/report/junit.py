@@ -12,10 +12,11 @@ from collections.abc import Iterator
 from typing import Final
 from xml.etree import ElementTree as ET
 
-from spanproof.findings import CODES, Verdict
+from spanproof.findings import Verdict
 from spanproof.findings.printable import printable, words
 from spanproof.report.groups import Group, groups, met
 from spanproof.report.model import CheckResult, Report
+from spanproof.report.registry import CODES
 
 _FINDINGS_MAX: Final = 100  # listed in one failure
 _MESSAGE_MAX: Final = 1000

@@ -51,7 +51,7 @@ class _Diagrams:
 
     def __init__(self, drawer: Drawer) -> None:
         self._drawer, self._room = drawer, STAYS_MAX
-        self._of = SpaceTimes(drawer.order, drawer.lines)
+        self._of = SpaceTimes(drawer)
         self._calls: Calls = calls_of(drawer.order.identity)
 
     def draw(self, trace: int, findings: Sequence[Finding]) -> SpaceTime | None:

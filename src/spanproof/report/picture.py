@@ -9,13 +9,13 @@ from typing import Unpack
 from spanproof.drawing.spacetime.diagram import SPANS_MAX, SpaceTimes
 from spanproof.drawing.spacetime.picture import Picture
 from spanproof.drawing.spacetime.svg import WIDTH_PX
-from spanproof.drawing.waterfall.bars import Drawer, SpanLines, TraceLine
+from spanproof.drawing.waterfall.bars import Drawer, TraceLine
 from spanproof.drawing.waterfall.model import Drawing
 from spanproof.findings import Finding
 from spanproof.findings.durations import unread
 from spanproof.recording import Options, Recording, Source
 from spanproof.report.page import along
-from spanproof.report.registry import CHECKS
+from spanproof.report.registry import CHECKS, CODES
 from spanproof.report.run import judged, worst_first
 from spanproof.topics.speed.critical import Until, critical_rows
 
@@ -43,7 +43,7 @@ def draw(
     chosen, mine = _one_trace(drawer, findings, trace_id)
     identity = drawer.order.identity
     path = critical_rows(identity, chosen, until=critical_path) if critical_path else []
-    diagram = SpaceTimes(drawer.order, drawer.lines).draw(
+    diagram = SpaceTimes(drawer).draw(
         *drawer.rows(chosen), mine, axis=axis, spans_max=spans_max, path=along(path)
     )
     if drawer.n_unread:
@@ -74,7 +74,7 @@ def _judged(recording: Recording) -> tuple[Drawer, list[Finding]]:
     recording = recording.in_spans
     checks = [n for n, row in CHECKS.items() if row.signal == "traces" and row.concerns(recording)]
     findings = [finding for finding in worst_first(judged(recording, checks, None)) if finding.rows]
-    return Drawer(recording.order, SpanLines(recording.order), len(recording.left_out)), findings
+    return Drawer(recording.order, CODES, len(recording.left_out)), findings
 
 
 def _one_trace(

@@ -9,7 +9,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from spanproof.errors import UsageError
-from spanproof.findings import CODES, Judgement
+from spanproof.findings import Code, Judgement
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary import operations, parallel, pram, turing
 
@@ -260,6 +260,15 @@ CHECKS: Final = {
             signal="metrics",
         ),
     )
+}
+
+
+# Codes keep the order in which they were released, since SARIF numbers its rules by it.
+_FIRST: Final = ("causality", "skew", "structure", "race", "deadlock", "lock", "log")
+CODES: Final[dict[str, Code]] = {
+    code: row
+    for name in (*_FIRST, *CHECKS)
+    for code, row in import_module(f"{CHECKS[name].package}.codes").CODES.items()
 }
 
 

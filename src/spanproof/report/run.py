@@ -7,13 +7,13 @@ from dataclasses import replace
 from typing import Any, Literal, Unpack
 
 from spanproof.drawing.waterfall.bars import Drawer, SpanLines
-from spanproof.findings import CODES, FINDINGS_MAX, Finding, Judgement, Severity, Verdict
+from spanproof.findings import FINDINGS_MAX, Finding, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural, unread
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.assumptions import NOTHING_KNOWN, Groups, Threads, vouched_for
 from spanproof.report.model import CheckResult, Report, Told
 from spanproof.report.page import drawings
-from spanproof.report.registry import CHECKS, chosen
+from spanproof.report.registry import CHECKS, CODES, chosen
 from spanproof.topics.threads.pictures.selection import drawings_of
 
 
@@ -50,7 +50,7 @@ def check(
     inputs, order = recording.inputs, recording.order
     checks = checks or [name for name, row in CHECKS.items() if row.concerns(recording)]
     judgements = [_restricted(each, codes) for each in judged(recording, checks, limit)]
-    lines = SpanLines(order)
+    drawer = Drawer(order, CODES)
     findings = worst_first(judgements)
     of_threads = any(CHECKS[finding.check].home.startswith("threads.") for finding in findings)
     results = tuple(
@@ -66,8 +66,8 @@ def check(
         checks=results,
         counts=counts,
         figures={k: v for judgement in judgements for k, v in judgement.figures.items()},
-        findings=tuple(_named(f, recording, lines) for f in findings),
-        drawings=drawings(Drawer(order, lines), findings) if draw else (),
+        findings=tuple(_named(f, recording, drawer.lines) for f in findings),
+        drawings=drawings(drawer, findings) if draw else (),
         threads=drawings_of(recording.executions, findings) if draw and of_threads else (),
         n_traces=order.identity.n_traces,
         fail_on=fail_on,

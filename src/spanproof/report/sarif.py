@@ -15,11 +15,12 @@ from urllib.parse import quote
 
 from spanproof.drawing.json_text import plain, written
 from spanproof.drawing.span_line import SpanLine
-from spanproof.findings import CODES, Severity, Verdict
+from spanproof.findings import Severity, Verdict
 from spanproof.findings.printable import printable
 from spanproof.report.groups import groups
 from spanproof.report.model import Report, Told
 from spanproof.report.pages import page
+from spanproof.report.registry import CODES
 
 RESULTS_MAX: Final = 25_000  # per run; GitHub refuses the file beyond
 _SPANS_MAX: Final = 100  # logical locations of one result

@@ -76,9 +76,11 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.cli.progress import progress
     from spanproof.errors import UsageError
     from spanproof.recording.conversion import write_traces
-    from spanproof.topics.machines.pram import PROGRAMS as KNOWN
-    from spanproof.topics.machines.pram import Model, Program, report
+    from spanproof.topics.machines.pram import report
     from spanproof.topics.machines.pram.answer import played
+    from spanproof.topics.machines.pram.machine import Model
+    from spanproof.topics.machines.pram.program import Program
+    from spanproof.topics.machines.pram.programs import PROGRAMS as KNOWN
 
     form = options.output_form(args, FORMATS, [])
     program = KNOWN.get(args.program) or loaded(args.program, Program, "a program", KNOWN)

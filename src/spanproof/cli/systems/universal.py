@@ -57,8 +57,8 @@ def run(args: argparse.Namespace) -> int:
 
     from spanproof.cli.progress import progress
     from spanproof.recording.output import written
-    from spanproof.topics.machines.turing import Result
     from spanproof.topics.machines.turing.answer import keep_traces
+    from spanproof.topics.machines.turing.engine import Result
     from spanproof.topics.machines.universal import report
     from spanproof.topics.machines.universal.answer import encoded, simulated, traced
 

@@ -27,11 +27,10 @@ from spanproof.drawing.spacetime.model import (
 )
 from spanproof.drawing.spacetime.places import Columns, Places
 from spanproof.drawing.spacetime.rows import chosen
-from spanproof.drawing.waterfall.bars import SpanLines
+from spanproof.drawing.waterfall.bars import Drawer
 from spanproof.errors import UsageError
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural
-from spanproof.order import Order
 from spanproof.order.order import Rows
 from spanproof.table.identity import MISSING
 
@@ -44,8 +43,9 @@ Path = Sequence[tuple[int, int, int]]
 class SpaceTimes:
     """Draws traces of one order as space-time diagrams."""
 
-    def __init__(self, order: Order, lines: SpanLines) -> None:
-        self._order, self._lines, self._columns = order, lines, Columns(order)
+    def __init__(self, drawer: Drawer) -> None:
+        self._order, self._lines, self._legend = drawer.order, drawer.lines, drawer.legend
+        self._columns = Columns(drawer.order)
 
     def draw(
         self,
@@ -99,6 +99,7 @@ class SpaceTimes:
             folds=folds(points(stays, dots)) if axis == TIME else (),
             path=_segments(places, path),
             left_out=tuple(filter(None, left_out)),
+            legend=self._legend,
         )
 
     def _stays(

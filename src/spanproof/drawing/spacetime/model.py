@@ -7,12 +7,13 @@ Source: Lamport 1978, Time, clocks, and the ordering of events, figure 1.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Final
 
 from spanproof.drawing.span_line import SpanLine
+from spanproof.findings import Code
 from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
 
 TIME: Final = "time"
@@ -128,6 +129,7 @@ class SpaceTime:
     folds: tuple[Fold, ...] = ()
     path: tuple[Segment, ...] = ()
     left_out: tuple[str, ...] = ()  # what is not drawn, a sentence each
+    legend: Mapping[str, Code] = field(default_factory=dict, compare=False, repr=False)  # by code
 
     @property
     def points(self) -> list[int]:

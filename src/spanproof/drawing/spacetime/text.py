@@ -26,7 +26,6 @@ from spanproof.drawing.characters import (
 from spanproof.drawing.spacetime.labels import fitted
 from spanproof.drawing.spacetime.model import LOGICAL, Message, SpaceTime, Stay
 from spanproof.drawing.spacetime.sentences import heading, lasting, name, violation
-from spanproof.findings import CODES
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import printable
 from spanproof.order.relations import ASSUMED, Relation
@@ -133,7 +132,8 @@ def _violations(diagram: SpaceTime, row: Row, arrows: list[Message]) -> Iterator
     told = {c for m in diagram.messages if row.stay in (m.cause, m.effect) for c in m.codes}
     for code in diagram.stays[row.stay].codes:
         if code not in told:
-            yield f"{printable(code)}: {CODES[code].title}" if code in CODES else printable(code)
+            about = diagram.legend.get(code)
+            yield printable(code) + (f": {about.title}" if about else "")
 
 
 def _left_out(diagram: SpaceTime) -> Iterator[Text]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
@@ -13,7 +13,7 @@ import numpy.typing as npt
 from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.errors import UsageError
-from spanproof.findings import Finding
+from spanproof.findings import Code, Finding
 from spanproof.order import Order
 from spanproof.order.names import Names
 from spanproof.order.order import Rows
@@ -84,8 +84,9 @@ class TraceLine(NamedTuple):
 class Drawer:
     """Draws the traces of one order; `n_unread` parts of the input are not in it."""
 
-    def __init__(self, order: Order, lines: SpanLines, n_unread: int = 0) -> None:
-        self.order, self.lines, self.n_unread = order, lines, n_unread
+    def __init__(self, order: Order, legend: Mapping[str, Code], n_unread: int = 0) -> None:
+        self.order, self.lines, self.n_unread = order, SpanLines(order), n_unread
+        self.legend = legend
 
     @cached_property
     def _walk(self) -> tuple[Rows, Rows, npt.NDArray[np.int64], Rows]:
@@ -195,6 +196,7 @@ class Drawer:
             arrows=arrows,
             n_spans=int(whole.size),
             n_unread=self.n_unread,
+            legend=self.legend,
         )
 
     def _cut(self, whole: Rows, findings: Sequence[Finding], room: int) -> Rows:

@@ -9,13 +9,15 @@ gets a lens, its two starts drawn at their own scale.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
-from spanproof.findings import CODES, Severity
+from spanproof.findings import Code, Severity
 from spanproof.findings.durations import duration, moment, ticks
 from spanproof.findings.printable import printable
+from spanproof.findings.verdicts import UNLISTED
 
 ROW_PX: Final = 24
 HEAD_PX: Final = 26
@@ -109,7 +111,9 @@ def figure(drawing: Drawing, number: int, findings: dict[tuple[str, str], int]) 
     O(bars + arrows).
     """
     length_ns = max(drawing.length_ns, 1)
-    rows = tuple(_row(bar, i, length_ns, findings) for i, bar in enumerate(drawing.bars))
+    rows = tuple(
+        _row(bar, i, length_ns, findings, drawing.legend) for i, bar in enumerate(drawing.bars)
+    )
     arrows = [a for a in drawing.arrows if _has_starts(drawing, a)]
     n_spans = max(drawing.n_spans, len(rows))
     return Figure(
@@ -142,7 +146,13 @@ def service_name(service: str) -> str:
     return printable(service) or "(no service)"
 
 
-def _row(bar: Bar, number: int, length_ns: int, findings: dict[tuple[str, str], int]) -> Row:
+def _row(
+    bar: Bar,
+    number: int,
+    length_ns: int,
+    findings: dict[tuple[str, str], int],
+    legend: Mapping[str, Code],
+) -> Row:
     span = bar.span
     shape, left, width = "nowhere", 0.0, 100.0
     if bar.offset_ns is not None:
@@ -152,7 +162,7 @@ def _row(bar: Bar, number: int, length_ns: int, findings: dict[tuple[str, str], 
             shape = "bar"
             width = max(_percent(bar.offset_ns + span.duration_ns, length_ns) - left, _WIDTH_MIN)
             left = min(left, 100 - width)
-    severities = [_severity(code) for code in bar.codes]
+    severities = [legend.get(code, UNLISTED).severity for code in bar.codes]
     told = _told(bar)
     return Row(
         number=number,
@@ -169,11 +179,13 @@ def _row(bar: Bar, number: int, length_ns: int, findings: dict[tuple[str, str], 
         missing_parent=bar.missing_parent,
         error=bar.error,
         severity=max(severities).label if severities else "",
-        marks=_marks(bar, findings),
+        marks=_marks(bar, findings, legend),
     )
 
 
-def _marks(bar: Bar, findings: dict[tuple[str, str], int]) -> tuple[Mark, ...]:
+def _marks(
+    bar: Bar, findings: dict[tuple[str, str], int], legend: Mapping[str, Code]
+) -> tuple[Mark, ...]:
     codes = dict.fromkeys(bar.codes)
     if bar.missing_parent:
         codes.setdefault("structure.missing_parent")
@@ -182,15 +194,11 @@ def _marks(bar: Bar, findings: dict[tuple[str, str], int]) -> tuple[Mark, ...]:
             told="parent missing"
             if code == "structure.missing_parent"
             else "✗ " + printable(code.partition(".")[2] or code),
-            severity=_severity(code).label,
+            severity=legend.get(code, UNLISTED).severity.label,
             finding=findings.get((bar.span.span_id, code), -1),
         )
         for code in codes
     )
-
-
-def _severity(code: str) -> Severity:
-    return CODES[code].severity if code in CODES else Severity.WARNING
 
 
 def _percent(ns: int, length_ns: int) -> float:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from spanproof.drawing.span_line import SpanLine
+from spanproof.findings import Code
 
 if TYPE_CHECKING:  # it knows the order's relations, and with them NumPy
     from spanproof.drawing.spacetime.model import SpaceTime
@@ -46,3 +48,4 @@ class Drawing:
     n_spans: int = 0  # in the trace; more than the bars where the drawing was cut
     n_unread: int = 0  # parts of the input that could not be read
     spacetime: SpaceTime | None = None  # the same trace, where its processes are worth a picture
+    legend: Mapping[str, Code] = field(default_factory=dict, compare=False, repr=False)  # by code

@@ -7,7 +7,7 @@ of microseconds is not to be seen in it: the line under the span says it in word
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from rich.cells import cell_len
@@ -24,9 +24,10 @@ from spanproof.drawing.characters import (
     write,
 )
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
-from spanproof.findings import CODES, Severity
+from spanproof.findings import Code
 from spanproof.findings.durations import duration, moment, plural, unread
 from spanproof.findings.printable import printable
+from spanproof.findings.verdicts import UNLISTED
 
 ROWS_MAX: Final = 500
 _BAR_WIDTH_MIN: Final = 12
@@ -90,7 +91,7 @@ def _lines(drawing: Drawing, width: int, rows_max: int, ascii_only: bool) -> Ite
             (_bar(bar, drawing.length_ns, bar_width), styles[bar.span.service]),
             (offsets[i].rjust(offset_width) + durations[i].rjust(duration_width), "dim"),
         )
-        yield from _violations(bar, accused[i], involved[i])
+        yield from _violations(bar, accused[i], involved[i], drawing.legend)
     yield from _left_out(drawing, len(shown), n_spans)
 
 
@@ -146,13 +147,17 @@ def _by_bar(drawing: Drawing) -> tuple[dict[int, list[Arrow]], dict[int, set[str
     return accused, involved
 
 
-def _violations(bar: Bar, arrows: list[Arrow], involved: set[str]) -> Iterator[Text]:
+def _violations(
+    bar: Bar, arrows: list[Arrow], involved: set[str], legend: Mapping[str, Code]
+) -> Iterator[Text]:
     indent = "  " * min(bar.depth + 1, 13)
     for arrow in arrows:
-        yield _violation(indent, arrow.code, f"{duration(arrow.early_ns)} before {cause(arrow)}")
+        yield _violation(
+            indent, arrow.code, f"{duration(arrow.early_ns)} before {cause(arrow)}", legend
+        )
     for code in bar.codes:
         if code not in involved:
-            yield _violation(indent, code, CODES[code].title if code in CODES else "")
+            yield _violation(indent, code, legend.get(code, UNLISTED).title, legend)
 
 
 def cause(arrow: Arrow) -> str:
@@ -162,9 +167,8 @@ def cause(arrow: Arrow) -> str:
     return "the span it links to" if arrow.kind == "link" else f"its cause ({arrow.kind})"
 
 
-def _violation(indent: str, code: str, told: str) -> Text:
-    severity = CODES[code].severity if code in CODES else Severity.WARNING
-    style = SEVERITY_STYLE[severity]
+def _violation(indent: str, code: str, told: str, legend: Mapping[str, Code]) -> Text:
+    style = SEVERITY_STYLE[legend.get(code, UNLISTED).severity]
     return Text.assemble(indent, (f"✗ {printable(code)}", style), f": {told}" if told else "")
 
 

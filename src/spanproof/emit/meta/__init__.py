@@ -1,5 +1,10 @@
 """Released path of `spanproof.runtime.meta`."""
 
+from typing import TYPE_CHECKING
+
 from spanproof.released import face
 
-__getattr__ = face("spanproof.runtime.meta")
+if TYPE_CHECKING:
+    from spanproof.runtime.meta import *  # noqa: F403 - a face
+
+face(__name__, "runtime.meta")

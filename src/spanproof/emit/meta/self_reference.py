@@ -1,5 +1,10 @@
 """Released path of `spanproof.runtime.meta.self_reference`."""
 
+from typing import TYPE_CHECKING
+
 from spanproof.released import face
 
-__getattr__ = face("spanproof.runtime.meta.self_reference")
+if TYPE_CHECKING:
+    from spanproof.runtime.meta.self_reference import *  # noqa: F403 - a face
+
+face(__name__, "runtime.meta.self_reference")

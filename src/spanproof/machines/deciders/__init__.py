@@ -1,5 +1,10 @@
 """Released path of `spanproof.topics.machines.deciders`."""
 
+from typing import TYPE_CHECKING
+
 from spanproof.released import face
 
-__getattr__ = face("spanproof.topics.machines.deciders")
+if TYPE_CHECKING:
+    from spanproof.topics.machines.deciders import *  # noqa: F403 - a face
+
+face(__name__, "topics.machines.deciders")

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from spanproof.findings import CODES, Finding
+from spanproof.findings import Finding
 from spanproof.findings.durations import plural
 from spanproof.order import Order, Relation
 from spanproof.order.names import Names
+from spanproof.topics.causality.codes import CODES
 
 CODE = "causality.cycle"
 _SHOWN = 6  # members of a circle that the sentence names

@@ -8,12 +8,13 @@ from typing import NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.findings import CODES, Finding
+from spanproof.findings import Finding
 from spanproof.findings.durations import duration
 from spanproof.order import EDGE_KINDS, Order, Relation
 from spanproof.order.clocks import clock_domains
 from spanproof.order.names import Names
 from spanproof.order.resolution import MILLISECOND_NS, coarse_starts
+from spanproof.topics.causality.codes import CODES
 
 CODE = "causality.reversed_edge"
 _WHAT = {Relation.PARENT: "its parent", Relation.LINK: "the span it links to,"}

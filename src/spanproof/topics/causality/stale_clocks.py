@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from spanproof.errors import LimitError
-from spanproof.findings import CODES, Finding
+from spanproof.findings import Finding
 from spanproof.findings.durations import plural
 from spanproof.order import Order
 from spanproof.order.names import Names
 from spanproof.order.stale_clocks import How, Stale, stale_clocks
+from spanproof.topics.causality.codes import CODES
 
 CODE = "causality.stale_clock"
 

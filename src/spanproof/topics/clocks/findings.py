@@ -15,12 +15,13 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.findings import CODES, Finding
+from spanproof.findings import Finding
 from spanproof.findings.durations import compared
 from spanproof.order.names import Names
 from spanproof.order.relations import ASSUMED, DEFINITE, EDGE_KINDS, Relation
 from spanproof.order.skew import Constraint, Cycle, How, Skew, Violation
 from spanproof.topics.clocks import sentences
+from spanproof.topics.clocks.codes import CODES
 from spanproof.topics.clocks.evidence import (
     constraint_data,
     cycle_data,

@@ -14,10 +14,11 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.findings import CODES, Finding, Judgement
+from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import count, duration, plural
 from spanproof.recording import Recording
 from spanproof.table.metrics import Metrics
+from spanproof.topics.metrics.codes import CODES
 from spanproof.topics.metrics.distributions import Histograms
 from spanproof.topics.metrics.labels import Labels
 from spanproof.topics.metrics.streams import Stream, streams

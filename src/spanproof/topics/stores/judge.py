@@ -13,11 +13,12 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from spanproof.errors import TraceError
-from spanproof.findings import CODES, Finding, Judgement, Severity, Verdict
+from spanproof.findings import Finding, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.history import History, Transactions, operation, transaction
 from spanproof.history.recorded import Recorded
 from spanproof.recording import Recording
+from spanproof.topics.stores.codes import CODES
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.lattice import strongest
 from spanproof.topics.stores.levels import levels_of, no_level

@@ -7,11 +7,12 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.findings import CODES, Finding
+from spanproof.findings import Finding
 from spanproof.findings.durations import duration, plural
 from spanproof.order import Order
 from spanproof.order.names import Names
 from spanproof.table.logs import Logs
+from spanproof.topics.causality.logs.codes import CODES
 from spanproof.topics.causality.logs.records import Records
 from spanproof.vocabulary.attributes import SERVICE_NAME
 

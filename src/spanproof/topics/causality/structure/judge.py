@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from spanproof.findings import CODES, Finding, Judgement
+from spanproof.findings import Finding, Judgement
 from spanproof.order import Order
 from spanproof.order.names import Names, covered
 from spanproof.recording import Recording
 from spanproof.topics.causality.structure import shapes
+from spanproof.topics.causality.structure.codes import CODES
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:

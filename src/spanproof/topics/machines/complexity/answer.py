@@ -16,8 +16,9 @@ import numpy as np
 from spanproof.errors import UsageError
 from spanproof.table import Table
 from spanproof.topics.machines.complexity.growth import Complexity, Measured, growth
-from spanproof.topics.machines.turing import Answer, Machine, Result, Run, resume
 from spanproof.topics.machines.turing.configuration import initial
+from spanproof.topics.machines.turing.engine import Answer, Result, Run, resume
+from spanproof.topics.machines.turing.machine import Machine
 from spanproof.topics.machines.turing.spans import trace_of
 from spanproof.vocabulary import turing as names
 

@@ -9,7 +9,8 @@ from __future__ import annotations
 from spanproof.topics.machines.deciders.certificates import Certificate, as_fields
 from spanproof.topics.machines.deciders.proofs import proves
 from spanproof.topics.machines.deciders.search import BLANK, USUAL, Effort, find
-from spanproof.topics.machines.turing import Arrays, Configuration
+from spanproof.topics.machines.turing.configuration import Configuration
+from spanproof.topics.machines.turing.machine import Arrays
 
 __all__ = ["Certificate", "Effort", "as_fields", "decide", "find", "proves"]
 

@@ -12,7 +12,8 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from spanproof.topics.machines.deciders.certificates import DIGITS, Bouncer
-from spanproof.topics.machines.turing import Arrays, Configuration
+from spanproof.topics.machines.turing.configuration import Configuration
+from spanproof.topics.machines.turing.machine import Arrays
 
 N_PARTS_MAX: Final = 6  # repeaters of one tape
 N_APART_MAX: Final = 8  # records of one state from one moment to the next

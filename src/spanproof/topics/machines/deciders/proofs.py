@@ -22,8 +22,9 @@ from spanproof.topics.machines.deciders.certificates import (
     Neighbourhoods,
     TranslatedCycle,
 )
-from spanproof.topics.machines.turing import Arrays, Configuration, Result, resume
-from spanproof.topics.machines.turing.configuration import initial, trimmed
+from spanproof.topics.machines.turing.configuration import Configuration, initial, trimmed
+from spanproof.topics.machines.turing.engine import Result, resume
+from spanproof.topics.machines.turing.machine import Arrays
 
 BLANK: Final = initial()
 _Entry: TypeAlias = tuple[int, int, int]  # next state, symbol written, −1 or +1

@@ -24,8 +24,9 @@ from spanproof.topics.machines.deciders.certificates import (
 )
 from spanproof.topics.machines.deciders.growth import shapes
 from spanproof.topics.machines.deciders.proofs import proves
-from spanproof.topics.machines.turing import Arrays, Configuration, Result, resume
-from spanproof.topics.machines.turing.configuration import initial
+from spanproof.topics.machines.turing.configuration import Configuration, initial
+from spanproof.topics.machines.turing.engine import Result, resume
+from spanproof.topics.machines.turing.machine import Arrays
 
 
 class Effort(NamedTuple):

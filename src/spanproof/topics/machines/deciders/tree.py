@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.topics.machines.turing import UNDEFINED, Arrays
+from spanproof.topics.machines.turing.machine import UNDEFINED, Arrays
 
 _STEPS_AT_ONCE: Final = 100_000_000  # of machines together: half a second
 

@@ -9,9 +9,10 @@ from random import Random
 from spanproof.order import build
 from spanproof.recording import Recording
 from spanproof.table import Table
-from spanproof.topics.machines.pram import Model, Program, play
 from spanproof.topics.machines.pram.judge import judge
+from spanproof.topics.machines.pram.machine import Model
 from spanproof.topics.machines.pram.measures import measured
+from spanproof.topics.machines.pram.program import Program, play
 from spanproof.topics.machines.pram.report import Cell, Played
 from spanproof.topics.machines.pram.runs import Run, runs_of
 from spanproof.topics.machines.pram.spans import trace_of

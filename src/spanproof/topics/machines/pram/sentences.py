@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from spanproof.findings import CODES, Finding
+from spanproof.findings import Finding
 from spanproof.findings.durations import plural
+from spanproof.topics.machines.pram.codes import CODES
 from spanproof.topics.machines.pram.memory import Conflict, Impossible
 from spanproof.topics.machines.pram.runs import Access, Run
 

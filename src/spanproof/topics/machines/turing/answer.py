@@ -11,16 +11,11 @@ from spanproof.recording.conversion import write_traces
 from spanproof.recording.output import refuse_inputs
 from spanproof.table import Table
 from spanproof.topics.machines.deciders import as_fields, decide
-from spanproof.topics.machines.turing import (
-    Answer,
-    Machine,
-    Result,
-    line,
-    parse,
-    resume,
-    yaml_table,
-)
+from spanproof.topics.machines.turing import line, yaml_table
 from spanproof.topics.machines.turing.configuration import Configuration, initial
+from spanproof.topics.machines.turing.engine import Answer, Result, resume
+from spanproof.topics.machines.turing.line import parse
+from spanproof.topics.machines.turing.machine import Machine
 from spanproof.topics.machines.turing.spans import Sampling, trace_of
 
 MAX_STEPS: Final = 100_000_000

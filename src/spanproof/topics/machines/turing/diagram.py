@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from spanproof.findings.printable import escaped, printable
-from spanproof.topics.machines.turing import Machine
+from spanproof.topics.machines.turing.machine import Machine
 
 _TIP: Final = (
     '<defs><marker id="tip" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="8"'

@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import chain
 
-from spanproof.findings import CODES, Finding, Judgement
+from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
 from spanproof.recording import Recording
+from spanproof.topics.machines.turing.codes import CODES
 from spanproof.topics.machines.turing.runs import TracedRun, runs_of
 from spanproof.topics.machines.turing.steps import Fault, faults, wrong_end
 

@@ -17,8 +17,10 @@ from opentelemetry.util.types import AttributeValue
 
 from spanproof.errors import UsageError
 from spanproof.runtime.recording import tracer_of
-from spanproof.topics.machines.turing import Machine, Result, Transition, parse
 from spanproof.topics.machines.turing.configuration import initial
+from spanproof.topics.machines.turing.engine import Result
+from spanproof.topics.machines.turing.line import parse
+from spanproof.topics.machines.turing.machine import Machine, Transition
 from spanproof.topics.machines.turing.stepping import Stepper
 from spanproof.vocabulary import turing as names
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from spanproof.errors import UsageError
 from spanproof.recording.output import written
-from spanproof.topics.machines.turing import Answer
+from spanproof.topics.machines.turing.engine import Answer
 
 Draw = Callable[[Answer], str | bytes]
 Drawing = Callable[[Sequence[Answer]], None]

@@ -8,8 +8,10 @@ from typing import Any, Final, NamedTuple
 
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
-from spanproof.topics.machines.turing import Answer, Configuration, Machine, Result, Run, resume
 from spanproof.topics.machines.turing.acceleration import Accelerated
+from spanproof.topics.machines.turing.configuration import Configuration
+from spanproof.topics.machines.turing.engine import Answer, Result, Run, resume
+from spanproof.topics.machines.turing.machine import Machine
 from spanproof.topics.machines.turing.stepping import Stepper
 
 FIRST: Final = 12  # configurations that are shown, and how many of the last ones

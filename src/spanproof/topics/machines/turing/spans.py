@@ -21,8 +21,8 @@ from spanproof.errors import LimitError
 from spanproof.formats.histories.spans_writer import ORIGIN_NS
 from spanproof.table import Table
 from spanproof.table.building import attributes, batch, encoded
-from spanproof.topics.machines.turing import Answer, Machine
-from spanproof.topics.machines.turing.engine import packed
+from spanproof.topics.machines.turing.engine import Answer, packed
+from spanproof.topics.machines.turing.machine import Machine
 from spanproof.vocabulary import turing as names
 from spanproof.vocabulary.otlp import SpanKind, ValueType
 

@@ -17,8 +17,7 @@ import numpy.typing as npt
 from spanproof.drawing.png import png
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import escaped, printable
-from spanproof.topics.machines.turing import Answer
-from spanproof.topics.machines.turing.engine import packed
+from spanproof.topics.machines.turing.engine import Answer, packed
 
 ROWS_MAX: Final = 1200
 COLUMNS_MAX: Final = 1200

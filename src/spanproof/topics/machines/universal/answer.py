@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 
 from spanproof.table import Table
-from spanproof.topics.machines.turing import Answer, resume
 from spanproof.topics.machines.turing.answer import Named, machines
 from spanproof.topics.machines.turing.answer import traced as trace_of_run
 from spanproof.topics.machines.turing.configuration import initial
+from spanproof.topics.machines.turing.engine import Answer, resume
 from spanproof.topics.machines.turing.stepping import Stepper
 from spanproof.topics.machines.universal import UNIVERSAL, Fetch, encode, simulate
 from spanproof.topics.machines.universal.report import FETCHES, Simulated

@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from spanproof.topics.machines.turing import Machine, Transition
+from spanproof.topics.machines.turing.machine import Machine, Transition
 
 MARKED: Final = {"0": "o", "1": "i"}
 _OTHER: Final = {"0": "1", "1": "0"}

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from spanproof.topics.machines.turing import ACCEPT, HALT, REJECT, UNDEFINED, Arrays, Configuration
-from spanproof.topics.machines.turing.configuration import trimmed
+from spanproof.topics.machines.turing.configuration import Configuration, trimmed
+from spanproof.topics.machines.turing.machine import ACCEPT, HALT, REJECT, UNDEFINED, Arrays
 from spanproof.topics.machines.universal.table import SYMBOLS
 
 _ENDS: Final = {ACCEPT: "01", REJECT: "00", HALT: "0"}

@@ -11,7 +11,8 @@ import msgspec
 from spanproof.drawing.tables import table
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
-from spanproof.topics.machines.turing import Machine, Result
+from spanproof.topics.machines.turing.engine import Result
+from spanproof.topics.machines.turing.machine import Machine
 from spanproof.topics.machines.universal import Fetch, Simulation
 
 FETCHES: Final = 16  # that are shown

@@ -13,8 +13,9 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.topics.machines.turing import HALT, Arrays, Configuration, Result, resume
-from spanproof.topics.machines.turing.configuration import initial
+from spanproof.topics.machines.turing.configuration import Configuration, initial
+from spanproof.topics.machines.turing.engine import Result, resume
+from spanproof.topics.machines.turing.machine import HALT, Arrays
 from spanproof.topics.machines.universal.description import decode, encode, moved, widths
 from spanproof.topics.machines.universal.table import FETCH, SYMBOLS, UNIVERSAL
 

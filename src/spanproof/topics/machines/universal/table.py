@@ -20,7 +20,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.topics.machines.turing import Machine
+from spanproof.topics.machines.turing.machine import Machine
 from spanproof.topics.machines.universal.assembler import assemble
 
 SYMBOLS: Final = "_01oi#x*:|"

@@ -11,10 +11,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from spanproof.findings import CODES, Finding, Judgement
+from spanproof.findings import Finding, Judgement
 from spanproof.order import Order
 from spanproof.recording import Recording
 from spanproof.topics.messages.actor import asks, mailboxes, supervision
+from spanproof.topics.messages.actor.codes import CODES
 from spanproof.topics.messages.actor.decisions import Decisions
 from spanproof.topics.messages.actor.recorded import Recorded
 from spanproof.topics.messages.actor.shape import Told

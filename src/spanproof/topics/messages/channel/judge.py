@@ -10,9 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from spanproof.findings import CODES, Finding, Judgement
+from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
 from spanproof.recording import Recording
+from spanproof.topics.messages.channel.codes import CODES
 from spanproof.topics.messages.channel.delivery import duplicate, reordered, use_after_close
 from spanproof.topics.messages.channel.fate import Fate, ended, lost
 from spanproof.topics.messages.channel.flow import growing, starved_branch

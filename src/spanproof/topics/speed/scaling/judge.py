@@ -12,10 +12,11 @@ from collections.abc import Callable
 from math import isfinite
 from typing import Any, Final
 
-from spanproof.findings import CODES, Finding, Judgement
+from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import duration, plural
 from spanproof.recording import Recording
 from spanproof.topics.speed.critical import calls_of
+from spanproof.topics.speed.scaling.codes import CODES
 from spanproof.topics.speed.scaling.runs import Run, runs_of
 from spanproof.vocabulary import parallel as names
 

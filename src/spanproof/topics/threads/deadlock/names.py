@@ -10,9 +10,10 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from spanproof.execution import Execution
-from spanproof.findings import CODES, Finding, Severity
+from spanproof.findings import Finding, Severity
 from spanproof.findings.durations import plural
 from spanproof.order.names import base
+from spanproof.topics.threads.deadlock.codes import CODES
 from spanproof.topics.threads.holds import Holds
 
 Evidence = dict[str, Any]

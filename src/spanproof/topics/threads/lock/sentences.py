@@ -6,8 +6,9 @@ from typing import Any
 
 import numpy as np
 
-from spanproof.findings import CODES, Finding
+from spanproof.findings import Finding
 from spanproof.findings.durations import duration, plural
+from spanproof.topics.threads.lock.codes import CODES
 from spanproof.topics.threads.lock.convoys import Convoy
 from spanproof.topics.threads.lock.times import Contention, Spans, Times, blockers
 

@@ -12,8 +12,9 @@ import numpy.typing as npt
 
 from spanproof.execution import Execution, Op
 from spanproof.execution.events import OPERAND, Ints, Operand
-from spanproof.findings import CODES, Finding
+from spanproof.findings import Finding
 from spanproof.order.names import base
+from spanproof.topics.threads.race.codes import CODES
 from spanproof.topics.threads.race.exact import Meeting
 from spanproof.topics.threads.race.lines import Lines
 

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings.codes.code import Code
-from spanproof.findings.verdicts import Severity
+from spanproof.findings import Code, Severity
 
 CODES: Final[dict[str, Code]] = {
     "lock.contention": Code(

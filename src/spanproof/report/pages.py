@@ -8,7 +8,7 @@ from importlib.resources import files
 from typing import Final
 
 from spanproof.errors import UsageError
-from spanproof.findings import CODES
+from spanproof.report.registry import CHECKS, CODES
 
 _EXAMPLES: Final = "\n## Before and after\n"
 _NOTATION: Final = """
@@ -27,5 +27,6 @@ def page(code: str) -> str:
             f"there is no finding code {code!r}",
             "did you mean " + " or ".join(near) + "?" if near else "the codes: spanproof explain",
         )
-    text = files(__name__).joinpath(f"{code}.md").read_text("utf-8")
+    home = files(CHECKS[code.partition(".")[0]].package)
+    text = home.joinpath(f"pages/{code}.md").read_text("utf-8")
     return text.replace(_EXAMPLES, _EXAMPLES + _NOTATION) if _SPAN.search(text) else text

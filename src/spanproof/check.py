@@ -1,0 +1,11 @@
+"""Released paths of judges, and of `Budget`. Checks are in `topics`."""
+
+from spanproof.released import face
+
+__path__: list[str] = []
+face(f"{__name__}.causality", "topics.causality.judge")
+face(f"{__name__}.log", "topics.causality.logs.judge")
+face(f"{__name__}.consistency", "topics.stores.levels")
+face(f"{__name__}.concurrency")
+face(f"{__name__}.concurrency.deadlock", "topics.threads.deadlock.judge")
+face(f"{__name__}.concurrency.race", "topics.threads.race.judge")

@@ -1,0 +1,5 @@
+"""Released path of `Threads`, and of the functions that `spanproof` itself exports."""
+
+from spanproof.released import face
+
+face(__name__, "report.run", "report.picture", "recording.tables", "recording.conversion")
