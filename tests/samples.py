@@ -8,7 +8,7 @@ from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.findings import Verdict
 from spanproof.recording.inputs import Input
-from spanproof.report.model import CheckResult, Report, Told
+from spanproof.report.model import CheckResult, NamedFinding, Report
 from spanproof.report.registry import CODES
 
 T0 = 1_700_000_000_000_000_000
@@ -57,8 +57,8 @@ def bar(span: SpanLine, depth: int, *, missing: bool = False, error: bool = Fals
 
 def told(
     code: str, message: str, trace: str, spans: tuple[SpanLine, ...], **evidence: object
-) -> Told:
-    return Told(
+) -> NamedFinding:
+    return NamedFinding(
         code=code,
         severity=CODES[code].severity,
         message=message,

@@ -17,7 +17,7 @@ from spanproof.history import History, Operation, history_of
 from spanproof.topics.stores.decision import Answer
 from spanproof.topics.stores.eventual.staleness import staleness
 from spanproof.topics.stores.levels import decide
-from spanproof.topics.stores.sessions.accesses_of import Unordered, told
+from spanproof.topics.stores.sessions.reads_writes import Unordered, told
 
 
 def registers(*operations: tuple[str, str, str, int], settling: int = -1) -> History:

@@ -29,7 +29,7 @@ ROOT = Path(__file__).parent.parent
 LONG_S = 120.0  # a test that needs it has found a mistake
 
 
-class Told:
+class Exported:
     """Spans of the official SDK, by name."""
 
     def __init__(self) -> None:
@@ -67,7 +67,7 @@ def some(on: str, n: int):
 
 @pytest.mark.parametrize("on", ["threads", "processes", "asyncio"])
 def test_results_come_in_order_and_every_task_has_a_span(on):
-    told = Told()
+    told = Exported()
     execution = execute(some(on, 5), on=on, workers=2, tracer=told.tracer, name="doubling")
     assert execution.results == [0, 2, 4, 6, 8]
     assert execution.executor == (executor_of("threads") if on == "threads" else on)
@@ -90,7 +90,7 @@ def test_results_come_in_order_and_every_task_has_a_span(on):
 
 
 def test_spans_of_worker_processes_come_back():
-    told = Told()
+    told = Exported()
     execute(some("processes", 2), on="processes", workers=2, tracer=told.tracer, baseline=None)
     assert told.below("task_0") == told.below("task_1") == ["outer"]
     assert told.below("outer") == ["inner", "inner"]
@@ -105,7 +105,7 @@ def test_spans_of_worker_processes_come_back():
 
 @pytest.mark.parametrize("on", ["threads", "processes"])
 def test_a_task_knows_its_span_and_the_callers_baggage(on):
-    told, token = Told(), attach(baggage.set_baggage("user", "ann"))
+    told, token = Exported(), attach(baggage.set_baggage("user", "ann"))
     try:
         execution = execute([tasks.where], on=on, workers=1, tracer=told.tracer, baseline=None)
     finally:
@@ -115,7 +115,7 @@ def test_a_task_knows_its_span_and_the_callers_baggage(on):
 
 
 def test_an_execution_belongs_to_the_span_that_asked_for_it():
-    told = Told()
+    told = Exported()
     with told.tracer.start_as_current_span("request"):
         execute([int], workers=1, tracer=told.tracer)
     assert told.below("request") == ["parallel_execution", "spanproof.sequential_execution"]
@@ -173,7 +173,7 @@ def test_tasks_run_twice_only_to_be_measured():
     once = execute([task] * 3, workers=2, baseline=None)
     assert len(calls) == 9
     assert (once.speedup, once.efficiency) == (None, None)
-    told = Told()
+    told = Exported()
     later = execute([task] * 3, baseline=measured.baseline.recorded(), tracer=told.tracer)
     assert len(calls) == 12
     assert later.speedup == measured.baseline.total_ns / later.total_ns
@@ -181,7 +181,7 @@ def test_tasks_run_twice_only_to_be_measured():
 
 
 def test_merging_is_a_part_of_both():
-    told, merged = Told(), []
+    told, merged = Exported(), []
 
     def merge(results):
         merged.append(results)
@@ -199,7 +199,7 @@ def test_merging_is_a_part_of_both():
 
 @pytest.mark.parametrize("on", ["threads", "processes"])
 def test_a_task_that_fails_stops_no_other(on):
-    told = Told()
+    told = Exported()
     given = [tasks.fail, partial(tasks.double, 4), tasks.fail]
     execution = execute(given, on=on, workers=2, tracer=told.tracer)
     assert [task.outcome for task in execution.tasks] == ["failed", "ok", "failed"]
@@ -249,7 +249,7 @@ def test_a_thread_that_is_given_up_may_come_back_late(monkeypatch):
         late.set()
         return "late"
 
-    told = Told()
+    told = Exported()
     execution = execute([hang, int], workers=1, timeout_s=5, tracer=told.tracer)
     gate.set()
     assert late.wait(LONG_S)
@@ -280,7 +280,7 @@ def test_a_coroutine_that_is_given_up_is_cancelled():
 
 
 def test_who_awaits_an_execution_may_be_cancelled():
-    cleaned, told = [], Told()
+    cleaned, told = [], Exported()
 
     async def program():
         begun = asyncio.Event()

@@ -90,7 +90,7 @@ def run(args: argparse.Namespace) -> int:
             faults=[name for name in args.faults.split(",") if name],
             seed=args.seed,
             output=args.traces,
-            told=told or (lambda _what: None),
+            progress=told or (lambda _what: None),
         )
     if args.interleaved and form == "text" and not args.why:
         from spanproof.runtime.stores.interleavings import INTERLEAVINGS

@@ -8,7 +8,7 @@ from typing import Any
 from spanproof.findings import Code, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
-from spanproof.report.model import CheckResult, Report, Told
+from spanproof.report.model import CheckResult, NamedFinding, Report
 from spanproof.report.registry import CODES
 
 
@@ -20,7 +20,7 @@ class Group:
     about: Code
     severity: Severity
     n: int
-    findings: tuple[Told, ...]
+    findings: tuple[NamedFinding, ...]
 
     @property
     def n_left_out(self) -> int:
@@ -29,7 +29,7 @@ class Group:
 
 def groups(report: Report) -> list[Group]:
     """Every code that was found; the more severe first, then the more frequent, then by name."""
-    told: dict[str, list[Told]] = {code: [] for code, n in report.counts.items() if n}
+    told: dict[str, list[NamedFinding]] = {code: [] for code, n in report.counts.items() if n}
     for finding in report.findings:
         told.setdefault(finding.code, []).append(finding)
     found = []

@@ -21,7 +21,7 @@ from spanproof.findings.durations import count, duration, moment, plural
 from spanproof.findings.printable import label, printable, words
 from spanproof.recording.inputs import Input
 from spanproof.report.groups import Group, groups, headline, met
-from spanproof.report.model import Report, Told
+from spanproof.report.model import NamedFinding, Report
 from spanproof.topics.threads.pictures.style import BOTH
 
 if TYPE_CHECKING:
@@ -117,7 +117,7 @@ def page(report: Report) -> dict[str, Any]:
     }
 
 
-def _told(told_groups: list[Group]) -> list[Told]:
+def _told(told_groups: list[Group]) -> list[NamedFinding]:
     """The findings that the page lists, in its order."""
     return [told for group in told_groups for told in group.findings[:_ENTRIES_MAX]]
 
@@ -158,13 +158,17 @@ def _anchors(drawings: list[Drawing]) -> dict[tuple[str, SpanLine | str], str]:
     return anchors
 
 
-def _anchor(told: Told, span: SpanLine, anchors: dict[tuple[str, SpanLine | str], str]) -> str:
+def _anchor(
+    told: NamedFinding, span: SpanLine, anchors: dict[tuple[str, SpanLine | str], str]
+) -> str:
     """The row of the span itself, else of its id, else nothing."""
     of_id = anchors.get((told.trace_id, span.span_id), "")
     return anchors.get((told.trace_id, span), of_id)
 
 
-def _entry(told: Told, number: int, anchors: dict[tuple[str, SpanLine | str], str]) -> Entry:
+def _entry(
+    told: NamedFinding, number: int, anchors: dict[tuple[str, SpanLine | str], str]
+) -> Entry:
     spans = tuple(
         (_span(span), printable(span.span_id), _anchor(told, span, anchors))
         for span in told.spans[:_SPANS_MAX]
@@ -185,7 +189,7 @@ def _entry(told: Told, number: int, anchors: dict[tuple[str, SpanLine | str], st
     )
 
 
-def _raw(told: Told) -> str:
+def _raw(told: NamedFinding) -> str:
     """The evidence as it stands in the JSON report, a line at a time made safe to show."""
     lines = written(told.evidence).rstrip().split("\n")
     return "\n".join(printable(line, 10_000) for line in lines[:400])

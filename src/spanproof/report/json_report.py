@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.drawing.json_text import written
 from spanproof.drawing.span_line import SpanLine
-from spanproof.report.model import SCHEMA, CheckResult, Report, Told
+from spanproof.report.model import SCHEMA, CheckResult, NamedFinding, Report
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
     from spanproof.recording.inputs import Input
@@ -70,7 +70,7 @@ def _check(result: CheckResult) -> dict[str, Any]:
     }
 
 
-def _finding(told: Told) -> dict[str, Any]:
+def _finding(told: NamedFinding) -> dict[str, Any]:
     return {
         "code": told.code,
         "check": told.check,

@@ -28,7 +28,7 @@ class CheckResult:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Told:
+class NamedFinding:
     """A finding with its spans named."""
 
     code: str
@@ -53,7 +53,7 @@ class Report:
     checks: tuple[CheckResult, ...]
     counts: dict[str, int]  # code → findings, exact
     figures: dict[str, Any]
-    findings: tuple[Told, ...]  # worst first; capped per code unless all were asked for
+    findings: tuple[NamedFinding, ...]  # worst first; capped per code unless all were asked for
     drawings: tuple[Drawing, ...] = ()
     threads: tuple[Picture, ...] = ()  # deadlocks, locks and races drawn
     n_traces: int = 0  # in all inputs; more than the drawings where not all are drawn

@@ -11,7 +11,7 @@ from spanproof.findings import FINDINGS_MAX, Finding, Judgement, Severity, Verdi
 from spanproof.findings.durations import plural, unread
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.assumptions import NOTHING_KNOWN, Groups, Threads, vouched_for
-from spanproof.report.model import CheckResult, Report, Told
+from spanproof.report.model import CheckResult, NamedFinding, Report
 from spanproof.report.page import drawings
 from spanproof.report.registry import CHECKS, CODES, chosen
 from spanproof.topics.threads.pictures.selection import drawings_of
@@ -144,13 +144,13 @@ def _amount(covered: dict[str, Any]) -> str:
     return plural(int(covered.get(noun + "s", 0)), noun.replace("_", " "))
 
 
-def _named(finding: Finding, recording: Recording, lines: SpanLines) -> Told:
+def _named(finding: Finding, recording: Recording, lines: SpanLines) -> NamedFinding:
     evidence = dict(finding.evidence)
     if len(recording.inputs) > 1 and finding.rows:
         evidence["input"] = recording.input_of(finding.rows[0])
     if CHECKS[finding.check].stacks and (stacks := lines.stacks(finding.rows)):
         evidence["stacks"] = stacks
-    return Told(
+    return NamedFinding(
         code=finding.code,
         severity=finding.severity,
         message=finding.message,

@@ -18,7 +18,7 @@ from spanproof.drawing.span_line import SpanLine
 from spanproof.findings import Severity, Verdict
 from spanproof.findings.printable import printable
 from spanproof.report.groups import groups
-from spanproof.report.model import Report, Told
+from spanproof.report.model import NamedFinding, Report
 from spanproof.report.pages import page
 from spanproof.report.registry import CODES
 
@@ -99,7 +99,7 @@ def _rule(code: str) -> dict[str, Any]:
     }
 
 
-def _result(told: Told, report: Report, rule: int) -> dict[str, Any]:
+def _result(told: NamedFinding, report: Report, rule: int) -> dict[str, Any]:
     source = told.evidence.get("input")
     path = source if isinstance(source, str) else _first_path(report)
     return {
@@ -128,7 +128,7 @@ def _first_path(report: Report) -> str:
     return report.inputs[0].path if report.inputs else "-"
 
 
-def _span(told: Told, span: SpanLine) -> dict[str, Any]:
+def _span(told: NamedFinding, span: SpanLine) -> dict[str, Any]:
     return {
         "name": printable(span.name),
         "fullyQualifiedName": "/".join(
@@ -138,7 +138,7 @@ def _span(told: Told, span: SpanLine) -> dict[str, Any]:
     }
 
 
-def _fingerprint(told: Told) -> str:
+def _fingerprint(told: NamedFinding) -> str:
     """The same finding of the same spans, whatever the file is called and the wording."""
     parts = [told.code, told.trace_id, *(span.span_id for span in told.spans)]
     joined = "\0".join(parts).encode("utf-8", "surrogatepass")

@@ -19,7 +19,7 @@ from spanproof.drawing.span_line import SpanLine
 from spanproof.findings.durations import count, duration, plural
 from spanproof.findings.printable import label, printable, words
 from spanproof.report.groups import Group, groups, headline, judged_by, met
-from spanproof.report.model import CheckResult, Report, Told
+from spanproof.report.model import CheckResult, NamedFinding, Report
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
     from spanproof.recording.inputs import Input
@@ -163,7 +163,7 @@ def _group(group: Group, most: int | None, judged: dict[int, str]) -> Iterator[L
         yield Line(2, Text(f"… {group.n - len(listed):,} more: --all shows them"))
 
 
-def _finding(told: Told, style: str) -> Iterator[Line]:
+def _finding(told: NamedFinding, style: str) -> Iterator[Line]:
     yield Line(2, Text.assemble(("- ", style), printable(told.message, _MESSAGE_MAX)))
     place = _traces(told) if told.spans else ""
     source = told.evidence.get("input")
@@ -177,7 +177,7 @@ def _finding(told: Told, style: str) -> Iterator[Line]:
         yield Line(4, Text(f"… and {plural(len(told.spans) - _SPANS_MAX, 'span')} more"))
 
 
-def _traces(told: Told) -> str:
+def _traces(told: NamedFinding) -> str:
     """The trace of the first span; all of them where constraints join spans of several."""
     joined = told.evidence.get("constraints") or ()
     named = [told.trace_id, *(str(c.get("trace_id", told.trace_id)) for c in joined)]

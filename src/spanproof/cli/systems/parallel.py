@@ -93,7 +93,7 @@ def run(args: argparse.Namespace) -> int:
             timeout_s=args.timeout,
             output=args.traces,
             seed=args.seed,
-            told=told,
+            progress=told,
         )
     write(report, form, args)
     return report.exit_status

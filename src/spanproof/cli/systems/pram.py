@@ -93,7 +93,7 @@ def run(args: argparse.Namespace) -> int:
             [int(size) for size in sizes],
             model=Model(args.model) if args.model else None,
             seed=args.seed,
-            told=told,
+            progress=told,
         )
     if args.traces:
         write_traces(table, args.traces)

@@ -104,7 +104,7 @@ def _complexity(args: argparse.Namespace) -> int:
     with progress([], search=True) as told:
         found = [
             complexity(
-                name, machine, args.inputs or range(1, 41), max_steps=args.max_steps, told=told
+                name, machine, args.inputs or range(1, 41), max_steps=args.max_steps, progress=told
             )
             for source in args.machines
             for name, machine in machines(source)
@@ -160,7 +160,7 @@ def run(args: argparse.Namespace) -> int:
     pictures += [picture(args.picture)] if args.picture else []
     undecided, traces = False, []
     with progress([], search=True) as told, written(args.output) as file:
-        found = answers(args.machines, tape=args.input, max_steps=args.max_steps, told=told)
+        found = answers(args.machines, tape=args.input, max_steps=args.max_steps, progress=told)
         first = list(islice(found, 2))
         one = form == "text" and len(first) == 1
         for answer in chain(first, found):

@@ -70,7 +70,7 @@ def run(args: argparse.Namespace) -> int:
         return 0
     status, traces = 0, []
     with progress([], search=True) as told, written(args.output) as file:
-        found = simulated(args.machines, tape=args.input, max_steps=args.max_steps, told=told)
+        found = simulated(args.machines, tape=args.input, max_steps=args.max_steps, progress=told)
         first = list(islice(found, 2))
         one = form == "text" and len(first) == 1
         for answer in chain(first, found):

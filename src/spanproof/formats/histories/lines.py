@@ -62,7 +62,7 @@ class Unit(Struct):
     span: Row = -1
 
 
-class Told(Struct):
+class WholeHistory(Struct):
     """A history."""
 
     id: Name = None
@@ -131,7 +131,7 @@ def histories(
     data: bytes, kind: str | None, initial: Any
 ) -> Iterable[tuple[str | None, History | Transactions]]:
     """(id, history) of each."""
-    for told in decoded(Told, data):
+    for told in decoded(WholeHistory, data):
         first = told.initial if initial is ... else initial
         name = None if told.id is None else str(told.id)
         if told.sessions is not None:

@@ -21,18 +21,18 @@ NO_TRANSACTION: Final = "without operations that can be read"
 Operations = list[tuple[str, Any, Any]]
 
 
-Told = tuple[Codes, list[Operations | None]]
+OperationLists = tuple[Codes, list[Operations | None]]
 """(int32[spans]: which of the lists of operations each span has, or −1; those lists)"""
 
 
-def told_whole(places: Places) -> Told:
+def told_whole(places: Places) -> OperationLists:
     """What the spans say of transactions; None for what is no list of operations. A loop."""
     pool = Pool("exact")
     codes, values = pool.distinct(places.cells(source(f"attr:{names.TRANSACTION}"), pool))
     return codes, list(map(_operations, values))
 
 
-def whole(places: Places, mapping: Mapping, chosen: Mask, told: Told) -> Recorded:
+def whole(places: Places, mapping: Mapping, chosen: Mask, told: OperationLists) -> Recorded:
     """The transactions of these spans, by session and start. O(n log n), a loop over them."""
     codes, ops = told
     read = np.array([op is not None for op in ops] + [False], np.bool_)[codes]

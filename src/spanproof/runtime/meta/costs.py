@@ -33,7 +33,9 @@ class Cost(NamedTuple):
     quartiles_ns: tuple[float, float]
 
 
-def costs(depth: int, repeats: int = 15, told: Callable[[str], None] | None = None) -> list[Cost]:
+def costs(
+    depth: int, repeats: int = 15, progress: Callable[[str], None] | None = None
+) -> list[Cost]:
     """The cost of a span without meta-tracing, and with each depth up to this one.
 
     A median of `repeats` measurements with their quartiles, less what an empty loop takes.
@@ -43,8 +45,8 @@ def costs(depth: int, repeats: int = 15, told: Callable[[str], None] | None = No
     times: list[list[float]] = [[] for _ in range(depth + 1)]
     written = [0] * (depth + 1)
     for turn in range(repeats + 1):
-        if told:
-            told(f"measuring, {turn} of {repeats}")
+        if progress:
+            progress(f"measuring, {turn} of {repeats}")
         for level in range(depth + 1):
             inner, outer = Recorder(), Recorder(spans_max=10**7)
             tracer: Tracer = inner.get_tracer("")

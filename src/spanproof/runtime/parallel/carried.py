@@ -39,7 +39,7 @@ class Event(NamedTuple):
     time_ns: int
 
 
-class Told:
+class SpanRecord:
     """A span as it travels; `parent` is the place of another one among those of its task."""
 
     __slots__ = (
@@ -59,7 +59,7 @@ class Told:
 class CarriedSpan(Span):
     """See `opentelemetry.trace.Span`."""
 
-    def __init__(self, told: Told, place: int, context: SpanContext) -> None:
+    def __init__(self, told: SpanRecord, place: int, context: SpanContext) -> None:
         self._told, self.place, self._context = told, place, context
 
     def get_span_context(self) -> SpanContext:
@@ -115,7 +115,7 @@ class CarriedSpan(Span):
 
 
 class CarryingTracer(Tracer):
-    def __init__(self, scope: str, told: list[Told]) -> None:
+    def __init__(self, scope: str, told: list[SpanRecord]) -> None:
         self._scope, self._told = scope, told
 
     def start_span(  # type: ignore[override] # mypy takes `**_kwargs: Never` from the SDK's
@@ -133,7 +133,7 @@ class CarryingTracer(Tracer):
         if len(self._told) >= SPANS_MAX:
             return NonRecordingSpan(above.get_span_context())
         place = above.place if isinstance(above, CarriedSpan) else -1
-        told = Told(name, kind.value, place, start_time or time_ns())
+        told = SpanRecord(name, kind.value, place, start_time or time_ns())
         told.attributes = {SCOPE: self._scope, **(attributes or {})}
         told.links = [(link.context, dict(link.attributes or {})) for link in links or ()]
         self._told.append(told)
@@ -156,18 +156,18 @@ class CarryingProvider(TracerProvider):
     """`taken` gives the spans of the task that has just ended, parents first."""
 
     def __init__(self) -> None:
-        self._told: list[Told] = []
+        self._told: list[SpanRecord] = []
 
     def get_tracer(self, instrumenting_module_name: str, *_more: Any, **_named: Any) -> Tracer:
         return CarryingTracer(instrumenting_module_name, self._told)
 
-    def taken(self) -> list[Told]:
+    def taken(self) -> list[SpanRecord]:
         told = self._told[:]
         self._told.clear()
         return told
 
 
-def replay(told: Sequence[Told], tracer: Tracer, home: Context) -> None:
+def replay(told: Sequence[SpanRecord], tracer: Tracer, home: Context) -> None:
     """Write the spans below the one that is current in `home`, their times as they were."""
     made: list[Span] = []
     for one in told:

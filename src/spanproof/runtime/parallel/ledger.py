@@ -14,7 +14,7 @@ from typing import Any
 from opentelemetry.context import Context
 from opentelemetry.trace import Link, SpanContext, Status, StatusCode, Tracer, set_span_in_context
 
-from spanproof.runtime.parallel.carried import Told, replay
+from spanproof.runtime.parallel.carried import SpanRecord, replay
 from spanproof.runtime.parallel.doing import Done
 from spanproof.runtime.parallel.outcomes import Task, TaskRun
 from spanproof.runtime.recording import Span, SpanWriter, here
@@ -67,7 +67,7 @@ class Ledger(SpanWriter):
         self._open[number] = span, worker, time_ns()
         return set_span_in_context(span, self.home)
 
-    def ended(self, number: int, done: Done, told: Sequence[Told] = ()) -> None:
+    def ended(self, number: int, done: Done, told: Sequence[SpanRecord] = ()) -> None:
         """The task has ended; `told`: spans that it made in another process."""
         span, worker, since_ns = self._open.pop(number, (None, -1, 0))  # one step: never torn
         if span is None:

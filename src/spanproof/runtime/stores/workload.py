@@ -46,7 +46,7 @@ class Workload:
     keys: int = 4
     faults: Sequence[str] = ()
     seed: int = 0
-    told: Callable[[str], None] = lambda _what: None
+    progress: Callable[[str], None] = lambda _what: None
     _lock: Lock = field(default_factory=Lock)
     _done: int = 0
     _stopped: Event = field(default_factory=Event)
@@ -117,7 +117,7 @@ class Workload:
         with self._lock:
             self._done += 1
             if self._done % 500 == 0:
-                self.told(f"{self._done:,} of {self.operations:,} operations")
+                self.progress(f"{self._done:,} of {self.operations:,} operations")
 
 
 class Asker:

@@ -14,7 +14,7 @@ from spanproof.order.vouched import Vouched
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.assumptions import Groups, vouched_for
 from spanproof.topics.clocks.evidence import cycle_data, step_data
-from spanproof.topics.clocks.findings import Telling
+from spanproof.topics.clocks.findings import SkewFindings
 from spanproof.topics.clocks.judge import unjudged
 from spanproof.topics.clocks.report import Said, SkewReport
 
@@ -62,9 +62,9 @@ def report_of(found: Skew, names: Names, vouched: Vouched, left_out: str = "") -
 
     What was not read, or has no times, is no pass.
     """
-    telling = Telling(found, names, vouched.trust)
-    lacking = unjudged(found) or telling.lacking or left_out
-    findings = telling.findings(FINDINGS_MAX)
+    wording = SkewFindings(found, names, vouched.trust)
+    lacking = unjudged(found) or wording.lacking or left_out
+    findings = wording.findings(FINDINGS_MAX)
     return SkewReport(
         spans=int(found.domain_of.size),
         verdict=Verdict.UNKNOWN if lacking and found.verdict is Verdict.HOLDS else found.verdict,
@@ -79,7 +79,7 @@ def report_of(found: Skew, names: Names, vouched: Vouched, left_out: str = "") -
         raw_violations={kind: found.raw_violations[kind] for kind in _VIOLATIONS},
         told_apart=found.how,
         findings=tuple(Said(finding.code, finding.message) for finding in findings),
-        findings_left_out=sum(telling.counts.values()) - len(findings),
+        findings_left_out=sum(wording.counts.values()) - len(findings),
         cycles=tuple(cycle_data(cycle, names) for cycle in found.cycles),
         step=None if found.step is None else step_data(found.step),
         left_out=found.left_out,

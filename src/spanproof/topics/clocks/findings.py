@@ -44,7 +44,7 @@ class Group(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Telling:
+class SkewFindings:
     """Findings about one answer. `trust`: kinds of edges that the caller vouches for."""
 
     skew: Skew

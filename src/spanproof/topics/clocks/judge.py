@@ -17,7 +17,7 @@ from spanproof.order.names import Names
 from spanproof.order.skew import Model, Skew, solve
 from spanproof.recording import Recording
 from spanproof.topics.clocks.evidence import missing
-from spanproof.topics.clocks.findings import Telling
+from spanproof.topics.clocks.findings import SkewFindings
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -46,14 +46,14 @@ def _judged(order: Order, limit: int | None) -> Judgement:
         trust=vouched.trust,
         same_clock=vouched.same_clock,
     )
-    telling = Telling(skew, Names(order.table), vouched.trust)
+    wording = SkewFindings(skew, Names(order.table), vouched.trust)
     return Judgement(
         check="skew",
-        findings=tuple(telling.findings(limit)),
-        counts=telling.counts,
+        findings=tuple(wording.findings(limit)),
+        counts=wording.counts,
         covered=_covered(skew),
         figures={"skew.violations": dict(skew.how)},
-        lacking=unjudged(skew) or telling.lacking,
+        lacking=unjudged(skew) or wording.lacking,
     )
 
 

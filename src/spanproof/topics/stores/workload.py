@@ -34,7 +34,7 @@ def workload(
     faults: Sequence[str] = (),
     seed: int = 0,
     output: str | None = None,
-    told: Callable[[str], None] = lambda _what: None,
+    progress: Callable[[str], None] = lambda _what: None,
 ) -> tuple[Judged, ...]:
     """Let clients ask a store, and judge it from the traces that they left: `spanproof workload`.
 
@@ -66,7 +66,7 @@ def workload(
             keys=keys,
             faults=faults,
             seed=seed,
-            told=told,
+            progress=progress,
         ).run
     with TemporaryDirectory(prefix="spanproof-") as folder:
         path = output or str(Path(folder) / "workload.otlp")
@@ -77,7 +77,7 @@ def workload(
             recorder.shutdown()
         return tuple(
             replace(judged, asked=(promised,)) if promised in judged.answers else judged
-            for judged in consistency(path, told=told)
+            for judged in consistency(path, told=progress)
         )
 
 

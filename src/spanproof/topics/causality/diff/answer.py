@@ -68,7 +68,7 @@ def diff(
         a=one.path,
         b=two.path,
         traces=tuple(
-            _Told(
+            _Differences(
                 compare(one.order(x), two.order(y), by=match, relations=relations, pairs_max=limit),
                 limit,
             ).trace(x, y)
@@ -183,7 +183,7 @@ def _open(one: _Traces, two: _Traces, x: str | None) -> UsageError:
 # -- what differs, by name
 
 
-class _Told:
+class _Differences:
     """Rows of a comparison as a reader wants to see them."""
 
     def __init__(self, comparison: Comparison, limit: int | None) -> None:

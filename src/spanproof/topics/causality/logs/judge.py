@@ -15,7 +15,7 @@ import numpy as np
 from spanproof.findings import Judgement
 from spanproof.recording import Recording
 from spanproof.topics.causality.logs.records import Records, records_of
-from spanproof.topics.causality.logs.sentences import Telling
+from spanproof.topics.causality.logs.sentences import LogFindings
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -26,13 +26,13 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """
     order, logs = recording.order, recording.logs
     records = records_of(order, logs)
-    telling = Telling(order, logs, records)
+    wording = LogFindings(order, logs, records)
     early = np.flatnonzero(records.early_ns > 0)
     back, same = records.out_of_order(), records.same_time()
     findings = [
-        *(telling.before_span(int(row)) for row in early[:limit]),
-        *(telling.out_of_order(rows) for rows in _by_batch(records, back)[:limit]),
-        *(telling.same_time(rows) for rows in _by_batch(records, same.unordered)[:limit]),
+        *(wording.before_span(int(row)) for row in early[:limit]),
+        *(wording.out_of_order(rows) for rows in _by_batch(records, back)[:limit]),
+        *(wording.same_time(rows) for rows in _by_batch(records, same.unordered)[:limit]),
     ]
     counts = {
         "log.before_span": early.size,

@@ -22,7 +22,7 @@ SHOWN: Final = 5
 TEXT_MAX: Final = 80
 
 
-class Telling:
+class LogFindings:
     """Writes findings about records by their rows."""
 
     def __init__(self, order: Order, logs: Logs, records: Records) -> None:

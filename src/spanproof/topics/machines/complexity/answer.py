@@ -36,7 +36,7 @@ def complexity(
     lengths: Sequence[int],
     *,
     max_steps: int = STEPS_MAX,
-    told: Callable[[str], None] | None = None,
+    progress: Callable[[str], None] | None = None,
 ) -> Complexity:
     """Measure a machine. Raises UsageError for lengths that are none, or an empty alphabet.
 
@@ -48,8 +48,8 @@ def complexity(
         raise UsageError(f"{len(lengths)} lengths", f"at most {LENGTHS_MAX}")
     found, stopped, max_steps = [], None, min(max_steps, STEPS_MAX)
     for n in lengths:
-        if told:
-            told(f"inputs of {n} symbols")
+        if progress:
+            progress(f"inputs of {n} symbols")
         measured = _measured(name, machine, n, max_steps)
         if measured is None:
             stopped = n

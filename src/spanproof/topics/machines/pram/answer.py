@@ -25,7 +25,7 @@ def played(
     *,
     model: Model | None = None,
     seed: int = 0,
-    told: Callable[[str], None] | None = None,
+    progress: Callable[[str], None] | None = None,
 ) -> tuple[Table, list[Played]]:
     """Run a program on inputs of these sizes, each beside one processor that works alone.
 
@@ -36,8 +36,8 @@ def played(
     model = model or program.needs
     tables, found = [], []
     for n in sizes:
-        if told:
-            told(f"playing {program.name} {n}")
+        if progress:
+            progress(f"playing {program.name} {n}")
         given = program.example(Random(seed), n)  # noqa: S311 - an input that can be made again
         parts, answers = [], []
         for alone in (False, True):

@@ -13,7 +13,7 @@ from typing import Any
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
 from spanproof.recording import Recording
-from spanproof.topics.machines.pram import sentences as telling
+from spanproof.topics.machines.pram import sentences
 from spanproof.topics.machines.pram.measures import measured
 from spanproof.topics.machines.pram.memory import MODELS, conflicts, impossible
 from spanproof.topics.machines.pram.runs import Run, runs_of
@@ -33,11 +33,11 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 
 
 def _conflicts(runs: Sequence[Run]) -> Iterator[Finding]:
-    return (telling.conflict(run, found) for run in runs for found in conflicts(run))
+    return (sentences.conflict(run, found) for run in runs for found in conflicts(run))
 
 
 def _impossible(runs: Sequence[Run]) -> Iterator[Finding]:
-    return (telling.impossible(run, found) for run in runs for found in impossible(run))
+    return (sentences.impossible(run, found) for run in runs for found in impossible(run))
 
 
 def _lacking(runs: Sequence[Run]) -> str:

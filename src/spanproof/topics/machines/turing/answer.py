@@ -70,7 +70,7 @@ def answers(
     *,
     tape: str = "",
     max_steps: int = MAX_STEPS,
-    told: Callable[[str], None] | None = None,
+    progress: Callable[[str], None] | None = None,
 ) -> Iterator[Answer]:
     """Run every machine of the sources on an input, each as soon as it is asked for.
 
@@ -79,11 +79,11 @@ def answers(
     for source in sources:
         for name, machine in machines(source):
 
-            def progress(steps: int, name: str = name) -> None:
-                if told:
-                    told(f"{name[:60]}: {steps:,} steps")
+            def reached(steps: int, name: str = name) -> None:
+                if progress:
+                    progress(f"{name[:60]}: {steps:,} steps")
 
-            yield answer(name, machine, tape=tape, max_steps=max_steps, progress=progress)
+            yield answer(name, machine, tape=tape, max_steps=max_steps, progress=reached)
 
 
 def answer(
@@ -102,7 +102,7 @@ def answer(
     if found.result is Result.TIMEOUT:
         proof = _non_termination(machine, begin)
         if proof is None and max_steps > _FIRST_STEPS:
-            found = resume(machine.arrays, begin, max_steps, progress=progress)
+            found = resume(machine.arrays, begin, max_steps, progress=reached)
     return Answer(name, machine, word, found, proof)
 
 

@@ -18,7 +18,7 @@ from spanproof.vocabulary import turing as names
 _LETTERS: Final = {"L": -1, "R": 1}  # of "L", "left", "Right", …
 
 
-class Told(NamedTuple):
+class TransitionEvent(NamedTuple):
     """What a transition event says; None for what it leaves out."""
 
     following: str | None
@@ -37,7 +37,7 @@ class Seen(NamedTuple):
     tape: Sequence[str] | None
     start: int
     halted: bool | None
-    told: Told | None
+    told: TransitionEvent | None
 
     def cell(self, at: int) -> str | None:
         """What stands there, as far as the tape was recorded."""
@@ -111,7 +111,7 @@ _READ: Final = (
 )  # fmt: skip
 
 
-def _seen(row: int, said: tuple[Any, ...], told: Told | None) -> Seen | None:
+def _seen(row: int, said: tuple[Any, ...], told: TransitionEvent | None) -> Seen | None:
     """A configuration from what `_READ` names, in that order; None where it cannot be read."""
     state, read, head, tape, start, step, halted = said
     if type(head) is not int or read is None or (step is not None and type(step) is not int):
@@ -125,7 +125,7 @@ def _seen(row: int, said: tuple[Any, ...], told: Told | None) -> Seen | None:
     return Seen(row, number, str(state), str(read), head, tape, start, halts, told)
 
 
-def _transitions(table: Table) -> dict[int, Told]:
+def _transitions(table: Table) -> dict[int, TransitionEvent]:
     """What the transition events say, by the span that has them."""
     codes, texts = table.codes("events", "name")
     named = texts.to_pylist()
@@ -140,7 +140,7 @@ def _transitions(table: Table) -> dict[int, Told]:
     for owner, own, to, written, way in zip(owners, codes.tolist(), *columns, strict=True):
         if own == code:
             move = _LETTERS.get(str(way)[:1].upper())
-            found[owner] = Told(_text(to), _text(written), move)
+            found[owner] = TransitionEvent(_text(to), _text(written), move)
     return found
 
 

@@ -22,7 +22,7 @@ def simulated(
     *,
     tape: str = "",
     max_steps: int = MAX_STEPS,
-    told: Callable[[str], None] | None = None,
+    progress: Callable[[str], None] | None = None,
 ) -> Iterator[Simulated]:
     """Let the universal machine run every machine of the sources (as `run turing` takes them).
 
@@ -31,7 +31,7 @@ def simulated(
     """
     for source in sources:
         for named in machines(source):
-            yield _simulated(named, tape, max_steps, told)
+            yield _simulated(named, tape, max_steps, progress)
 
 
 def encoded(source: str, tape: str = "") -> Iterator[str]:
@@ -50,7 +50,7 @@ def traced(found: Simulated, tape: str = "", *, every: int | None = None) -> Tab
 
 
 def _simulated(
-    named: Named, word: str, max_steps: int, told: Callable[[str], None] | None
+    named: Named, word: str, max_steps: int, progress: Callable[[str], None] | None
 ) -> Simulated:
     name, machine = named
     tape = machine.read(word)
@@ -64,8 +64,8 @@ def _simulated(
         itself.step()
         if len(shown) < FETCHES:
             shown.append(fetch)
-        if told and fetch.steps % _NOW_AND_THEN == 0:
-            told(f"{name[:60]}: {fetch.steps:,} steps")
+        if progress and fetch.steps % _NOW_AND_THEN == 0:
+            progress(f"{name[:60]}: {fetch.steps:,} steps")
 
     found = simulate(machine.arrays, tape, max_steps, watch)
     return Simulated(

@@ -17,13 +17,13 @@ from spanproof.findings.durations import duration
 from spanproof.order import Order
 from spanproof.topics.messages.actor.columns import NONE, Longs
 from spanproof.topics.messages.actor.recorded import NEVER_NS, Recorded
-from spanproof.topics.messages.actor.shape import Told
+from spanproof.topics.messages.shape import Fault
 from spanproof.vocabulary import concurrency as names
 
 _US_NS: Final = 1000
 
 
-def cycles(order: Order, recorded: Recorded) -> Iterator[Told]:
+def cycles(order: Order, recorded: Recorded) -> Iterator[Fault]:
     """One for each set of actors that ever stood in a circle, the first time it did."""
     waits = _Waits(order, recorded)
     seen: set[frozenset[int]] = set()
@@ -125,13 +125,13 @@ def _linked(order: Order) -> Longs:
     return found
 
 
-def _told(recorded: Recorded, waits: _Waits, circle: list[int]) -> Told:
+def _told(recorded: Recorded, waits: _Waits, circle: list[int]) -> Fault:
     path = [recorded.told(int(waits.asker[wait])) for wait in circle]
     since_ns, until_ns = int(waits.start[circle].max()), int(waits.end[circle].min())
     ended = until_ns != NEVER_NS
     how_long = f"for {duration(until_ns - since_ns)}" if ended else "to the end of the recording"
     messages = recorded.columns.codes(names.MESSAGE_TYPE)
-    return Told(
+    return Fault(
         f"{' → '.join([*path, path[0]])}: each waits for the next one's answer, {how_long}",
         recorded.rows[waits.place[circle]],
         {

@@ -11,14 +11,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from spanproof.findings import Finding, Judgement
+from spanproof.findings import Judgement
 from spanproof.order import Order
 from spanproof.recording import Recording
 from spanproof.topics.messages.actor import asks, mailboxes, supervision
 from spanproof.topics.messages.actor.codes import CODES
 from spanproof.topics.messages.actor.decisions import Decisions
 from spanproof.topics.messages.actor.recorded import Recorded
-from spanproof.topics.messages.actor.shape import Told
+from spanproof.topics.messages.shape import Fault
 from spanproof.vocabulary import concurrency as names
 
 
@@ -26,7 +26,9 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `actor`; at most `limit` findings each, all of them counted."""
     order = recording.order
     recorded = Recorded(order)
-    findings = (_finding(code, told) for code, shape in _every(order, recorded) for told in shape)
+    findings = (
+        fault.finding(code, CODES) for code, shape in _every(order, recorded) for fault in shape
+    )
     handled, lost = recorded.handles.size, recorded.has(names.RESULT, names.DEAD_LETTER).sum()
     return Judgement.of(
         "actor",
@@ -44,7 +46,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     )
 
 
-def _every(order: Order, recorded: Recorded) -> Iterator[tuple[str, Iterator[Told]]]:
+def _every(order: Order, recorded: Recorded) -> Iterator[tuple[str, Iterator[Fault]]]:
     decisions = Decisions(order.table, recorded)
     yield "actor.supervision", supervision.against_rules(recorded, decisions)
     yield "actor.never_recovers", supervision.unrecovered(recorded, decisions)
@@ -53,13 +55,3 @@ def _every(order: Order, recorded: Recorded) -> Iterator[tuple[str, Iterator[Tol
     yield "actor.starvation", mailboxes.starving(recorded)
     yield "actor.mailbox_growth", mailboxes.growing(recorded)
     yield "actor.dead_letter", mailboxes.dead_letters(recorded)
-
-
-def _finding(code: str, told: Told) -> Finding:
-    return Finding(
-        code=code,
-        severity=CODES[code].severity,
-        message=told.message,
-        rows=tuple(int(row) for row in told.rows),
-        evidence=told.evidence,
-    )

@@ -16,7 +16,7 @@ import numpy as np
 from spanproof.findings.durations import duration, plural
 from spanproof.topics.messages.actor.columns import NONE, Longs
 from spanproof.topics.messages.actor.recorded import Recorded
-from spanproof.topics.messages.actor.shape import Told
+from spanproof.topics.messages.shape import Fault
 from spanproof.topics.messages.trend import growth
 from spanproof.vocabulary import concurrency as names
 
@@ -25,7 +25,7 @@ _US_NS: Final = 1000
 _ROWS_MAX: Final = 100
 
 
-def dead_letters(recorded: Recorded) -> Iterator[Told]:
+def dead_letters(recorded: Recorded) -> Iterator[Fault]:
     """One for each actor and type of message, by the first of them."""
     rows = np.flatnonzero(recorded.has(names.RESULT, names.DEAD_LETTER))
     types = recorded.columns.codes(names.MESSAGE_TYPE).astype(np.int64)
@@ -34,7 +34,7 @@ def dead_letters(recorded: Recorded) -> Iterator[Told]:
         groups.setdefault((int(recorded.actor[row]), int(types[row])), []).append(row)
     for (actor, type_), letters in groups.items():
         name, kind = recorded.told(actor), recorded.columns.text(type_)
-        yield Told(
+        yield Fault(
             f"{plural(len(letters), 'message')} ({kind}) for {name} found no actor there",
             recorded.rows[letters[:_ROWS_MAX]],
             {
@@ -47,7 +47,7 @@ def dead_letters(recorded: Recorded) -> Iterator[Told]:
         )
 
 
-def growing(recorded: Recorded) -> Iterator[Told]:
+def growing(recorded: Recorded) -> Iterator[Fault]:
     """One for each actor whose mailbox grew."""
     depths = recorded.columns.numbers(names.ACTOR_MAILBOX_DEPTH)
     rows = recorded.handles
@@ -58,7 +58,7 @@ def growing(recorded: Recorded) -> Iterator[Told]:
             continue
         name = recorded.told(int(recorded.actor[own[0]]))
         over = duration(int(start[-1] - start[0]))
-        yield Told(
+        yield Fault(
             f"the mailbox of {name} grew by {found.per_s:,.0f} messages a second, "
             f"from {depth[0]:,} to {depth[-1]:,} in {over}",
             recorded.rows[own[[-1, 0]]],
@@ -74,7 +74,7 @@ def growing(recorded: Recorded) -> Iterator[Told]:
         )
 
 
-def starving(recorded: Recorded) -> Iterator[Told]:
+def starving(recorded: Recorded) -> Iterator[Fault]:
     """One for each actor during whose work others were not run, with the longest time."""
     late, since_ns = _late(recorded)
     culprit = _culprits(recorded, late, since_ns)
@@ -86,7 +86,7 @@ def starving(recorded: Recorded) -> Iterator[Told]:
         yield _starved(recorded, late[own], since_ns[own], culprit[own])
 
 
-def _starved(recorded: Recorded, late: Longs, since_ns: Longs, culprit: Longs) -> Told:
+def _starved(recorded: Recorded, late: Longs, since_ns: Longs, culprit: Longs) -> Fault:
     """What one actor did to others: the messages that waited for it, and since when."""
     waited_ns = recorded.start[late] - since_ns
     worst = int(np.argmax(waited_ns))
@@ -97,7 +97,7 @@ def _starved(recorded: Recorded, late: Longs, since_ns: Longs, culprit: Longs) -
         n_others = plural(len(waited) - 1, "other")
         who = f"{victim} and {n_others} had messages and were not run"
     times = int(np.unique(culprit).size)
-    return Told(
+    return Fault(
         f"{who} for up to {duration(int(waited_ns[worst]))}, while {busy} was, "
         f"{plural(times, 'time')}",
         recorded.rows[[culprit[worst], *late[:_ROWS_MAX]]],

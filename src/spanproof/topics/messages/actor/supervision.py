@@ -20,7 +20,7 @@ from spanproof.topics.messages.actor.columns import Longs
 from spanproof.topics.messages.actor.decisions import Decisions
 from spanproof.topics.messages.actor.recorded import NEVER_NS, Recorded
 from spanproof.topics.messages.actor.rules import Decision, wrong
-from spanproof.topics.messages.actor.shape import Told
+from spanproof.topics.messages.shape import Fault
 from spanproof.vocabulary import concurrency as names
 
 MANY: Final = 3
@@ -31,7 +31,7 @@ _ROWS_MAX: Final = 100
 _REASONS_MAX: Final = 3
 
 
-def against_rules(recorded: Recorded, decisions: Decisions) -> Iterator[Told]:
+def against_rules(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
     """One for each thing that a supervisor did otherwise than its strategy says."""
     for life in decisions.lives:
         earlier_ns: list[int] = []
@@ -53,12 +53,12 @@ def against_rules(recorded: Recorded, decisions: Decisions) -> Iterator[Told]:
                     "recorded": mistake.recorded,
                 }
                 rows = recorded.rows[[place]]
-                yield Told(f"{name} ({decision.strategy}): {mistake.what}", rows, evidence)
+                yield Fault(f"{name} ({decision.strategy}): {mistake.what}", rows, evidence)
             if decision.verb == "restart":
                 insort(earlier_ns, decision.at_ns)
 
 
-def storms(recorded: Recorded, decisions: Decisions) -> Iterator[Told]:
+def storms(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
     """One for each life of a supervisor that had a storm."""
     for life in decisions.lives:
         wanted = [place for place in life if decisions.of[place].verb != "stop"]
@@ -71,7 +71,7 @@ def storms(recorded: Recorded, decisions: Decisions) -> Iterator[Told]:
             dict(Counter(told).most_common(_REASONS_MAX))
             for told in ([d.child for d in found], [d.reason for d in found])
         )
-        yield Told(
+        yield Fault(
             f"{name} was to restart {', '.join(children)} {plural(len(found), 'time')} "
             f"in {duration(span_ns)}: {why}",
             recorded.rows[wanted[:_ROWS_MAX]],
@@ -111,7 +111,7 @@ def _within(at: Longs, begin: Longs, period_ns: int) -> Longs:
     return np.searchsorted(at, begin + period_ns) - np.searchsorted(at, begin)
 
 
-def unrecovered(recorded: Recorded, decisions: Decisions) -> Iterator[Told]:
+def unrecovered(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
     """One for each supervisor that gave up for good, the topmost alone.
 
     A place is told by its name: a process that ended may have been started anew as another one.
@@ -133,7 +133,7 @@ def unrecovered(recorded: Recorded, decisions: Decisions) -> Iterator[Told]:
         if above and is_cut and decided_ns.get((above, own), 0) < recorded.start[place]:
             continue  # the recording ends before the one above has decided
         decision = decisions.of[place]
-        yield Told(
+        yield Fault(
             f"{name} gave up when {decision.child} ended ({decision.reason}), and nobody took over",
             recorded.rows[[place]],
             {

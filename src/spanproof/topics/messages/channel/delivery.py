@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from spanproof.topics.messages.channel.shape import Shape, Told
 from spanproof.topics.messages.channel.traffic import Traffic
+from spanproof.topics.messages.shape import Fault, Shape
 
 __all__ = ["duplicate", "reordered", "use_after_close"]
 
@@ -17,11 +17,11 @@ def duplicate(traffic: Traffic) -> Shape:
     order = np.lexsort((traffic.end[received], reader, key))
     again = (np.diff(key[order]) == 0) & (np.diff(reader[order]) == 0)
 
-    def tell(at: int) -> Told:
+    def tell(at: int) -> Fault:
         first, second = (int(received[order[i]]) for i in (at, at + 1))
         who, channel = [traffic.task_name(i) for i in (first, second)], traffic.channel_id(second)
         by = " and ".join(who) if who[0] != who[1] else f"{who[0]}, twice"
-        return Told(
+        return Fault(
             f"a message of {channel} was received by {by}",
             traffic.rows(second, first, int(traffic.origin[order[at]])),
             {"channel": channel, "message": int(traffic.number[second]), "receivers": who},
@@ -52,7 +52,7 @@ def reordered(traffic: Traffic) -> Shape:
     for group in groups:
         falls &= np.diff(group[order]) == 0
 
-    def tell(at: int) -> Told:
+    def tell(at: int) -> Fault:
         later, earlier = int(order[at]), int(order[at + 1])
         sender, receiver = (traffic.task_name(i[earlier]) for i in (sends, received))
         channel, message, after = (
@@ -60,7 +60,7 @@ def reordered(traffic: Traffic) -> Shape:
             int(number[earlier]),
             int(number[later]),
         )
-        return Told(
+        return Fault(
             f"on {channel}, {receiver} received message {message:,} of {sender} after message "
             f"{after:,}",
             traffic.rows(received[earlier], received[later], sends[earlier], sends[later]),
@@ -85,13 +85,13 @@ def use_after_close(traffic: Traffic) -> Shape:
     taken = (of_send >= 0) & (traffic.number[of_send] >= 0)
     taken &= traffic.number > traffic.number[of_send]
 
-    def tell(send: int) -> Told:
+    def tell(send: int) -> Fault:
         closed, channel = int(of_send[send]), traffic.channel_id(send)
         sender, closer = traffic.task_name(send), traffic.task_name(closed)
         waited = closed >= 0 and bool(traffic.start[send] < traffic.start[closed])
         did = "still waited to send" if waited else "sent"
         by = f"{closer} had closed" if closed >= 0 else "was closed"
-        return Told(
+        return Fault(
             f"{sender} {did} on {channel}, which {by}",
             traffic.rows(send, closed),
             {"channel": channel, "sender": sender, "closed_by": closer, "waited": waited},

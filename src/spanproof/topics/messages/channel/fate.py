@@ -14,8 +14,8 @@ import numpy as np
 
 from spanproof.execution.attributes import Longs
 from spanproof.execution.losses import incomplete
-from spanproof.topics.messages.channel.shape import Shape, Told
 from spanproof.topics.messages.channel.traffic import Mask, Traffic
+from spanproof.topics.messages.shape import Fault, Shape
 from spanproof.vocabulary import concurrency as names
 
 __all__ = ["Fate", "ended", "lost"]
@@ -96,7 +96,7 @@ def lost(traffic: Traffic, fate: Fate) -> Shape:
     """Messages that were sent and that nobody can receive any more."""
     closed = traffic.any_of(traffic.close)
 
-    def tell(at: int) -> Told:
+    def tell(at: int) -> Fault:
         send, passed = int(fate.send[at]), bool(fate.passed[at])
         channel, sender = traffic.channel_id(send), traffic.task_name(send)
         was_closed = bool(closed[traffic.channel[send]])
@@ -106,7 +106,7 @@ def lost(traffic: Traffic, fate: Fate) -> Shape:
             why = "the channel was closed with the message in it"
         else:
             why = "all its receivers have ended"
-        return Told(
+        return Fault(
             f"a message of {sender} on {channel} was never received: {why}",
             traffic.rows(send),
             {

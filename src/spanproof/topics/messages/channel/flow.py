@@ -7,8 +7,8 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.topics.messages.channel.shape import Shape, Told
 from spanproof.topics.messages.channel.traffic import Traffic
+from spanproof.topics.messages.shape import Fault, Shape
 from spanproof.topics.messages.trend import DEPTH_LEAST, POINTS_LEAST, growth
 from spanproof.vocabulary import concurrency as names
 
@@ -34,11 +34,11 @@ def growing(traffic: Traffic) -> Shape:
             if rate is not None:
                 found.append((part, rate))
 
-    def tell(one: tuple[Any, Any]) -> Told:
+    def tell(one: tuple[Any, Any]) -> Fault:
         part, rate = one
         depth, channel = traffic.depth[part], traffic.channel_id(part[-1])
         deepest = int(part[int(np.argmax(depth))])
-        return Told(
+        return Fault(
             f"{channel} grows by {rate.per_s:,.0f} messages a second: {int(depth[-1]):,} wait",
             traffic.rows(deepest),
             {
@@ -85,12 +85,12 @@ def starved_branch(traffic: Traffic) -> Shape:
                 could[process, ends, index] += n
     found = sorted(way for way, n in could.items() if n >= READY_LEAST and not did[way])
 
-    def tell(way: tuple[int, int, int]) -> Told:
+    def tell(way: tuple[int, int, int]) -> Fault:
         process, ends, index = way
         shown = [str(end) for end in offers[ends]]
         select = seen[process, ends]
         who, times = traffic.task_name(select), f"{could[way]:,} times"
-        return Told(
+        return Fault(
             f"{who} could take {shown[index]} {times} and never did",
             traffic.rows(select),
             {"offered": shown, "branch": index, "ready": could[way], "chosen": 0},

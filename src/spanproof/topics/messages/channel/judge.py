@@ -18,9 +18,9 @@ from spanproof.topics.messages.channel.delivery import duplicate, reordered, use
 from spanproof.topics.messages.channel.fate import Fate, ended, lost
 from spanproof.topics.messages.channel.flow import growing, starved_branch
 from spanproof.topics.messages.channel.scope import out_of_scope
-from spanproof.topics.messages.channel.shape import Shape
 from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.channel.waits import Waits, abandoned, stalled
+from spanproof.topics.messages.shape import Shape
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -38,7 +38,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     for code, shape in _every(traffic, fate, waits):
         if len(shape.found):
             counts[code] = len(shape.found)
-        findings += [_finding(code, shape, one) for one in shape.found[:limit]]
+        findings += [shape.tell(one).finding(code, CODES) for one in shape.found[:limit]]
     return Judgement(
         check="channel",
         findings=tuple(findings),
@@ -68,17 +68,6 @@ def _every(traffic: Traffic, fate: Fate, waits: Waits) -> Iterator[tuple[str, Sh
     yield "channel.growth", growing(traffic)
     yield "channel.starved_branch", starved_branch(traffic)
     yield "channel.out_of_scope", out_of_scope(traffic)
-
-
-def _finding(code: str, shape: Shape, one: object) -> Finding:
-    told = shape.tell(one)
-    return Finding(
-        code=code,
-        severity=CODES[code].severity,
-        message=told.message,
-        rows=told.rows,
-        evidence=told.evidence,
-    )
 
 
 def _lacking(fate: Fate, waits: Waits) -> str:

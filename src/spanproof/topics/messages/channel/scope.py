@@ -18,8 +18,8 @@ import numpy as np
 
 from spanproof.execution.attributes import NONE
 from spanproof.execution.steps import Space
-from spanproof.topics.messages.channel.shape import Shape, Told
 from spanproof.topics.messages.channel.traffic import Traffic
+from spanproof.topics.messages.shape import Fault, Shape
 from spanproof.vocabulary import concurrency as names
 
 __all__ = ["out_of_scope"]
@@ -53,10 +53,10 @@ def out_of_scope(traffic: Traffic) -> Shape:
         if family.strange(known[channel], task, when, made_by):
             found.append(use)
 
-    def tell(use: int) -> Told:
+    def tell(use: int) -> Fault:
         channel, task = traffic.channel_id(use), traffic.task_name(use)
         made_by = traffic.name_of_task(int(maker[use]))
-        return Told(
+        return Fault(
             f"{task} used {channel}, which {made_by} had made, and nobody gave it to {task}",
             traffic.rows(use),
             {"channel": channel, "task": task, "made_by": made_by},
@@ -65,7 +65,7 @@ def out_of_scope(traffic: Traffic) -> Shape:
     return Shape(found, tell)
 
 
-def _nothing(_use: int) -> Told:
+def _nothing(_use: int) -> Fault:
     raise AssertionError("nothing was found")
 
 

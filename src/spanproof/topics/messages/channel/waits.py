@@ -17,8 +17,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from spanproof.topics.messages.channel.shape import Shape, Told
 from spanproof.topics.messages.channel.traffic import Mask, Traffic
+from spanproof.topics.messages.shape import Fault, Shape
 
 __all__ = ["Waits", "abandoned", "stalled"]
 
@@ -161,12 +161,12 @@ class Waits:
 def stalled(waits: Waits) -> Shape:
     """Groups of tasks that wait for each other at channels."""
 
-    def tell(group: tuple[int, ...]) -> Told:
+    def tell(group: tuple[int, ...]) -> Fault:
         traffic = waits.traffic
         told = [_wait(waits, task) for task in group]
         shown = "; ".join(wait["says"] for wait in told[:_SHOWN])
         more = f"; and {len(told) - _SHOWN} more" if len(told) > _SHOWN else ""
-        return Told(
+        return Fault(
             f"none of these can go on: {shown}{more}",
             traffic.rows(*(waits.at[task] for task in group)),
             {
@@ -188,11 +188,11 @@ def abandoned(waits: Waits, *, sends: bool) -> Shape:
         if waits.wanted(task) <= waits.ended and any(e.sends for e in waits.ends[task]) == sends
     )
 
-    def tell(task: int) -> Told:
+    def tell(task: int) -> Fault:
         wait = _wait(waits, task)
         traffic = waits.traffic
         gone = [traffic.name_of_task(t) for t in sorted(waits.wanted(task))]
-        return Told(
+        return Fault(
             f"{wait['says']}, and {', '.join(gone[:_SHOWN])}{' …' if len(gone) > _SHOWN else ''} "
             f"{'has' if len(gone) == 1 else 'have'} ended",
             traffic.rows(waits.at[task]),

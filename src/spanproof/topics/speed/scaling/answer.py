@@ -12,7 +12,7 @@ from spanproof.recording import Options, Recording, Source
 from spanproof.recording.selection import alone
 from spanproof.topics.speed.critical.calls import calls_of
 from spanproof.topics.speed.scaling.estimate import Scaling, scaling_of
-from spanproof.topics.speed.scaling.report import Foretold, ScalingReport, Told
+from spanproof.topics.speed.scaling.report import FittedSeries, Foretold, ScalingReport
 from spanproof.topics.speed.scaling.runs import Run, Runs, Series, runs_of
 
 PARTS: Final = 60  # of a profile over time
@@ -66,7 +66,7 @@ def _least_first(series: tuple[Series, list[Run]]) -> tuple[int, int, Series]:
     return -len({run.workers for run in members if run.workers}), -len(members), name
 
 
-def _told(found: Scaling, runs: Runs, predict: Sequence[int]) -> Told:
+def _told(found: Scaling, runs: Runs, predict: Sequence[int]) -> FittedSeries:
     typical = {at.workers: at.typical for at in found.counts}
     if not typical and found.unknown:
         typical = {0: sorted(found.unknown, key=lambda run: run.length_ns)[len(found.unknown) // 2]}
@@ -74,7 +74,7 @@ def _told(found: Scaling, runs: Runs, predict: Sequence[int]) -> Told:
         workers: tuple(runs.activity.profile(run.number, PARTS).tolist())
         for workers, run in typical.items()
     }
-    return Told(scaling=found, profiles=profiles, foretold=tuple(_foretold(found, predict)))
+    return FittedSeries(scaling=found, profiles=profiles, foretold=tuple(_foretold(found, predict)))
 
 
 def _foretold(found: Scaling, predict: Sequence[int]) -> list[Foretold]:

@@ -14,7 +14,7 @@ import numpy as np
 from spanproof.findings.printable import escaped
 from spanproof.topics.speed.scaling.estimate import AtWorkers
 from spanproof.topics.speed.scaling.intervals import Estimate, Fit
-from spanproof.topics.speed.scaling.report import Told
+from spanproof.topics.speed.scaling.report import FittedSeries
 from spanproof.topics.speed.scaling.sentences import number, within
 
 _STEPS: Final = 48  # of a curve on each side of the last measurement
@@ -54,7 +54,7 @@ class _Plot(NamedTuple):
         )
 
 
-def curve(told: Told, box: Box) -> Iterator[str]:
+def curve(told: FittedSeries, box: Box) -> Iterator[str]:
     """The measured values with their intervals, and every law that was fitted."""
     scaling = told.scaling
     counts, last = scaling.counts, scaling.counts[-1].workers

@@ -28,7 +28,7 @@ def run_parallel(
     timeout_s: float | None = None,
     output: str | None = None,
     seed: int = 0,
-    told: Callable[[str], None] | None = None,
+    progress: Callable[[str], None] | None = None,
 ) -> ScalingReport:
     """Run a workload, or `module:function`, on each number of workers: `spanproof run parallel`.
 
@@ -58,8 +58,8 @@ def run_parallel(
             work, on=on, workers=workers, repeats=repeats, timeout_s=timeout_s, seed=seed
         )  # fmt: skip
         for i, execution in enumerate(runs, 1):
-            if told:
-                told(f"run {i} of {n_runs}: {_said(execution)}")
+            if progress:
+                progress(f"run {i} of {n_runs}: {_said(execution)}")
             wrong = None if execution.whole else execution
     finally:
         if output is not None:
@@ -67,7 +67,7 @@ def run_parallel(
                 recorder.dump(output)
     if wrong is not None:
         _raise(wrong, name)
-    return scaling(recorder.table(), told=told)
+    return scaling(recorder.table(), told=progress)
 
 
 @contextmanager

@@ -30,7 +30,7 @@ class Foretold:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Told:
+class FittedSeries:
     """One series of runs. `profiles`: workers → spans at work over the time of a typical run."""
 
     scaling: Scaling
@@ -43,7 +43,7 @@ class ScalingReport:
     """How the runs of some traces scale, series by series, in the order of their names."""
 
     spans: int
-    series: tuple[Told, ...]
+    series: tuple[FittedSeries, ...]
     left_out: dict[str, int] = field(default_factory=dict)  # spans that are no runs, by why
     unread: int = 0
 
@@ -66,7 +66,7 @@ def json(report: ScalingReport) -> str:
     )
 
 
-def _series(told: Told) -> dict[str, Any]:
+def _series(told: FittedSeries) -> dict[str, Any]:
     found = told.scaling
     return {
         **found.series._asdict(),

@@ -9,7 +9,7 @@ from spanproof.findings.printable import printable
 from spanproof.topics.speed.scaling.estimate import Scaling
 from spanproof.topics.speed.scaling.intervals import Estimate, Fit
 from spanproof.topics.speed.scaling.laws import LAWS
-from spanproof.topics.speed.scaling.report import Told
+from spanproof.topics.speed.scaling.report import FittedSeries
 
 
 def title(scaling: Scaling) -> str:
@@ -64,7 +64,7 @@ def _turn(scaling: Scaling) -> str:
     return f"{told}, which is extrapolated" if beyond else told
 
 
-def laws(told: Told) -> Iterator[tuple[str, str, str]]:
+def laws(told: FittedSeries) -> Iterator[tuple[str, str, str]]:
     """(name of a law that was fitted, or "", its title, what it says or why it is not fitted)."""
     scaling = told.scaling
     for name, law in LAWS.items():

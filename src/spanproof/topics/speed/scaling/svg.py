@@ -12,7 +12,7 @@ from typing import Final
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import escaped, printable
 from spanproof.topics.speed.scaling.curve import Box, curve
-from spanproof.topics.speed.scaling.report import ScalingReport, Told
+from spanproof.topics.speed.scaling.report import FittedSeries, ScalingReport
 from spanproof.topics.speed.scaling.sentences import best, laws, number, title
 
 SERIES_MAX: Final = 20
@@ -67,7 +67,7 @@ def _title(report: ScalingReport) -> str:
     return "; ".join(title(told.scaling) for told in report.series[:SERIES_MAX]) or "no runs"
 
 
-def _one(told: Told) -> Iterator[str]:
+def _one(told: FittedSeries) -> Iterator[str]:
     scaling = told.scaling
     n = sum(len(at.runs) for at in scaling.counts) + len(scaling.unknown)
     yield text(16, 24, printable(f"{title(scaling)}: {plural(n, 'run')}"), "head")
@@ -76,7 +76,7 @@ def _one(told: Told) -> Iterator[str]:
     yield from _profiles(told)
 
 
-def _profiles(told: Told) -> Iterator[str]:
+def _profiles(told: FittedSeries) -> Iterator[str]:
     """Spans at work over time: a strip for each number of workers, to one scale."""
     shown = _spread(sorted(told.profiles), PROFILES_MAX)
     if not shown:
@@ -108,7 +108,7 @@ def _spread(counts: list[int], most: int) -> list[int]:
     return [counts[round(i * (len(counts) - 1) / (most - 1))] for i in range(most)]
 
 
-def _said(told: Told) -> Iterator[tuple[str, str]]:
+def _said(told: FittedSeries) -> Iterator[tuple[str, str]]:
     """(the law whose curve it is about, or ""; a line below the picture)."""
     if not told.scaling.counts:
         yield "", "nobody says how many workers there were: --workers"

@@ -9,7 +9,7 @@ from spanproof.drawing.tables import more, table
 from spanproof.findings.durations import duration, plural, unread
 from spanproof.topics.speed.scaling.estimate import AtWorkers, Scaling
 from spanproof.topics.speed.scaling.laws import LAWS
-from spanproof.topics.speed.scaling.report import ScalingReport, Told
+from spanproof.topics.speed.scaling.report import FittedSeries, ScalingReport
 from spanproof.topics.speed.scaling.sentences import best, laws, number, percent, title, within
 
 _BARS: Final = " ▁▂▃▄▅▆▇█"
@@ -32,7 +32,7 @@ def text(report: ScalingReport, *, top: int = 20, ascii_only: bool = False) -> s
     return "\n".join(lines).rstrip("\n") + "\n"
 
 
-def _series(told: Told, bars: str) -> Iterator[str]:
+def _series(told: FittedSeries, bars: str) -> Iterator[str]:
     scaling = told.scaling
     n = sum(len(at.runs) for at in scaling.counts) + len(scaling.unknown)
     yield f"{title(scaling)}: {plural(n, 'run')}"
@@ -94,7 +94,7 @@ def _profile(levels: tuple[float, ...], most: float, bars: str) -> str:
     return "".join(bars[round((len(bars) - 1) * level / top)] for level in levels).rstrip()
 
 
-def _unknown(told: Told, bars: str) -> Iterator[str]:
+def _unknown(told: FittedSeries, bars: str) -> Iterator[str]:
     """Runs of whom nobody says how many workers they had."""
     runs = told.scaling.unknown
     yield f"  {plural(len(runs), 'run')} without a number of workers: --workers says it"
@@ -106,7 +106,7 @@ def _unknown(told: Told, bars: str) -> Iterator[str]:
     yield f"  {_profile(told.profiles[0], 0, bars)}"
 
 
-def _laws(told: Told) -> Iterator[str]:
+def _laws(told: FittedSeries) -> Iterator[str]:
     scaling = told.scaling
     width = len("Karp–Flatt")
     if scaling.superlinear:

@@ -18,8 +18,8 @@ from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.eventual.quiet import convergence
 from spanproof.topics.stores.eventual.staleness import staleness
 from spanproof.topics.stores.eventual.strong import strongly
-from spanproof.topics.stores.sessions.accesses_of import Unordered, told, without_unread
 from spanproof.topics.stores.sessions.reads_from import Case
+from spanproof.topics.stores.sessions.reads_writes import Unordered, told, without_unread
 
 REGISTERS = frozenset({"register", "cas-register", "kv"})
 

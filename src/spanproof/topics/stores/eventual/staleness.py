@@ -12,12 +12,12 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.history.operations import NOTHING, History, Rows
-from spanproof.topics.stores.sessions.accesses_of import Codes, Told, sources
+from spanproof.topics.stores.sessions.reads_writes import Codes, ReadsWrites, sources
 
 QUANTILES: Final = (0.5, 0.9, 0.99, 1.0)
 
 
-def staleness(history: History, told: Told) -> dict[str, Any]:
+def staleness(history: History, told: ReadsWrites) -> dict[str, Any]:
     """Distributions over all reads, in the history's unit of time and in versions. O(n·log n).
 
     `age`: how long before the read began its value had been replaced, 0 if it had not.

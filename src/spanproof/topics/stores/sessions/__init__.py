@@ -17,17 +17,17 @@ from spanproof.history.operations import NOTHING
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown
 from spanproof.topics.stores.lattice import settled
 from spanproof.topics.stores.sessions.accesses import Accesses
-from spanproof.topics.stores.sessions.accesses_of import (
-    Told,
+from spanproof.topics.stores.sessions.causal import causal, convergent
+from spanproof.topics.stores.sessions.own_writes import own_writes
+from spanproof.topics.stores.sessions.reads_from import Case
+from spanproof.topics.stores.sessions.reads_writes import (
+    ReadsWrites,
     Unordered,
     sources,
     told,
     touching,
     without_unread,
 )
-from spanproof.topics.stores.sessions.causal import causal, convergent
-from spanproof.topics.stores.sessions.own_writes import own_writes
-from spanproof.topics.stores.sessions.reads_from import Case
 from spanproof.topics.stores.sessions.result import Shown
 from spanproof.topics.stores.sessions.sentences import explained, out_of_thin_air
 from spanproof.topics.stores.sessions.single import cache, sequential
@@ -89,7 +89,7 @@ def answers(history: History, levels: frozenset[str], budget: Budget) -> Iterabl
 def decided(history: History, level: str, case: Case, budget: Budget) -> Answer:
     """One level, by its own judge."""
 
-    def ask(level: str, part: Told) -> Shown:
+    def ask(level: str, part: ReadsWrites) -> Shown:
         return Case(part, history.invoke).judge(JUDGES[level], budget)
 
     shown, read = case.judge(JUDGES[level], budget), case.told

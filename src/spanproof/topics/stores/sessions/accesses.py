@@ -13,7 +13,7 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.history.operations import Rows
-from spanproof.topics.stores.sessions.accesses_of import Codes, Mask
+from spanproof.topics.stores.sessions.reads_writes import Codes, Mask
 
 NO_READ: Final = -2
 INITIAL: Final = -1

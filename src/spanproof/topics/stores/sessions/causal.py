@@ -17,7 +17,7 @@ from spanproof.findings import Verdict
 from spanproof.history.operations import Rows
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import NO_EDGES, Accesses
-from spanproof.topics.stores.sessions.accesses_of import Codes, Mask
+from spanproof.topics.stores.sessions.reads_writes import Codes, Mask
 from spanproof.topics.stores.sessions.result import Shown, accuse, lacking
 
 CIRCLE: Final = "circle of causes"

@@ -16,8 +16,8 @@ from spanproof.findings import Verdict
 from spanproof.history.operations import NOTHING, Rows
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import INITIAL, NO_READ, Accesses
-from spanproof.topics.stores.sessions.accesses_of import Sources, Told, sources
 from spanproof.topics.stores.sessions.budget import Purse
+from spanproof.topics.stores.sessions.reads_writes import ReadsWrites, Sources, sources
 from spanproof.topics.stores.sessions.result import Shown, lacking
 
 Judge = Callable[[Accesses, Budget], Shown]
@@ -29,7 +29,7 @@ TWICE: Final = (
 COST: Final = 2_000  # of a judgement beside its accesses, in steps
 
 
-def accesses(told: Told, source: Rows, invoke: Rows) -> Accesses:
+def accesses(told: ReadsWrites, source: Rows, invoke: Rows) -> Accesses:
     """With one write a read; unknown writes that nobody read had no effect."""
     if told.open.any():
         kept = ~told.open
@@ -55,7 +55,7 @@ def accesses(told: Told, source: Rows, invoke: Rows) -> Accesses:
     )
 
 
-def choices(told: Told, found: Sources, invoke: Rows) -> dict[int, list[int]]:
+def choices(told: ReadsWrites, found: Sources, invoke: Rows) -> dict[int, list[int]]:
     """Reads that may have seen several writes, with those, the likeliest first."""
     several = np.flatnonzero(found.many + found.initial > 1)
     time = invoke[told.row]
@@ -87,7 +87,7 @@ class Case:
     `settled`: with the write that each read saw; None if that can only be tried.
     """
 
-    def __init__(self, told: Told, invoke: Rows) -> None:
+    def __init__(self, told: ReadsWrites, invoke: Rows) -> None:
         self.told, self._invoke = told, invoke
         found = sources(told)
         self._source, self._options = only(found), choices(told, found, invoke)

@@ -13,11 +13,11 @@ from spanproof.history import History, operation
 from spanproof.history.operations import NOTHING, Outcome
 from spanproof.topics.stores.cores import minimal
 from spanproof.topics.stores.decision import Answer, violated
-from spanproof.topics.stores.sessions.accesses_of import Told, with_sources
 from spanproof.topics.stores.sessions.causal import CIRCLE
+from spanproof.topics.stores.sessions.reads_writes import ReadsWrites, with_sources
 from spanproof.topics.stores.sessions.result import Shown
 
-Ask = Callable[[str, Told], Shown]
+Ask = Callable[[str, ReadsWrites], Shown]
 
 FEW: Final = 64  # operations, to begin with
 TOLD: Final = 12  # operations that a sentence can hold
@@ -48,7 +48,7 @@ PATTERNS: Final = {
 }
 
 
-def explained(history: History, level: str, told: Told, shown: Shown, ask: Ask) -> Answer:
+def explained(history: History, level: str, told: ReadsWrites, shown: Shown, ask: Ask) -> Answer:
     """The answer "violated", with a core of which no operation can be left out."""
 
     def violates(rows: Sequence[int]) -> bool:
@@ -67,7 +67,7 @@ def explained(history: History, level: str, told: Told, shown: Shown, ask: Ask) 
     )  # fmt: skip
 
 
-def out_of_thin_air(history: History, told: Told, read: int) -> Answer:
+def out_of_thin_air(history: History, told: ReadsWrites, read: int) -> Answer:
     """A read (an access) of what nobody wrote; the level is still to be filled in."""
     row, key, seen = int(told.row[read]), int(told.key[read]), int(told.seen[read])
     failed = (
@@ -84,7 +84,7 @@ def out_of_thin_air(history: History, told: Told, read: int) -> Answer:
     return violated("", "values", f"{_story(history, rows)}: {why}", rows, anomaly=name)
 
 
-def _pattern(level: str, least: Told, ask: Ask) -> tuple[str, str]:
+def _pattern(level: str, least: ReadsWrites, ask: Ask) -> tuple[str, str]:
     """The weakest promise that these operations break, and what it would have asked of them."""
     if ask("cc", least).algorithm == CIRCLE:
         return "CyclicCO", "each of these would have to come before itself"
@@ -94,7 +94,7 @@ def _pattern(level: str, least: Told, ask: Ask) -> tuple[str, str]:
     return "", ""
 
 
-def _missed(least: Told) -> str:
+def _missed(least: ReadsWrites) -> str:
     """The name that Bouajjani et al. 2017 give to a read that its own causes contradict."""
     initial = ((least.seen == least.initial) & (least.seen != NOTHING)).any()
     return "WriteCOInitRead" if initial else "WriteCORead"

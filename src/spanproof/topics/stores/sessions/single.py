@@ -19,8 +19,8 @@ from spanproof.findings import Verdict
 from spanproof.history.operations import Rows
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import INITIAL, NO_EDGES, Accesses
-from spanproof.topics.stores.sessions.accesses_of import Codes
 from spanproof.topics.stores.sessions.budget import Purse
+from spanproof.topics.stores.sessions.reads_writes import Codes
 from spanproof.topics.stores.sessions.result import Numbers, Shown, accuse, lacking
 
 REPLAY: Final = "replay in the order of time"

@@ -19,9 +19,9 @@ from spanproof.findings import Verdict
 from spanproof.history.operations import Rows
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import INITIAL, Accesses
-from spanproof.topics.stores.sessions.accesses_of import Codes
 from spanproof.topics.stores.sessions.budget import Purse
 from spanproof.topics.stores.sessions.causal import CIRCLE, ordered
+from spanproof.topics.stores.sessions.reads_writes import Codes
 from spanproof.topics.stores.sessions.result import Shown, accuse, lacking
 
 SETS: Final = "what each read must have seen"

@@ -18,9 +18,7 @@ from spanproof.history import History, Transactions
 from spanproof.topics.stores.cores import minimal
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown, violated
 from spanproof.topics.stores.lattice import settled
-from spanproof.topics.stores.transactions import inference as following
-from spanproof.topics.stores.transactions import levels
-from spanproof.topics.stores.transactions import write_order as choosing
+from spanproof.topics.stores.transactions import inference, levels, write_order
 from spanproof.topics.stores.transactions.levels import (
     RULES,
     Clash,
@@ -41,8 +39,8 @@ DECIDE: Final[Mapping[str, Decide]] = {
     "pl-2": levels.committed_only,
     "read-committed": levels.read_committed,
     "read-atomic": levels.read_atomic,
-    "cc": following.causal,
-} | {level: partial(choosing.decide, rule=rule) for level, rule in RULES.items()}
+    "cc": inference.causal,
+} | {level: partial(write_order.decide, rule=rule) for level, rule in RULES.items()}
 SAME: Final = {
     "strong-session-serializable": "serializable",
     "strong-session-snapshot-isolation": "snapshot-isolation",

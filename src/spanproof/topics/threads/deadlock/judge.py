@@ -18,8 +18,7 @@ import numpy as np
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
-from spanproof.topics.threads.deadlock import sentences_actual as telling_waits
-from spanproof.topics.threads.deadlock import sentences_predicted as telling_orders
+from spanproof.topics.threads.deadlock import sentences_actual, sentences_predicted
 from spanproof.topics.threads.deadlock.classes import class_pairs
 from spanproof.topics.threads.deadlock.dissolved import dissolved
 from spanproof.topics.threads.deadlock.knots import Deadlock, deadlocks
@@ -60,12 +59,15 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
     past, all_past = dissolved(execution, holds)
     ahead = _Ahead(execution, holds, found)
     told: dict[str, tuple[int, Iterator[Finding]]] = {
-        "deadlock.actual": (len(found), (telling_waits.actual(names, each) for each in found)),
-        "deadlock.transient": (len(past), (telling_waits.transient(names, each) for each in past)),
+        "deadlock.actual": (len(found), (sentences_actual.actual(names, each) for each in found)),
+        "deadlock.transient": (
+            len(past),
+            (sentences_actual.transient(names, each) for each in past),
+        ),
         "deadlock.predicted": (
             len(ahead.meetings),
             (
-                telling_orders.predicted(names, ahead.requests, meeting)
+                sentences_predicted.predicted(names, ahead.requests, meeting)
                 for meeting in ahead.meetings.values()
             ),
         ),
@@ -73,7 +75,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
             len(ahead.circles) + len(ahead.class_pairs),
             chain(
                 (
-                    telling_orders.order(
+                    sentences_predicted.order(
                         names,
                         ahead.requests,
                         circle,
@@ -83,7 +85,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
                     for circle in ahead.circles
                 ),
                 (
-                    telling_orders.by_class(names, ahead.requests, pair)
+                    sentences_predicted.by_class(names, ahead.requests, pair)
                     for pair in ahead.class_pairs
                 ),
             ),

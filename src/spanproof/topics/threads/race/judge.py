@@ -22,10 +22,10 @@ from spanproof.execution.sections import matched
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
 from spanproof.topics.threads.executions import of_each
-from spanproof.topics.threads.race import happens_before as ordering
+from spanproof.topics.threads.race import happens_before
 from spanproof.topics.threads.race.locksets import unguarded
 from spanproof.topics.threads.race.search import Races, Search
-from spanproof.topics.threads.race.sentences import Telling
+from spanproof.topics.threads.race.sentences import RaceFindings
 
 EXACT_MAX: Final = 30
 SCHEDULED: Final = ("race.schedulable", "race.sync_preserving")
@@ -51,7 +51,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
     """
     if not 0 <= exact <= EXACT_MAX:
         raise UsageError(f"a window of {exact} events", f"at most {EXACT_MAX} can be exhausted")
-    where = ordering.room(execution)
+    where = happens_before.room(execution)
     bare = unguarded(execution, where)
     covered = _covered(execution, bare)
     lacking = []  # why silence would prove nothing
@@ -60,19 +60,19 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
     if execution.lossy:
         lacking.append("accesses were sampled or dropped")
     guarded = not (bare >= 0).any()
-    if not guarded and where.n_bytes > ordering.BYTES_MAX:
+    if not guarded and where.n_bytes > happens_before.BYTES_MAX:
         lacking.append(f"the clocks of {where.width:,} threads at once do not fit in memory")
-    if guarded or where.n_bytes > ordering.BYTES_MAX:
+    if guarded or where.n_bytes > happens_before.BYTES_MAX:
         return Judgement(check="race", covered=covered, lacking="; ".join(lacking))
     sections = matched(execution)
     if sections.wrong >= 0:
         lacking.append(f"from event {sections.wrong} on the recording breaks the rules of locks")
-        execution = ordering.picked(execution, slice(sections.wrong))
+        execution = happens_before.picked(execution, slice(sections.wrong))
     ends, whole = sections.ends[: len(execution)], limit is None
     search = Search(execution, where, ends, bare, exact=exact, whole=whole)
-    telling = Telling(execution, search.laid)
+    wording = RaceFindings(execution, search.laid)
     found = [*(search.every() if whole else search.strongest()), search.hints()]
-    findings = [finding for races in found for finding in _told(search, telling, races, limit)]
+    findings = [finding for races in found for finding in _told(search, wording, races, limit)]
     counts = {races.code: int(races.event.size) for races in found if races.event.size}
     tried = search.exhausted
     windows = {
@@ -101,23 +101,25 @@ def _covered(execution: Execution, bare: Ints) -> dict[str, int]:
     }
 
 
-def _told(search: Search, telling: Telling, races: Races, limit: int | None) -> Iterator[Finding]:
+def _told(
+    search: Search, wording: RaceFindings, races: Races, limit: int | None
+) -> Iterator[Finding]:
     """One finding a race; where the code promises a schedule, only if it runs."""
     pairs = np.stack([races.event, races.earlier], axis=1)[:limit]
     witnesses: Iterable[dict[str, Any] | None] = repeat({})
     if races.code in SCHEDULED:
         witnesses = (
-            telling.schedule(event, until) if runs else None
+            wording.schedule(event, until) if runs else None
             for event, (until, runs) in zip(
                 pairs[:, 0].tolist(), search.schedules(pairs), strict=True
             )
         )
     elif races.code == "race.predictable":
         met = search.exhausted.met
-        witnesses = (telling.window(met[event]) for event in pairs[:, 0].tolist())
+        witnesses = (wording.window(met[event]) for event in pairs[:, 0].tolist())
     for (event, earlier), n_events, witness in zip(
         pairs.tolist(), races.times.tolist(), witnesses, strict=False
     ):
         if witness is not None:
             more = {"witness": witness} if witness else {}
-            yield telling.finding(races.code, event, earlier, events=n_events, **more)
+            yield wording.finding(races.code, event, earlier, events=n_events, **more)

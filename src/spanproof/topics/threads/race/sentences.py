@@ -22,7 +22,7 @@ Rows = npt.NDArray[np.integer]
 SPELLED: Final = {Op.READ: "reads", Op.WRITE: "writes"}
 
 
-class Telling:
+class RaceFindings:
     """Evidence from one execution. O(events) once, O(log events) for each race."""
 
     def __init__(self, execution: Execution, laid: Lines) -> None:

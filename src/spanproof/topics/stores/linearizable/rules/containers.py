@@ -17,7 +17,7 @@ import numpy.typing as npt
 
 from spanproof.history.operations import EMPTY, NOTHING, History, Outcome, Rows
 from spanproof.topics.stores.cores import minimal
-from spanproof.topics.stores.linearizable.rules import places as placing
+from spanproof.topics.stores.linearizable.rules import places
 from spanproof.topics.stores.linearizable.rules.guesses import guessed
 from spanproof.topics.stores.linearizable.rules.inside import ADD, TAKE, Accused
 from spanproof.topics.stores.linearizable.rules.line import items_of, n_keys
@@ -137,7 +137,7 @@ def _joined(groups: Sequence[Rows]) -> Rows:
 
 
 RULES: Final[dict[str, Callable[[History], Ruled]]] = {
-    "queue": partial(contained, place=placing.queue, rule="queue rule"),
-    "priority-queue": partial(contained, place=placing.priority_queue, rule="priority rule"),
-    "stack": partial(contained, place=placing.stack, rule="nesting rule"),
+    "queue": partial(contained, place=places.queue, rule="queue rule"),
+    "priority-queue": partial(contained, place=places.priority_queue, rule="priority rule"),
+    "stack": partial(contained, place=places.stack, rule="nesting rule"),
 }

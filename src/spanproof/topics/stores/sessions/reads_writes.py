@@ -20,7 +20,7 @@ READ, WRITE, CAS = 0, 1, 2  # places of functions, as in vocabulary.consistency.
 APPEND, DELETE = 2, 3
 
 
-class Told(NamedTuple):
+class ReadsWrites(NamedTuple):
     """Reads and writes; n of them, by session, in its order.
 
     row      int64[n]  of the history
@@ -42,10 +42,10 @@ class Told(NamedTuple):
     initial: int
     doubts: tuple[str, ...]
 
-    def keep(self, mask: Mask | Rows) -> Told:
+    def keep(self, mask: Mask | Rows) -> ReadsWrites:
         """These alone, in that order."""
         row, session, key, seen, put, open_, initial, doubts = self
-        return Told(
+        return ReadsWrites(
             row[mask], session[mask], key[mask], seen[mask], put[mask], open_[mask], initial, doubts
         )
 
@@ -64,7 +64,7 @@ CAS_DONE: Final = "a compare-and-set, which reads and writes at one moment"
 APPENDED: Final = "keys to which something was appended"
 
 
-def told(history: History) -> Told | Unordered:
+def told(history: History) -> ReadsWrites | Unordered:
     """Reads and writes of a register, a CAS register or a map. O(n·log n)."""
     f, ok = history.f, history.outcome == Outcome.OK
     seen = np.where((f == READ) & ok, history.ret, NOTHING).astype(np.int32)
@@ -94,7 +94,7 @@ def told(history: History) -> Told | Unordered:
         )
     rows = rows[np.lexsort((history.returned[rows], history.invoke[rows], process))]
     open_ = ~ok[rows] | (history.returned[rows] == NEVER)
-    found = Told(
+    found = ReadsWrites(
         row=rows,
         session=history.process[rows],
         key=history.key[rows],
@@ -107,7 +107,7 @@ def told(history: History) -> Told | Unordered:
     return _overlapping(history, found) or found
 
 
-def _overlapping(history: History, told: Told) -> Unordered | None:
+def _overlapping(history: History, told: ReadsWrites) -> Unordered | None:
     """Two operations of one session of which neither waits for the other.
 
     Clocks tick coarsely: one that begins at the very moment the last one ended comes after it.
@@ -154,7 +154,7 @@ class Sources(NamedTuple):
     initial: Mask
 
 
-def sources(told: Told) -> Sources:
+def sources(told: ReadsWrites) -> Sources:
     """Who wrote what was read. O(n·log n)."""
     writes = np.flatnonzero(told.put != NOTHING)
     width = np.int64(max(int(told.put.max(initial=0)), int(told.seen.max(initial=0))) + 8)
@@ -169,7 +169,7 @@ def sources(told: Told) -> Sources:
     return Sources(first, count, writes, (told.seen == told.initial) & (told.seen != NOTHING))
 
 
-def without_unread(told: Told) -> Told:
+def without_unread(told: ReadsWrites) -> ReadsWrites:
     """Unknown operations that had no effect, or may as well have had none, are left out: those that
     found what nobody wrote, and those whose write nobody needs who certainly had an effect."""
     while told.open.any():
@@ -182,12 +182,12 @@ def without_unread(told: Told) -> Told:
     return told
 
 
-def with_sources(told: Told, rows: Iterable[int]) -> Told:
+def with_sources(told: ReadsWrites, rows: Iterable[int]) -> ReadsWrites:
     """These rows of the history, and every write that one of them may have read."""
     return told.keep(_with_sources(told, np.isin(told.row, np.fromiter(rows, np.int64))))
 
 
-def _with_sources(told: Told, kept: Mask) -> Mask:
+def _with_sources(told: ReadsWrites, kept: Mask) -> Mask:
     found = sources(told)
     more = np.flatnonzero(kept)
     while more.size:

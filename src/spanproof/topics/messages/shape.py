@@ -1,0 +1,33 @@
+"""What a way of going wrong found: which operations, and how to tell of one."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from spanproof.findings import Code, Finding
+
+
+class Fault(NamedTuple):
+    message: str
+    rows: tuple[int, ...] | npt.NDArray[np.int64]  # of the table, the accused first
+    evidence: dict[str, Any]
+
+    def finding(self, code: str, codes: Mapping[str, Code]) -> Finding:
+        return Finding(
+            code=code,
+            severity=codes[code].severity,
+            message=self.message,
+            rows=tuple(map(int, self.rows)),
+            evidence=self.evidence,
+        )
+
+
+class Shape(NamedTuple):
+    """All that went wrong in one way; `tell` is asked only of those that are shown."""
+
+    found: npt.NDArray[np.int64] | Sequence[Any]
+    tell: Callable[[Any], Fault]
