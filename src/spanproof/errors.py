@@ -6,6 +6,8 @@ all it knows in `args`, so that it survives pickling when a check runs in anothe
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 
 class SpanproofError(Exception):
     """What all of spanproof's own exceptions are; never raised itself."""
@@ -53,3 +55,11 @@ class NotATraceError(TraceError):
 
 class LimitError(TraceError):
     """The input is larger than a limit allows; the limit's option is in `hint`."""
+
+
+def suggestion(name: str, known: Iterable[str], otherwise: str, *, quoted: bool = False) -> str:
+    """The hint for a name that is not known: "did you mean …?" where one is close."""
+    from difflib import get_close_matches
+
+    near = get_close_matches(name, list(known), n=1)
+    return f"did you mean {repr(near[0]) if quoted else near[0]}?" if near else otherwise

@@ -10,6 +10,8 @@ import sys
 from importlib import import_module
 from typing import Final, NoReturn, TextIO
 
+from spanproof.errors import suggestion
+
 COMMANDS: Final = {  # name: what it does; its code is the module of that name here, - as _
     "check": "judge traces: causality, clocks, threads, channels, actors",
     "info": "say what a file of traces holds",
@@ -174,9 +176,6 @@ def _say_once() -> None:
 
 
 def _unknown(command: str) -> int:
-    from difflib import get_close_matches
-
-    near = get_close_matches(command, COMMANDS, n=1)
-    hint = f"did you mean {near[0]}?" if near else f"commands: {', '.join(COMMANDS)}"
+    hint = suggestion(command, COMMANDS, f"commands: {', '.join(COMMANDS)}")
     sys.stderr.write(f"spanproof: there is no command {command!r}\n  help: {hint}\n")
     return 2

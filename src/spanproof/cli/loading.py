@@ -6,9 +6,10 @@ import os
 import sys
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager, redirect_stdout
-from difflib import get_close_matches
 from traceback import extract_tb
 from typing import Any, TypeVar
+
+from spanproof.errors import suggestion
 
 T = TypeVar("T")
 
@@ -25,9 +26,8 @@ def loaded(place: str, kind: type[T], what: str, known: Collection[str] = ()) ->
 
     path, _colon, name = place.rpartition(":")
     if not path.endswith(".py"):
-        near = get_close_matches(place, known, n=1)
         names_known = f"there are {', '.join(known)}; or " if known else ""
-        hint = f"did you mean {near[0]}?" if near else f"{names_known}write FILE.py:NAME"
+        hint = suggestion(place, known, f"{names_known}write FILE.py:NAME")
         raise UsageError(f"{place!r} is not {what}", hint)
     if not Path(path).is_file():
         raise UsageError(f"{path}: there is no such file", "write FILE.py:NAME")

@@ -7,10 +7,11 @@ import zlib
 from typing import Any
 
 import numpy as np
-import numpy.typing as npt
+
+from spanproof.arrays import Bytes
 
 
-def png(pixels: npt.NDArray[np.uint8], scale: int = 1) -> bytes:
+def png(pixels: Bytes, scale: int = 1) -> bytes:
     """An image of uint8[height, width, 3]; each pixel a square of `scale`. O(pixels · scale²)."""
     large: Any = pixels.repeat(scale, axis=0).repeat(scale, axis=1)
     height, width, _colours = large.shape

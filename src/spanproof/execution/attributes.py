@@ -10,16 +10,13 @@ from collections.abc import Sequence
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64
 from spanproof.execution.numbering import distinct, joined
 from spanproof.table import Table, views
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.attributes import THREAD_ID
-
-Ints = npt.NDArray[np.int32]
-Longs = npt.NDArray[np.int64]
 
 NONE: Final = -1
 _FEW: Final = 1000
@@ -82,7 +79,7 @@ _READ: Final = (
 class _Part:
     """Attributes of the chosen spans, or events."""
 
-    def __init__(self, table: Table, batch: str, chosen: Longs, first: int) -> None:
+    def __init__(self, table: Table, batch: str, chosen: Int64, first: int) -> None:
         position = np.full(getattr(table, f"{batch}s").num_rows, NONE, np.int32)
         position[chosen] = np.arange(first, first + chosen.size, dtype=np.int32)
         name = f"{batch}_attributes"
@@ -92,7 +89,7 @@ class _Part:
         self._column = getattr(table, name).column
         self.codes, self.texts = table.codes(name, "str")
 
-    def rows(self, key: str) -> tuple[Longs, Ints]:
+    def rows(self, key: str) -> tuple[Int64, Int32]:
         """(attributes with that key, positions of their records)."""
         if self._code[key] < 0:
             return np.zeros(0, np.int64), np.zeros(0, np.int32)
@@ -101,7 +98,7 @@ class _Part:
         there = owner >= 0
         return (rows, owner) if there.all() else (rows[there], owner[there])
 
-    def numbers(self, rows: Longs) -> Longs:
+    def numbers(self, rows: Int64) -> Int64:
         """Integers and booleans; −1 for all others."""
         number = np.full(rows.size, NONE, np.int64)
         for name in ("bool", "int"):
@@ -115,7 +112,7 @@ class _Part:
 class Attributes:
     """What is read of the chosen spans and events, with one numbering of all texts."""
 
-    def __init__(self, table: Table, spans: Longs, events: Longs, told: pa.StringArray) -> None:
+    def __init__(self, table: Table, spans: Int64, events: Int64, told: pa.StringArray) -> None:
         self.n = spans.size + events.size
         self._parts = [_Part(table, "span", spans, 0), _Part(table, "event", events, spans.size)]
         used = [np.zeros(len(part.texts) + 1, np.bool_) for part in self._parts]
@@ -139,7 +136,7 @@ class Attributes:
             of_text[:-1][met[:-1]] = code
             self._of_text.append(of_text)
 
-    def codes(self, key: str) -> Ints:
+    def codes(self, key: str) -> Int32:
         found = np.full(self.n, NONE, np.int32)
         for part, of_text in zip(self._parts, self._of_text, strict=True):
             rows, owner = part.rows(key)
@@ -151,7 +148,7 @@ class Attributes:
             found[owner] = code  # of a key given twice, the last is read
         return found
 
-    def numbers(self, key: str) -> Longs:
+    def numbers(self, key: str) -> Int64:
         found = np.full(self.n, NONE, np.int64)
         for part, of_text in zip(self._parts, self._of_text, strict=True):
             rows, owner = part.rows(key)
@@ -178,7 +175,7 @@ def _where(texts: pa.StringArray, wanted: Sequence[str]) -> list[int]:
     return found.tolist()
 
 
-def which(texts: pa.StringArray, wanted: Sequence[str]) -> Ints:
+def which(texts: pa.StringArray, wanted: Sequence[str]) -> Int32:
     """int32[texts]: which of `wanted` each text is, or −1."""
     if len(texts) <= _FEW:
         place = {text: i for i, text in enumerate(wanted)}

@@ -15,9 +15,10 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Mask
 from spanproof.execution.events import Op
 from spanproof.execution.meanings import outcomes
-from spanproof.execution.records import Mask, Records
+from spanproof.execution.records import Records
 from spanproof.execution.steps import UNNUMBERED, Maker, Space, Steps
 from spanproof.vocabulary import concurrency as names
 

@@ -14,13 +14,9 @@ from enum import IntEnum
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
-Ints = npt.NDArray[np.int32]
-Times = npt.NDArray[np.int64]
-Ops = npt.NDArray[np.uint8]
-Flags = npt.NDArray[np.bool_]
+from spanproof.arrays import Bytes, Int32, Mask, Nanoseconds
 
 NONE: Final = -1
 
@@ -113,15 +109,15 @@ class Execution:
     nothing.
     """
 
-    thread: Ints
-    op: Ops
-    object: Ints
-    lock: Ints
-    token: Ints
-    place: Ints
-    row: Ints = field(default_factory=lambda: np.empty(0, np.int32))
-    time_ns: Times = field(default_factory=lambda: np.empty(0, np.int64))
-    limited: Flags = field(default_factory=lambda: np.empty(0, np.bool_))
+    thread: Int32
+    op: Bytes
+    object: Int32
+    lock: Int32
+    token: Int32
+    place: Int32
+    row: Int32 = field(default_factory=lambda: np.empty(0, np.int32))
+    time_ns: Nanoseconds = field(default_factory=lambda: np.empty(0, np.int64))
+    limited: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
     threads: pa.StringArray
     variables: pa.StringArray = field(default_factory=_names)
     locks: pa.StringArray = field(default_factory=_names)

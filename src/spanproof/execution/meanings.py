@@ -11,10 +11,11 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from spanproof.execution.attributes import NONE, Longs
+from spanproof.arrays import Int64, Mask
+from spanproof.execution.attributes import NONE
 from spanproof.execution.events import Op
 from spanproof.execution.numbering import dense
-from spanproof.execution.records import Mask, Records
+from spanproof.execution.records import Records
 from spanproof.execution.steps import UNNUMBERED, Maker, Space, Steps
 from spanproof.vocabulary import concurrency as names
 
@@ -52,7 +53,7 @@ def handing(records: Records, make: Maker) -> Iterator[Steps]:
     yield make(has, HAD + 2, Op.POST, make.done, object=of, signal=turn)
 
 
-def _handed_over(records: Records, make: Maker, lock: Longs, had: Mask, release: Mask) -> Mask:
+def _handed_over(records: Records, make: Maker, lock: Int64, had: Mask, release: Mask) -> Mask:
     """bool[n]: of mutexes that one task acquired and another released: they are no locks, whose
     holder gives them back, but semaphores of one permit."""
     rows = np.flatnonzero((had | release) & records.has(names.LOCK_KIND, "mutex"))
@@ -90,7 +91,7 @@ def _signals(
     yield from _barriers(make, of, turn, asked & ~passes, had & ~passes)
 
 
-def _barriers(make: Maker, of: Longs, generation: Longs, asked: Mask, had: Mask) -> Iterator[Steps]:
+def _barriers(make: Maker, of: Int64, generation: Int64, asked: Mask, had: Mask) -> Iterator[Steps]:
     """Every arrival of a generation comes before every departure.
 
     Each party hands on what it and those before it have done; all leave with the last one's.
@@ -160,7 +161,7 @@ def memory(records: Records, make: Maker) -> Iterator[Steps]:
     yield make(atomic, HAD, Op.POST, make.start, object=handed, signal=own, chain=of, turn=turn)
 
 
-def _outdated(records: Records, make: Maker, access: Mask, of: Longs) -> Mask:
+def _outdated(records: Records, make: Maker, access: Mask, of: Int64) -> Mask:
     """bool[n]: reads in an event loop after which their task awaited before it wrote: what others
     wrote meanwhile is lost, so the loop does not protect them."""
     rows = np.flatnonzero(access)

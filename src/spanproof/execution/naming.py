@@ -12,7 +12,8 @@ from typing import Final
 import numpy as np
 import pyarrow as pa
 
-from spanproof.execution.attributes import NONE, Ints, Longs
+from spanproof.arrays import Int32, Int64
+from spanproof.execution.attributes import NONE
 from spanproof.execution.numbering import dense, distinct
 from spanproof.execution.records import Records
 from spanproof.execution.steps import Objects, Space
@@ -31,7 +32,7 @@ _WORDED: Final = {
 }
 
 
-def labels(records: Records, objects: Objects, keys: Longs) -> pa.StringArray:
+def labels(records: Records, objects: Objects, keys: Int64) -> pa.StringArray:
     """A text for each of these different keys, all different: the name, where only one has it,
     else the id, else more. O(objects + records)."""
     space, process, id_ = objects.told(keys)
@@ -49,7 +50,7 @@ def labels(records: Records, objects: Objects, keys: Longs) -> pa.StringArray:
 
 
 def _apart(
-    called: list[str], ids: list[str], space: Ints, process: Ints, instances: list[str]
+    called: list[str], ids: list[str], space: Int32, process: Int32, instances: list[str]
 ) -> list[str]:
     """Each name, made longer while another object has the same."""
     kind = [Space(number) for number in space.tolist()]
@@ -68,7 +69,7 @@ def _apart(
     return called
 
 
-def places(records: Records) -> tuple[Ints, Ints, pa.StringArray]:
+def places(records: Records) -> tuple[Int32, Int32, pa.StringArray]:
     """Where each record was asked for, and where it took effect: rows of the texts, −1 unknown.
 
     `file:line`, as far as it is known. O(records + places).

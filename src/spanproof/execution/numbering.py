@@ -12,14 +12,13 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64
 from spanproof.table import views
-
-Longs = npt.NDArray[np.int64]
 
 _RANGE_MIN: Final = 2**16
 
 
-def distinct(keys: npt.NDArray[Any]) -> tuple[npt.NDArray[Any], Longs]:
+def distinct(keys: npt.NDArray[Any]) -> tuple[npt.NDArray[Any], Int64]:
     """(the different keys, ascending; the place of each key among them)."""
     if not keys.size:
         return keys, np.zeros(0, np.int64)
@@ -34,7 +33,7 @@ def distinct(keys: npt.NDArray[Any]) -> tuple[npt.NDArray[Any], Longs]:
     return found, (np.cumsum(met) - 1)[offset]
 
 
-def dense(column: npt.NDArray[Any], *others: npt.NDArray[Any]) -> Longs:
+def dense(column: npt.NDArray[Any], *others: npt.NDArray[Any]) -> Int64:
     """int64[n] from 0: equal where all columns are, ascending with the first, then the next."""
     number = distinct(column)[1]
     for other in others:
@@ -43,7 +42,7 @@ def dense(column: npt.NDArray[Any], *others: npt.NDArray[Any]) -> Longs:
     return number
 
 
-def first_met(keys: npt.NDArray[Any]) -> tuple[npt.NDArray[np.int32], npt.NDArray[Any]]:
+def first_met(keys: npt.NDArray[Any]) -> tuple[Int32, npt.NDArray[Any]]:
     """(int32[n]: numbers in the order in which keys are first met, −1 for a key below 0; the
     keys in that order)."""
     found, place = distinct(keys)

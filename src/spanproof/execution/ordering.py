@@ -16,7 +16,8 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.execution.attributes import NONE, Ints, Longs
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.execution.attributes import NONE
 from spanproof.execution.events import Op
 from spanproof.execution.numbering import dense
 from spanproof.execution.steps import UNNUMBERED, Steps
@@ -30,7 +31,7 @@ _GIVES: Final = (Op.POST, Op.NOTIFY, Op.NOTIFY_ALL)
 _TAKES: Final = (Op.TAKE, Op.WAKE)
 
 
-def by_program(steps: Steps, task: Longs) -> Longs:
+def by_program(steps: Steps, task: Int64) -> Int64:
     """The order that puts tasks one behind the other, the steps of each as it did them.
 
     Operations without a number (what still waits; spans that carry none) go by their time,
@@ -56,7 +57,7 @@ def by_program(steps: Steps, task: Longs) -> Longs:
 # Everything below takes steps in program order: tasks one behind the other.
 
 
-def edges(steps: Steps, task: Longs, other: Longs, token: Longs) -> Edges:
+def edges(steps: Steps, task: Int64, other: Int64, token: Int64) -> Edges:
     """What must have come before what.
 
     task, other  int64[n]  number of who did a step; of whom a fork, join or its like is about
@@ -73,7 +74,7 @@ def edges(steps: Steps, task: Longs, other: Longs, token: Longs) -> Edges:
     return np.concatenate(causes).astype(np.int32), np.concatenate(effects).astype(np.int32)
 
 
-def tokens(steps: Steps) -> Longs:
+def tokens(steps: Steps) -> Int64:
     """int64[n]: number of the signal that a step gives or takes; −1 for none."""
     found = np.full(steps.size, NONE, np.int64)
     rows = np.flatnonzero(np.isin(steps["op"], _GIVES + _TAKES) & (steps["signal"] != UNNUMBERED))
@@ -92,7 +93,7 @@ def _turns(steps: Steps) -> Edges:
     return rows[:-1][rises], rows[1:][rises]
 
 
-def _releases(steps: Steps, task: Longs) -> Edges:
+def _releases(steps: Steps, task: Int64) -> Edges:
     """A lock is given back before it is had again; readers give back before the next writer.
 
     A release belongs to the latest acquisition that its task had made, or to the one that it
@@ -127,7 +128,7 @@ def _releases(steps: Steps, task: Longs) -> Edges:
     return np.concatenate([found[0][0], found[1][0]]), np.concatenate([found[0][1], found[1][1]])
 
 
-def _signals(steps: Steps, token: Longs) -> Edges:
+def _signals(steps: Steps, token: Int64) -> Edges:
     """A signal is given before it is taken."""
     giver = np.full(int(token.max(initial=0)) + 1, NONE, np.int64)
     gives = np.flatnonzero((token >= 0) & np.isin(steps["op"], _GIVES))
@@ -137,7 +138,7 @@ def _signals(steps: Steps, token: Longs) -> Edges:
     return giver[token[takes]], takes
 
 
-def _lives(steps: Steps, task: Longs, other: Longs) -> Iterator[Edges]:
+def _lives(steps: Steps, task: Int64, other: Int64) -> Iterator[Edges]:
     """A task is forked before its first step, and joined after its last."""
     bounds = np.searchsorted(task, np.arange(int(other.max(initial=0)) + 2))
     lived = bounds[:-1] < bounds[1:]
@@ -148,7 +149,7 @@ def _lives(steps: Steps, task: Longs, other: Longs) -> Iterator[Edges]:
         yield (rows, bounds[of]) if op is Op.FORK else (bounds[of + 1] - 1, rows)
 
 
-def in_time(steps: Steps, task: Longs) -> Longs:
+def in_time(steps: Steps, task: Int64) -> Int64:
     """int64[n]: the time that decides where a step goes: its own.
 
     Of a fork only its child's start is known: it came no later than its task's next step.
@@ -163,7 +164,7 @@ def in_time(steps: Steps, task: Longs) -> Longs:
     return time
 
 
-def extension(time: Longs, edges: Edges) -> tuple[Longs, Ints]:
+def extension(time: Int64, edges: Edges) -> tuple[Int64, Int32]:
     """(steps by time, but for the edges; a cycle of steps, if edges allow no order).
 
     Of the steps that may come next, always the earliest, and of equal ones the first.
@@ -186,7 +187,7 @@ def extension(time: Longs, edges: Edges) -> tuple[Longs, Ints]:
     return sequence, sequence[_cycle(cause, effect, degree > 0)].astype(np.int32)
 
 
-def _cycle(cause: Ints, effect: Ints, left: npt.NDArray[np.bool_]) -> list[int]:
+def _cycle(cause: Int32, effect: Int32, left: Mask) -> list[int]:
     """Of the steps left without an order each has a cause among them: follow it round."""
     within = left[cause] & left[effect]
     because = np.full(left.size, NONE, np.int32)

@@ -11,12 +11,13 @@ from typing import Final
 import numpy as np
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.execution import ordering
 from spanproof.execution.actors import letters
-from spanproof.execution.attributes import NONE, Ints, Longs
+from spanproof.execution.attributes import NONE
 from spanproof.execution.channels import channels
-from spanproof.execution.events import OPERAND, Execution, Flags, Op, Operand
+from spanproof.execution.events import OPERAND, Execution, Op, Operand
 from spanproof.execution.losses import check_numbers, incomplete
 from spanproof.execution.meanings import conditions, handing, locks, memory, tasks
 from spanproof.execution.naming import labels, places
@@ -86,7 +87,7 @@ def _nothing() -> Execution:
     )
 
 
-def _named(steps: Steps) -> Flags:
+def _named(steps: Steps) -> Mask:
     """Is it told who did each step, and to what?"""
     op = steps["op"]
     known = (steps["object"] >= 0) | (_OPERANDS[op] == Operand.NOTHING)
@@ -94,7 +95,7 @@ def _named(steps: Steps) -> Flags:
     return known & (steps["task"] >= 0)
 
 
-def _tasks(records: Records, make: Maker, steps: Steps) -> tuple[Longs, Longs, pa.StringArray]:
+def _tasks(records: Records, make: Maker, steps: Steps) -> tuple[Int64, Int64, pa.StringArray]:
     """(who did each step, whom a fork or join is about or −1, names): numbered by name, so that
     the order of rows in the trace decides nothing."""
     about = np.where(_OPERANDS[steps["op"]] == Operand.THREAD, steps["object"], NONE)
@@ -114,9 +115,9 @@ def _execution(
     make: Maker,
     steps: Steps,
     *,
-    thread: Ints,
-    other: Ints,
-    token: Ints,
+    thread: Int32,
+    other: Int32,
+    token: Int32,
     threads: pa.StringArray,
     lossy: bool,
 ) -> Execution:

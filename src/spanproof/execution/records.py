@@ -10,11 +10,11 @@ from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import TraceError
-from spanproof.execution.attributes import NONE, Attributes, Ints, Longs, which
+from spanproof.execution.attributes import NONE, Attributes, which
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
 from spanproof.table.resources import same_resource
@@ -26,8 +26,6 @@ from spanproof.vocabulary.attributes import (
     SERVICE_INSTANCE_ID,
     SERVICE_NAME,
 )
-
-Mask = npt.NDArray[np.bool_]
 
 EVENTS: Final = (names.MEMORY_ACCESS, names.CONDITION_NOTIFY, names.CHANNEL_CLOSE)
 SPANS: Final = (
@@ -88,8 +86,8 @@ class Records:
         self.offers = _offers(table, self.span, np.flatnonzero(hung))
         told = pa.array([offer.channel for offer in self.offers], pa.string())
         self._attributes = Attributes(table, spans, events, told)
-        self._codes: dict[str, Ints] = {}
-        self._numbers: dict[str, Longs] = {}
+        self._codes: dict[str, Int32] = {}
+        self._numbers: dict[str, Int64] = {}
 
     def __len__(self) -> int:
         """How many records."""
@@ -104,13 +102,13 @@ class Records:
         """bool[n]: those whose name is in the vocabulary."""
         return self._kind >= 0
 
-    def numbers(self, key: str) -> Longs:
+    def numbers(self, key: str) -> Int64:
         """int64[n]: a count, −1 where there is none; true is 1. O(attributes), once."""
         if key not in self._numbers:
             self._numbers[key] = self._attributes.numbers(key)
         return self._numbers[key]
 
-    def codes(self, key: str) -> Ints:
+    def codes(self, key: str) -> Int32:
         """int32[n]: number of the text among `texts`, −1 for none. O(attributes), once."""
         if key not in self._codes:
             self._codes[key] = self._attributes.codes(key)
@@ -127,14 +125,14 @@ class Records:
         return self.codes(key) == (code if code >= 0 else NONE - 1)
 
 
-def _kinds(table: Table, batch: str, wanted: Sequence[str]) -> Ints:
+def _kinds(table: Table, batch: str, wanted: Sequence[str]) -> Int32:
     """int32[rows]: which of `_KINDS` each row's name is, −1 for others; empty where all are."""
     codes, texts = table.codes(batch, "name")
     kind_of = which(texts, wanted)
     return kind_of[codes] if (kind_of >= 0).any() else np.zeros(0, np.int32)
 
 
-def _chosen(table: Table, batch: str, kinds: Ints) -> tuple[Longs, Ints]:
+def _chosen(table: Table, batch: str, kinds: Int32) -> tuple[Int64, Int32]:
     """(rows of a known kind or with a number in their task, their kinds)."""
     chosen = np.zeros(getattr(table, batch).num_rows, np.bool_)
     chosen[: kinds.size] = kinds >= 0
@@ -145,7 +143,7 @@ def _chosen(table: Table, batch: str, kinds: Ints) -> tuple[Longs, Ints]:
     return rows, kinds[rows] if kinds.size else np.full(rows.size, NONE, np.int32)
 
 
-def _instances(table: Table) -> tuple[Ints, list[str]]:
+def _instances(table: Table) -> tuple[Int32, list[str]]:
     """(the process instance of each resource, their names): threads and locks are never shared.
 
     Resources with an instance id or a process id are told apart by what identifies; others by
@@ -166,7 +164,7 @@ def _instances(table: Table) -> tuple[Ints, list[str]]:
     return np.array(same, np.int32), labels
 
 
-def _offers(table: Table, span: Ints, selects: Longs) -> list[Offer]:
+def _offers(table: Table, span: Int32, selects: Int64) -> list[Offer]:
     """What the selects in these records offer: few, for each of them hangs."""
     if not selects.size:
         return []

@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from spanproof.execution.events import Execution, Ints, Op
+from spanproof.arrays import Int32
+from spanproof.execution.events import Execution, Op
 
 
 class Sections(NamedTuple):
@@ -17,7 +18,7 @@ class Sections(NamedTuple):
     of events if none came; −1 for all others. `wrong`: the first event against the rules, −1
     for none; `rule`: which (kernels/sections.py); `ends` is then undefined from there."""
 
-    ends: Ints
+    ends: Int32
     wrong: int
     rule: int
 

@@ -12,9 +12,10 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.execution.attributes import NONE, Ints, Longs
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.execution.attributes import NONE
 from spanproof.execution.events import Op
-from spanproof.execution.records import Mask, Records
+from spanproof.execution.records import Records
 from spanproof.table import views
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.attributes import THREAD_ID
@@ -67,7 +68,7 @@ class Objects:
         self._n_texts = max(len(records.texts), 1)
         self._n_processes = int(records.process.max(initial=0)) + 1
 
-    def key(self, space: Space, id_: str, or_: str = "") -> Longs:
+    def key(self, space: Space, id_: str, or_: str = "") -> Int64:
         """int64[n]: of the object that the attribute names, else a second one; −1 for none."""
         code = self._records.codes(id_)
         if or_:
@@ -81,12 +82,12 @@ class Objects:
         code = views.code_of(self._records.texts, id_)
         return (space * self._n_processes + process) * self._n_texts + code
 
-    def tasks(self) -> Longs:
+    def tasks(self) -> Int64:
         """int64[n]: who did it: the task that it names, else its thread; −1 where neither is."""
         task, thread = self.key(Space.TASK, names.PROC), self.key(Space.THREAD, THREAD_ID)
         return np.where(task >= 0, task, thread)
 
-    def told(self, keys: Longs) -> tuple[Ints, Ints, Ints]:
+    def told(self, keys: Int64) -> tuple[Int32, Int32, Int32]:
         """(space, process, text) of each key."""
         rest, text = np.divmod(keys, self._n_texts)
         space, process = np.divmod(rest, self._n_processes)
@@ -108,11 +109,11 @@ class Maker:
 
     def __call__(
         self,
-        where: Mask | Longs,
+        where: Mask | Int64,
         part: int,
         op: Op | npt.NDArray[Any],
-        time: Longs,
-        **columns: Longs,
+        time: Int64,
+        **columns: Int64,
     ) -> Steps:
         """A step of every record in `where`, a mask or rows. Columns have an entry a record."""
         rows = np.flatnonzero(where) if where.dtype == np.bool_ else where

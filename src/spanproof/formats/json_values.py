@@ -19,8 +19,8 @@ from typing import Any, Final, Self, TypeVar
 
 import msgspec
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes
 from spanproof.errors import TraceError
 
 T = TypeVar("T")
@@ -55,7 +55,7 @@ class Text:
     __slots__ = ("_bytes", "notes", "whole")
 
     def __init__(self, data: Any) -> None:
-        self._bytes: npt.NDArray[np.uint8] = np.frombuffer(data, np.uint8)
+        self._bytes: Bytes = np.frombuffer(data, np.uint8)
         self.whole = memoryview(self._bytes.data)
         self.notes: tuple[str, ...] = ()
         if bytes(self.whole[:3]) == _BOM:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from spanproof.arrays import Bytes
 from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats.otlp import frames
-from spanproof.formats.otlp.frames import Bytes
 
 _MAGIC: Final = (
     (b"\x89PNG", "a PNG image"),

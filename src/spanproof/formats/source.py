@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import IO, Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, TraceError, UsageError
 
 MAX_BYTES: Final = 2**30
@@ -30,7 +30,7 @@ _AGAIN: Final = "fetch it again, or --keep-going checks what came before"
 _GZIP: Final = b"\x1f\x8b"
 _ZSTD: Final = b"\x28\xb5\x2f\xfd"
 _SKIPPABLE: Final = b"\x2a\x4d\x18"  # behind 50 to 5f: a zstd frame without content
-_pipes: Final[dict[str, npt.NDArray[np.uint8]]] = {}  # what came through them, if that is kept
+_pipes: Final[dict[str, Bytes]] = {}  # what came through them, if that is kept
 _MEMBER_CHUNK: Final = 2**14  # of gzip read at once: what a member leaves unread is copied
 
 
@@ -39,7 +39,7 @@ class Source:
     """What one path held: its bytes unpacked, and how they were stored."""
 
     path: str
-    data: npt.NDArray[np.uint8]
+    data: Bytes
     compression: str  # "", "gzip", "zstd"
     stored_bytes: int
     notes: Counter[str] = field(default_factory=Counter)
@@ -80,11 +80,11 @@ def pipes_kept() -> Iterator[None]:
         _pipes.clear()
 
 
-def _piped(path: str, data: npt.NDArray[np.uint8]) -> npt.NDArray[np.uint8]:
+def _piped(path: str, data: Bytes) -> Bytes:
     return _pipes.setdefault(path, data) if _pipes else data
 
 
-def _stored(path: str, limit: int) -> npt.NDArray[np.uint8]:
+def _stored(path: str, limit: int) -> Bytes:
     if path and path in _pipes:
         return _pipes[path]
     try:
@@ -111,7 +111,7 @@ def _stored(path: str, limit: int) -> npt.NDArray[np.uint8]:
         raise UsageError(f"{path!r}: {error}", "check the path") from None
 
 
-def _read(file: IO[bytes], limit: int) -> npt.NDArray[np.uint8]:
+def _read(file: IO[bytes], limit: int) -> Bytes:
     data = file.read(limit + 1)
     if len(data) > limit:
         raise _too_large("more input", limit)
@@ -129,7 +129,7 @@ def _kept(
     allowed: int,
     explicit: bool,
     broken: list[TraceError] | None,
-) -> npt.NDArray[np.uint8]:
+) -> Bytes:
     """All pieces put together; a stream that grows large is measured whole before it is kept.
 
     Where `broken` is given, an end before its time is put there, and the pieces before it kept.
@@ -179,7 +179,7 @@ def _until_broken(pieces: Iterator[tuple[bytes, int]]) -> Iterator[tuple[bytes, 
         return
 
 
-def _gunzip(stored: npt.NDArray[np.uint8], notes: Counter[str]) -> Iterator[tuple[bytes, int]]:
+def _gunzip(stored: Bytes, notes: Counter[str]) -> Iterator[tuple[bytes, int]]:
     """(piece, offset reached in the file); several members are one stream, as gzip has it."""
     raw = memoryview(stored)  # type: ignore[arg-type] # arrays are buffers from 3.12 on for mypy
     at = 0
@@ -205,7 +205,7 @@ def _gunzip(stored: npt.NDArray[np.uint8], notes: Counter[str]) -> Iterator[tupl
         at -= len(unpack.unused_data)
 
 
-def unzstd(stored: npt.NDArray[np.uint8]) -> Iterator[tuple[bytes, int]]:
+def unzstd(stored: Bytes) -> Iterator[tuple[bytes, int]]:
     """(piece, offset reached in the file) of one or more zstd frames."""
     import pyarrow as pa
 

@@ -13,6 +13,7 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32
 from spanproof.errors import UsageError
 from spanproof.history.operations import (
     EMPTY,
@@ -21,7 +22,6 @@ from spanproof.history.operations import (
     NIL,
     NOTHING,
     TRUE,
-    Codes,
     History,
     Outcome,
     expect_in_time,
@@ -314,5 +314,5 @@ def _flag(f: str, ret: Any) -> Any:
     raise UsageError(f"{f} answered {ret!r:.40}", "it says true or false")
 
 
-def _told(history: History, column: Codes, row: int) -> Any:
+def _told(history: History, column: Int32, row: int) -> Any:
     return value_of(history.values, int(column[row]))

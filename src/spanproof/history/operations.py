@@ -13,10 +13,8 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.errors import UsageError
-
-Rows = npt.NDArray[np.int64]
-Codes = npt.NDArray[np.int32]
 
 NEVER: Final = int(np.iinfo(np.int64).max)
 """When an operation returned that never did."""
@@ -41,7 +39,7 @@ def _names() -> pa.StringArray:
     return pa.array([], pa.string())
 
 
-def _none() -> Rows:
+def _none() -> Int64:
     return np.zeros(0, np.int64)
 
 
@@ -74,24 +72,24 @@ class History:
     """
 
     object: str
-    process: Codes
-    key: Codes
-    f: npt.NDArray[np.uint8]
-    arg: Codes
-    new: Codes
-    ret: Codes
-    invoke: Rows
-    returned: Rows
-    outcome: npt.NDArray[np.uint8]
+    process: Int32
+    key: Int32
+    f: Bytes
+    arg: Int32
+    new: Int32
+    ret: Int32
+    invoke: Int64
+    returned: Int64
+    outcome: Bytes
     values: npt.NDArray[Any]
     functions: tuple[str, ...]
     initial: int = NOTHING
     processes: pa.StringArray = field(default_factory=_names)
     keys: pa.StringArray = field(default_factory=_names)
-    row: Rows = field(default_factory=_none)
-    clock: Codes = field(default_factory=lambda: np.zeros(0, np.int32))
+    row: Int64 = field(default_factory=_none)
+    clock: Int32 = field(default_factory=lambda: np.zeros(0, np.int32))
     complete: bool = True
-    heard: Rows = field(default_factory=lambda: np.zeros((0, 2), np.int64))
+    heard: Int64 = field(default_factory=lambda: np.zeros((0, 2), np.int64))
     settling: int = -1
 
     def __len__(self) -> int:
@@ -115,7 +113,7 @@ class History:
         return replace(self, **changes)
 
 
-def expect_in_time(begin: Rows, end: Rows, what: str) -> None:
+def expect_in_time(begin: Int64, end: Int64, what: str) -> None:
     """Raise UsageError for the first that ended before it began."""
     if (early := np.flatnonzero(end < begin)).size:
         row = int(early[0])

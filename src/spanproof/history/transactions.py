@@ -13,7 +13,8 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
-from spanproof.history.operations import NOTHING, Codes, Rows
+from spanproof.arrays import Bytes, Int32, Int64
+from spanproof.history.operations import NOTHING
 
 
 class Access(IntEnum):
@@ -29,7 +30,7 @@ def _names() -> pa.StringArray:
     return pa.array([], pa.string())
 
 
-def _none() -> Rows:
+def _none() -> Int64:
     return np.zeros(0, np.int64)
 
 
@@ -57,21 +58,21 @@ class Transactions:
     """
 
     object: str
-    session: Codes
-    begin: Rows
-    commit: Rows
-    outcome: npt.NDArray[np.uint8]
-    first: Rows
-    f: npt.NDArray[np.uint8]
-    key: Codes
-    value: Codes
+    session: Int32
+    begin: Int64
+    commit: Int64
+    outcome: Bytes
+    first: Int64
+    f: Bytes
+    key: Int32
+    value: Int32
     values: npt.NDArray[Any]
     initial: int = NOTHING
-    lists: Rows = field(default_factory=lambda: np.zeros(1, np.int64))
-    items: Codes = field(default_factory=lambda: np.zeros(0, np.int32))
+    lists: Int64 = field(default_factory=lambda: np.zeros(1, np.int64))
+    items: Int32 = field(default_factory=lambda: np.zeros(0, np.int32))
     sessions: pa.StringArray = field(default_factory=_names)
     keys: pa.StringArray = field(default_factory=_names)
-    row: Rows = field(default_factory=_none)
+    row: Int64 = field(default_factory=_none)
     complete: bool = True
 
     def __len__(self) -> int:

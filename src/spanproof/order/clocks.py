@@ -12,8 +12,8 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64
 from spanproof.errors import UsageError
 from spanproof.order import recorded
 from spanproof.table.identity import Identity
@@ -25,7 +25,7 @@ _NAMELESS: Final = "no service name"
 _HAS_IS_REMOTE: Final = 0x100
 _IS_REMOTE: Final = 0x200
 
-Domains = tuple[npt.NDArray[np.int32], list[str]]
+Domains = tuple[Int32, list[str]]
 """(int32[n]: domain of each span, the domains' names)"""
 
 
@@ -101,7 +101,7 @@ def _named(identity: Identity) -> Domains:
     return _used(domain, _names_of(list(numbers)))
 
 
-def _used(domain: npt.NDArray[np.int32], names: list[str]) -> Domains:
+def _used(domain: Int32, names: list[str]) -> Domains:
     """Without the domains that no span has, in the order in which they were met."""
     there = np.bincount(domain, minlength=len(names)) > 0
     number = np.cumsum(there, dtype=np.int32) - 1
@@ -132,7 +132,7 @@ def _names_of(domains: list[_Name]) -> list[str]:
     return found
 
 
-def _of_one_process(identity: Identity, domain: npt.NDArray[np.int32]) -> npt.NDArray[np.int64]:
+def _of_one_process(identity: Identity, domain: Int32) -> Int64:
     """int64[k, 2]: domains of a child and its parent where both are of one process."""
     flags = identity.table.numbers("spans", "flags")
     local = (flags & (_HAS_IS_REMOTE | _IS_REMOTE)) == _HAS_IS_REMOTE
@@ -143,9 +143,9 @@ def _of_one_process(identity: Identity, domain: npt.NDArray[np.int32]) -> npt.ND
 
 
 def _merged(
-    domain: npt.NDArray[np.int32],
+    domain: Int32,
     names: list[str],
-    pairs: npt.NDArray[np.int64],
+    pairs: Int64,
     *,
     first_named: bool = False,
 ) -> Domains:

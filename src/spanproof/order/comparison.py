@@ -14,10 +14,10 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.order.matching import Mask, match
-from spanproof.order.order import EVERY, Order, Rows
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.order.matching import match
+from spanproof.order.order import EVERY, Order
 from spanproof.order.pair_changes import Found, same_relations, state_changes
 from spanproof.order.relations import Relation
 
@@ -59,11 +59,11 @@ class Comparison:
     a: Order
     b: Order
     by: str
-    partner: Rows
-    vanished: Rows
-    appeared: Rows
-    moved: Rows
-    renamed: Rows
+    partner: Int32
+    vanished: Int32
+    appeared: Int32
+    moved: Int32
+    renamed: Int32
     pairs: dict[Change, tuple[Pair, ...]]
     n_pairs: dict[Change, int]
     n_changed: dict[Change, int]
@@ -79,7 +79,7 @@ class Comparison:
         return True if self.compared else None
 
     @cached_property
-    def _later(self) -> tuple[npt.NDArray[np.int64], Mask]:
+    def _later(self) -> tuple[Int64, Mask]:
         """(int64[n]: how much later each span starts, bool[n]: whether that is known)."""
         known = self.partner >= 0
         known[known] = self.a.timed[known] & self.b.timed[self.partner[known]]
@@ -90,7 +90,7 @@ class Comparison:
         return later, known
 
     @property
-    def shifts_ns(self) -> npt.NDArray[np.int64]:
+    def shifts_ns(self) -> Int64:
         """Of all spans that have a start in both: how much later they start in b.
 
         Starts are counted from the first one of their trace.
@@ -144,7 +144,7 @@ def compare(
 def _changes(
     a: Order,
     b: Order,
-    partner: Rows,
+    partner: Int32,
     moved: Mask,
     relations: frozenset[Relation],
     pairs_max: int | None,

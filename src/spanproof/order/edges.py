@@ -11,6 +11,7 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64, Mask, Nanoseconds
 from spanproof.order.relations import Relation
 from spanproof.table import Table
 from spanproof.table.facts import started
@@ -20,18 +21,14 @@ from spanproof.table.schema import TIME_MAX
 from spanproof.table.views import code_of
 from spanproof.vocabulary.concurrency import WAITING_FOR_LINKS
 
-Rows = npt.NDArray[np.int32]
-Mask = npt.NDArray[np.bool_]
-Times = npt.NDArray[np.int64]
-
 
 @dataclass(frozen=True, slots=True)
 class Edges:
     """Edges of one kind, cause before effect. int32[m] each; no edge from a row to itself."""
 
     relation: Relation
-    cause: Rows
-    effect: Rows
+    cause: Int32
+    effect: Int32
     doubtful: Mask  # another span is as likely the cause
 
     def __len__(self) -> int:
@@ -71,7 +68,7 @@ def early_link_edges(identity: Identity) -> Edges:
     return Edges(edges.relation, edges.cause[early], edges.effect[early], edges.doubtful[early])
 
 
-def linked_early(table: Table, rows: Rows) -> Mask:
+def linked_early(table: Table, rows: Int32) -> Mask:
     """bool[m]: whether what these rows link to was there when they began.
 
     A receive begins when a message is asked for, and links to a send that may come later.
@@ -96,13 +93,13 @@ class Precedence:
     pairs               ordered pairs in all
     """
 
-    group: Rows
-    after: Rows
-    by_start: Rows
-    ends: Rows
-    by_end: Rows
-    low: Rows
-    high: Rows
+    group: Int32
+    after: Int32
+    by_start: Int32
+    ends: Int32
+    by_end: Int32
+    low: Int32
+    high: Int32
     pairs: int
 
     def __len__(self) -> int:
@@ -151,8 +148,13 @@ def precedence(identity: Identity) -> Precedence:
 
 
 def _keyed(
-    group: Rows, n_groups: int, start: Times, end: Times, has_start: Mask, has_end: Mask
-) -> tuple[Times, Times, Times]:
+    group: Int32,
+    n_groups: int,
+    start: Nanoseconds,
+    end: Nanoseconds,
+    has_start: Mask,
+    has_end: Mask,
+) -> tuple[Nanoseconds, Nanoseconds, Nanoseconds]:
     """One number for (group, time), of starts and ends alike, and where each group begins.
 
     By the time itself where both fit into one number, else by its rank.
@@ -171,6 +173,6 @@ def _keyed(
     return base + start, base + end, np.arange(n_groups + 1) * width
 
 
-def _ordered(mask: Mask, key: npt.NDArray[np.int64]) -> Rows:
+def _ordered(mask: Mask, key: Int64) -> Int32:
     rows = np.flatnonzero(mask)
     return rows[np.argsort(key[rows], kind="stable")].astype(np.int32)

@@ -14,12 +14,12 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import UsageError
 from spanproof.order.clock_edges import clock
 from spanproof.order.clocks import clock_domains
-from spanproof.order.edges import Edges, Mask, Rows
+from spanproof.order.edges import Edges
 from spanproof.order.graph import Graph, graph_of
 from spanproof.order.index import Chains, Index, chains_of, index_of
 from spanproof.order.order import adjacency
@@ -105,7 +105,7 @@ class EventOrder:
         return graph_of(len(self.points), cause, effect)
 
     @cached_property
-    def process(self) -> Rows:
+    def process(self) -> Int32:
         """int32[n]: number of the sequential process that each span ran in, as far as told."""
         return processes_of(self.identity)[0]
 
@@ -123,9 +123,9 @@ class EventOrder:
         return index_of(self.chains)
 
     @cached_property
-    def lamport(self) -> Rows:
+    def lamport(self) -> Int32:
         """int32[p]: Lamport's clock of each point: how many stand on a longest chain to it."""
-        clocks: Rows = (self.graph.level + np.int32(1))[self.graph.node]
+        clocks: Int32 = (self.graph.level + np.int32(1))[self.graph.node]
         return clocks
 
     def past(self, points: Any) -> Mask:
@@ -179,7 +179,7 @@ class EventOrder:
         """Of each trace: ordered and concurrent pairs, width, height, concurrency."""
         return self.traces.statistics()
 
-    def reduction(self) -> tuple[Rows, Rows]:
+    def reduction(self) -> tuple[Int32, Int32]:
         """(causes int32[m], effects int32[m]): the fewest edges with the same order.
 
         Of points on a circle the first stands for all. Raises LimitError where points have too
@@ -187,7 +187,7 @@ class EventOrder:
         """
         return reduction(self.graph, self.index)
 
-    def closure(self, *, bytes_max: int = CLOSURE_BYTES) -> npt.NDArray[np.uint8]:
+    def closure(self, *, bytes_max: int = CLOSURE_BYTES) -> Bytes:
         """uint8[p, ⌈p/8⌉]: of each point those that happened before it, as bits (little endian).
 
         `np.unpackbits(row, bitorder="little")` gives them apart. Raises LimitError where it would
@@ -195,14 +195,14 @@ class EventOrder:
         """
         return closure(self.graph, bytes_max=bytes_max)
 
-    def antichain(self) -> Rows | None:
+    def antichain(self) -> Int32 | None:
         """Points, ascending, of which none happened before another: as many as there can be.
 
         What may have happened all at once. None where that takes too long to find.
         """
         return antichain(self.graph, self.chains.via)
 
-    def _nodes(self, points: Any) -> Rows:
+    def _nodes(self, points: Any) -> Int32:
         chosen = np.atleast_1d(np.asarray(points, np.int32))
         if chosen.size and (chosen.min() < 0 or chosen.max() >= len(self.points)):
             raise UsageError(
@@ -270,7 +270,7 @@ class _Refutes:
     def __init__(self, identity: Identity, points: Points) -> None:
         self._identity, self._points = identity, points
 
-    def __call__(self, edges: Edges) -> npt.NDArray[np.bool_]:
+    def __call__(self, edges: Edges) -> Mask:
         points = self._points
         time, timed, span = points.time, points.timed, points.span
         early = timed[edges.cause] & timed[edges.effect]
@@ -285,6 +285,6 @@ class _Refutes:
         return early
 
     @cached_property
-    def _clocks(self) -> tuple[Rows, npt.NDArray[np.int64]]:
+    def _clocks(self) -> tuple[Int32, Int64]:
         resolution = resolution_ns(self._identity)
         return clock_domains(self._identity)[0], np.where(resolution > 1, resolution, 0)

@@ -12,9 +12,8 @@ from dataclasses import dataclass
 from functools import cached_property
 
 import numpy as np
-import numpy.typing as npt
 
-Ints = npt.NDArray[np.int32]
+from spanproof.arrays import Int32, Mask
 
 
 @dataclass(frozen=True)
@@ -28,18 +27,18 @@ class Graph:
     cause      int32[m]
     """
 
-    node: Ints
+    node: Int32
     knots: bool
-    bounds: Ints
-    in_ptr: Ints
-    cause: Ints
+    bounds: Int32
+    in_ptr: Int32
+    cause: Int32
 
     def __len__(self) -> int:
         """How many nodes."""
         return int(self.in_ptr.size) - 1
 
     @cached_property
-    def _out(self) -> tuple[Ints, Ints, Ints]:
+    def _out(self) -> tuple[Int32, Int32, Int32]:
         from spanproof.kernels.event_graph import outgoing
 
         out_ptr = np.zeros(len(self) + 2, np.int32)
@@ -48,43 +47,43 @@ class Graph:
         return out_ptr[:-1], effect, at
 
     @property
-    def out_ptr(self) -> Ints:
+    def out_ptr(self) -> Int32:
         """int32[N+1]: effects of node v are effect[out_ptr[v]:out_ptr[v+1]], ascending."""
         return self._out[0]
 
     @property
-    def effect(self) -> Ints:
+    def effect(self) -> Int32:
         """int32[m]"""
         return self._out[1]
 
     @property
-    def at(self) -> Ints:
+    def at(self) -> Int32:
         """int32[m]: where each edge of `effect` stands in `cause`."""
         return self._out[2]
 
     @cached_property
-    def second(self) -> Ints:
+    def second(self) -> Int32:
         """int32[N]: place of each node in another topological order."""
         return _inverse(topological(self.out_ptr, self.effect, forward=False))
 
     @cached_property
-    def weight(self) -> Ints:
+    def weight(self) -> Int32:
         """int32[N]: points of each node."""
         if not self.knots:
             return np.ones(len(self), np.int32)
         return np.bincount(self.node, minlength=len(self)).astype(np.int32)
 
     @cached_property
-    def component(self) -> Ints:
+    def component(self) -> Int32:
         """int32[N]: number of each node's component."""
         return np.repeat(np.arange(self.bounds.size - 1, dtype=np.int32), np.diff(self.bounds))
 
     @cached_property
-    def level(self) -> Ints:
+    def level(self) -> Int32:
         """int32[N]: nodes on a longest path to each node, itself not counted."""
         return self.levels()
 
-    def levels(self) -> Ints:
+    def levels(self) -> Int32:
         """The same, found anew. O(nodes + edges)."""
         from spanproof.kernels.event_graph import levels
 
@@ -93,28 +92,28 @@ class Graph:
         return level
 
     @cached_property
-    def points(self) -> tuple[Ints, Ints]:
+    def points(self) -> tuple[Int32, Int32]:
         """(int32[N+1], int32[p]): the points of each node, ascending."""
         offsets = np.zeros(len(self) + 1, np.int32)
         np.cumsum(self.weight, out=offsets[1:])
         return offsets, np.argsort(self.node, kind="stable").astype(np.int32)
 
-    def before(self, nodes: Ints) -> npt.NDArray[np.bool_]:
+    def before(self, nodes: Int32) -> Mask:
         """bool[N]: nodes from which a path leads to any of these. O(nodes + edges)."""
         return _reached(nodes, self.in_ptr, self.cause)
 
-    def after(self, nodes: Ints) -> npt.NDArray[np.bool_]:
+    def after(self, nodes: Int32) -> Mask:
         """bool[N]: nodes to which a path leads from any of these. O(nodes + edges)."""
         return _reached(nodes, self.out_ptr, self.effect)
 
-    def point(self, nodes: Ints) -> Ints:
+    def point(self, nodes: Int32) -> Int32:
         """int32: the first point of each node."""
         if not self.knots:
             return self.points[1][nodes]
         return self.points[1][self.points[0][nodes]]
 
 
-def _reached(nodes: Ints, indptr: Ints, target: Ints) -> npt.NDArray[np.bool_]:
+def _reached(nodes: Int32, indptr: Int32, target: Int32) -> Mask:
     from spanproof.kernels.cones import spread
 
     reached = np.zeros(indptr.size - 1, np.uint8)
@@ -122,7 +121,7 @@ def _reached(nodes: Ints, indptr: Ints, target: Ints) -> npt.NDArray[np.bool_]:
     return reached.view(np.bool_)
 
 
-def sorted_edges(n: int, cause: Ints, effect: Ints) -> tuple[Ints, Ints]:
+def sorted_edges(n: int, cause: Int32, effect: Int32) -> tuple[Int32, Int32]:
     """(indptr int32[n+1], effects by cause int32[m]). O(n + m)."""
     from spanproof.kernels.event_graph import by_cause
 
@@ -131,7 +130,7 @@ def sorted_edges(n: int, cause: Ints, effect: Ints) -> tuple[Ints, Ints]:
     return indptr[:-1], target
 
 
-def knots_of(indptr: Ints, target: Ints) -> Ints:
+def knots_of(indptr: Int32, target: Int32) -> Int32:
     """int32[n]: strongly connected component of each point. O(n + m)."""
     from spanproof.kernels.components import strong_components
 
@@ -142,7 +141,7 @@ def knots_of(indptr: Ints, target: Ints) -> Ints:
     return member
 
 
-def graph_of(n: int, cause: Ints, effect: Ints) -> Graph:
+def graph_of(n: int, cause: Int32, effect: Int32) -> Graph:
     """Number the points 0 to n−1 with these edges. O(n + m)."""
     from spanproof.kernels.event_graph import incoming
 
@@ -164,7 +163,7 @@ def graph_of(n: int, cause: Ints, effect: Ints) -> Graph:
     return Graph(place if member is None else place[member], knots, bounds, in_ptr[:-1], causes)
 
 
-def topological(indptr: Ints, target: Ints, *, forward: bool) -> Ints:
+def topological(indptr: Int32, target: Int32, *, forward: bool) -> Int32:
     """Nodes so that every edge goes forward, one order or another; those behind a circle, and on
     it, are left out. O(n + m)."""
     from spanproof.kernels.event_graph import depth_first_order
@@ -174,7 +173,7 @@ def topological(indptr: Ints, target: Ints, *, forward: bool) -> Ints:
     return sequence[:done]
 
 
-def _by_component(sequence: Ints, cause: Ints, effect: Ints) -> tuple[Ints, Ints]:
+def _by_component(sequence: Int32, cause: Int32, effect: Int32) -> tuple[Int32, Int32]:
     """(nodes by weakly connected component, in each as before; where each begins)."""
     from spanproof.kernels.closure import weak_components
 
@@ -188,7 +187,7 @@ def _by_component(sequence: Ints, cause: Ints, effect: Ints) -> tuple[Ints, Ints
     return ordered, bounds
 
 
-def _inverse(sequence: Ints) -> Ints:
+def _inverse(sequence: Int32) -> Int32:
     place = np.empty(sequence.size, np.int32)
     place[sequence] = np.arange(sequence.size, dtype=np.int32)
     return place

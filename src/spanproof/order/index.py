@@ -13,9 +13,8 @@ from functools import cached_property
 from typing import Final, Protocol
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.order.edges import Mask, Rows
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.order.graph import Graph
 
 VECTORS_MAX: Final = 2**26  # numbers in all vectors: 256 MiB
@@ -27,7 +26,7 @@ class Index(Protocol):
     @property
     def name(self) -> str: ...
 
-    def ask(self, a: Rows, b: Rows, *, either: bool) -> tuple[Mask, int]:
+    def ask(self, a: Int32, b: Int32, *, either: bool) -> tuple[Mask, int]:
         """(bool[q]: whether a happens before b, or with `either`, whether they are different
         and unordered; −1, or the first pair with a point that does not exist)."""
         ...
@@ -44,10 +43,10 @@ class Chains:
     """
 
     graph: Graph
-    via: Rows
-    record: Rows
-    n_chains: Rows
-    sizes: npt.NDArray[np.int64]
+    via: Int32
+    record: Int32
+    n_chains: Int32
+    sizes: Int64
 
     @cached_property
     def vectors(self) -> Vectors:
@@ -67,14 +66,14 @@ class Vectors:
     """Vector clocks: O(1) a question."""
 
     chains: Chains
-    record: Rows
-    vector: Rows
+    record: Int32
+    vector: Int32
 
     @property
     def name(self) -> str:
         return "vector clocks"
 
-    def ask(self, a: Rows, b: Rows, *, either: bool) -> tuple[Mask, int]:
+    def ask(self, a: Int32, b: Int32, *, either: bool) -> tuple[Mask, int]:
         from spanproof.kernels.chains import ask_vectors
 
         answer = np.zeros(a.size, np.uint8)
@@ -101,13 +100,13 @@ class Intervals:
     """Forest intervals and two topological orders: O(1) where they decide, else a search."""
 
     graph: Graph
-    label: Rows
+    label: Int32
 
     @property
     def name(self) -> str:
         return "intervals"
 
-    def ask(self, a: Rows, b: Rows, *, either: bool) -> tuple[Mask, int]:
+    def ask(self, a: Int32, b: Int32, *, either: bool) -> tuple[Mask, int]:
         from spanproof.kernels.intervals import ask_intervals
 
         graph, answer = self.graph, np.zeros(a.size, np.uint8)

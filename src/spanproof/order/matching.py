@@ -13,10 +13,10 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Mask
 from spanproof.errors import UsageError
-from spanproof.order.order import Order, Rows
+from spanproof.order.order import Order
 from spanproof.order.shapes import Tree, trees_of
 from spanproof.order.siblings import couples, grouped, most_alike
 from spanproof.table import Table
@@ -24,8 +24,6 @@ from spanproof.table.identity import MISSING, Identity, identify
 
 BY: Final = ("auto", "id", "place")
 _HALF: Final = 0.5
-
-Mask = npt.NDArray[np.bool_]
 
 
 class Matching(NamedTuple):
@@ -37,7 +35,7 @@ class Matching(NamedTuple):
     by       "id" or "place"
     """
 
-    partner: Rows
+    partner: Int32
     moved: Mask
     renamed: Mask
     by: str
@@ -73,7 +71,7 @@ def match(a: Order, b: Order, *, by: str = "auto") -> Matching:
     return Matching(partner, moved, renamed, by)
 
 
-def _by_id(a: Tree, b: Tree, span_a: list[int], span_b: list[int]) -> Rows:
+def _by_id(a: Tree, b: Tree, span_a: list[int], span_b: list[int]) -> Int32:
     """Spans of equal id: of several those of equal label first, in reading order.
 
     Spans without an id are paired by label alone.
@@ -91,7 +89,7 @@ def _by_id(a: Tree, b: Tree, span_a: list[int], span_b: list[int]) -> Rows:
     return np.array(partners.of_a, np.int32)
 
 
-def _by_place(a: Tree, b: Tree) -> Rows:
+def _by_place(a: Tree, b: Tree) -> Int32:
     """From the roots down; then what is left, wherever it stands."""
     partners = _Partners(a, b)
     partners.descend(couples(a, b, a.roots, b.roots))
@@ -136,7 +134,7 @@ class _Partners:
                 waiting += couples(self._a, self._b, *below)
 
 
-def _moved(a: Identity, b: Identity, partner: Rows) -> Mask:
+def _moved(a: Identity, b: Identity, partner: Int32) -> Mask:
     """Rows whose parent is not their partner's parent.
 
     Where a parent is missing from one trace alone, the child has moved only if the other's

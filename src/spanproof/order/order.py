@@ -9,8 +9,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.order.edges import Edges, Precedence, early_link_edges, parent_edges, precedence
 from spanproof.order.relations import Relation
 from spanproof.order.tracing import traced
@@ -23,8 +23,7 @@ from spanproof.table.schema import TIME_MAX
 if TYPE_CHECKING:
     from opentelemetry.trace import Tracer
 
-Rows = npt.NDArray[np.int32]
-Successors = tuple[Rows, Rows, npt.NDArray[np.uint8]]
+Successors = tuple[Int32, Int32, Bytes]
 """(indptr int32[n+1], effect int32[m], relation uint8[m])"""
 
 CAUSAL: Final = frozenset({Relation.PARENT, Relation.LINK})
@@ -70,7 +69,7 @@ class Order:
             and not self.happens_before(b, a, relations)
         )
 
-    def after(self, a: int, relations: frozenset[Relation] = EVERY) -> npt.NDArray[np.bool_]:
+    def after(self, a: int, relations: frozenset[Relation] = EVERY) -> Mask:
         """bool[n]: the rows that row a happens before; on a cycle, itself too. O(n + edges)."""
         return self._reached(a, relations)[0] >= 0
 
@@ -113,7 +112,7 @@ class Order:
         )
 
     @cached_property
-    def components(self) -> Rows:
+    def components(self) -> Int32:
         """int32[n]: strongly connected component of each row under the causal edges."""
         n = len(self.table)
         if not any(len(e) for e in self.edges if e.relation is not Relation.PARENT):
@@ -127,7 +126,7 @@ class Order:
         return component
 
     @property
-    def _parent_components(self) -> Rows:
+    def _parent_components(self) -> Int32:
         """The same where all edges are parents: a component is a cycle, or one row."""
         cycle, _count = parent_cycles(self.identity.parent)
         component = np.arange(cycle.size, dtype=np.int32)
@@ -141,9 +140,7 @@ class Order:
         chosen = [edges for edges in self.edges if edges.relation in relations]
         return adjacency(len(self.table), chosen)
 
-    def _reached(
-        self, a: int, relations: frozenset[Relation]
-    ) -> tuple[Rows, npt.NDArray[np.uint8]]:
+    def _reached(self, a: int, relations: frozenset[Relation]) -> tuple[Int32, Bytes]:
         held = self._held
         if (a, relations) in held:
             held.move_to_end((a, relations))
@@ -170,7 +167,7 @@ class Order:
     @cached_property
     def _held(
         self,
-    ) -> OrderedDict[tuple[int, frozenset[Relation]], tuple[Rows, npt.NDArray[np.uint8]]]:
+    ) -> OrderedDict[tuple[int, frozenset[Relation]], tuple[Int32, Bytes]]:
         return OrderedDict()
 
     @cached_property
@@ -180,12 +177,12 @@ class Order:
         return {}
 
     @cached_property
-    def start(self) -> npt.NDArray[np.int64]:
+    def start(self) -> Int64:
         """int64[n]: start of each row in Unix nanoseconds."""
         return self.table.numbers("spans", "start_time_unix_nano")
 
     @cached_property
-    def timed(self) -> npt.NDArray[np.bool_]:
+    def timed(self) -> Mask:
         """bool[n]: rows with a start that can be compared with others.
 
         Where no span of the table has a time other than 0, none has one at all.
@@ -195,7 +192,7 @@ class Order:
         return started(self.table) & (self.start < TIME_MAX) & some
 
 
-def _shortest(row: int, after: Successors, component: Rows) -> tuple[Step, ...]:
+def _shortest(row: int, after: Successors, component: Int32) -> tuple[Step, ...]:
     """A shortest cycle through a row, breadth first within its component."""
     indptr, target, kind = after
     reached: dict[int, Step] = {}

@@ -13,10 +13,9 @@ from dataclasses import dataclass, field
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.order.matching import Mask
-from spanproof.order.order import Order, Rows
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.order.order import Order
 from spanproof.order.relation_bits import CHUNK, Relations, Words
 from spanproof.order.relations import Relation
 from spanproof.order.tree import reading_order
@@ -37,7 +36,7 @@ class Found:
 def state_changes(
     a: Order,
     b: Order,
-    partner: Rows,
+    partner: Int32,
     moved: Mask,
     relations: frozenset[Relation],
     *,
@@ -82,8 +81,8 @@ def _collect(
     words: Words,
     told: Words,
     earlier: Words,
-    chunk: Rows,
-    rows: Rows,
+    chunk: Int32,
+    rows: Int32,
     n_max: int | None,
 ) -> None:
     """Count the pairs of the chunk's spans with later ones, and keep the first that are told."""
@@ -111,7 +110,7 @@ def _bits(words: Words) -> int:
 
 
 def same_relations(
-    a: Order, b: Order, partner: Rows, moved: Mask, relations: frozenset[Relation]
+    a: Order, b: Order, partner: Int32, moved: Mask, relations: frozenset[Relation]
 ) -> bool:
     """Whether every span has a partner, and the edges are the same. O(n log n).
 
@@ -128,7 +127,7 @@ def same_relations(
     return Relation.TEMPORAL not in relations or _same_precedence(a, b, partner)
 
 
-def _same_precedence(a: Order, b: Order, partner: Rows) -> bool:
+def _same_precedence(a: Order, b: Order, partner: Int32) -> bool:
     """Whether the same spans ended before each start, on the same resources."""
     one, two = a.precedence, b.precedence
     if one is None or two is None:
@@ -151,6 +150,6 @@ def _same_precedence(a: Order, b: Order, partner: Rows) -> bool:
     return bool((latest[one.high[some] - 1] == count[some] - 1).all())
 
 
-def _firsts(group: Rows, by_end: Rows) -> npt.NDArray[np.int64]:
+def _firsts(group: Int32, by_end: Int32) -> Int64:
     """int64[n]: where each row's group begins in `by_end`."""
     return np.searchsorted(group[by_end], group)

@@ -11,14 +11,12 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.order.order import Order, Rows
+from spanproof.arrays import Int32, Mask
+from spanproof.order.order import Order
 from spanproof.order.relations import Relation
 
 BUDGET: Final = 4 * 10**9  # steps; a step costs about a nanosecond
-
-Mask = npt.NDArray[np.bool_]
 
 
 def reversed_pairs(order: Order, *, budget: int = BUDGET) -> tuple[int, bool]:
@@ -55,7 +53,7 @@ def reversed_pairs(order: Order, *, budget: int = BUDGET) -> tuple[int, bool]:
     return pairs, exact
 
 
-def _weak(n: int, cause: Rows, effect: Rows) -> Rows:
+def _weak(n: int, cause: Int32, effect: Int32) -> Int32:
     from spanproof.kernels.closure import weak_components
 
     root = np.zeros(n, np.int32)
@@ -63,7 +61,7 @@ def _weak(n: int, cause: Rows, effect: Rows) -> Rows:
     return root
 
 
-def forest(parent: Rows, among: Mask) -> tuple[Rows, Rows, Rows]:
+def forest(parent: Int32, among: Mask) -> tuple[Int32, Int32, Int32]:
     """(rows in preorder, where each row's subtree ends, depth) of the rows chosen."""
     from spanproof.kernels.forest import preorder
 
@@ -82,7 +80,7 @@ def forest(parent: Rows, among: Mask) -> tuple[Rows, Rows, Rows]:
     return order, last, depth
 
 
-def _in_forest(order: Order, parent: Rows, among: Mask) -> int:
+def _in_forest(order: Order, parent: Int32, among: Mask) -> int:
     """Pairs of an ancestor and a descendant timed the wrong way, among whole trees."""
     from spanproof.kernels.forest import reversed_pairs as kernel
 
@@ -103,7 +101,7 @@ def _in_forest(order: Order, parent: Rows, among: Mask) -> int:
     )
 
 
-def _in_graph(order: Order, among: Mask, cause: Rows, effect: Rows, root: Rows) -> int:
+def _in_graph(order: Order, among: Mask, cause: Int32, effect: Int32, root: Int32) -> int:
     """Pairs by closure, in the weak components chosen."""
     from spanproof.kernels.closure import reversed_pairs as kernel
     from spanproof.kernels.closure import topological_order
@@ -153,7 +151,7 @@ def _in_graph(order: Order, among: Mask, cause: Rows, effect: Rows, root: Rows) 
     )
 
 
-def _reversed_links(order: Order, parent: Rows, cause: Rows, effect: Rows, among: Mask) -> int:
+def _reversed_links(order: Order, parent: Int32, cause: Int32, effect: Int32, among: Mask) -> int:
     """Reversed links, each pair once, that join no ancestor to its descendant."""
     walk, last, _depth = forest(parent, np.ones(parent.size, np.bool_))
     place = np.zeros(parent.size, np.int32)

@@ -11,10 +11,10 @@ from collections.abc import Callable
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.order import recorded
-from spanproof.order.edges import Edges, Mask, Rows, early_link_edges, link_edges, parent_edges
+from spanproof.order.edges import Edges, early_link_edges, link_edges, parent_edges
 from spanproof.order.points import Points
 from spanproof.order.relations import Relation
 from spanproof.table.facts import started
@@ -25,7 +25,6 @@ from spanproof.vocabulary.attributes import PROC, SEQ, THREAD_ID
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
 Builder = Callable[[Identity, Points], Edges]
-Keys = npt.NDArray[np.int64]
 
 
 def within(_identity: Identity, points: Points) -> Edges:
@@ -150,7 +149,7 @@ BUILDERS: Final[dict[Relation, Builder]] = {
 }
 
 
-def _sure(relation: Relation, cause: Rows, effect: Rows) -> Edges:
+def _sure(relation: Relation, cause: Int32, effect: Int32) -> Edges:
     return Edges(relation, cause, effect, np.zeros(cause.size, np.bool_))
 
 
@@ -168,7 +167,7 @@ def _ends(
     return Edges(relation, cause[ended], effect[ended], edges.doubtful[there][ended])
 
 
-def _numbered_tasks(identity: Identity) -> tuple[Keys, Keys, Mask]:
+def _numbered_tasks(identity: Identity) -> tuple[Int64, Int64, Mask]:
     task, _texts = recorded.codes(identity.table, PROC)
     if not (task >= 0).any():
         nothing = np.zeros(task.size, np.int64)
@@ -177,13 +176,13 @@ def _numbered_tasks(identity: Identity) -> tuple[Keys, Keys, Mask]:
     return _within_resource(identity, task), number, there & (task >= 0)
 
 
-def _within_resource(identity: Identity, codes: Rows) -> Keys:
+def _within_resource(identity: Identity, codes: Int32) -> Int64:
     """int64[n]: a number for each (resource, code)."""
     resource = same_resource(identity.table)[identity.resource].astype(np.int64)
     return resource * (int(codes.max(initial=0)) + 1) + codes
 
 
-def _consecutive(rows: npt.NDArray[np.int64], group: Keys) -> tuple[Keys, Keys]:
+def _consecutive(rows: Int64, group: Int64) -> tuple[Int64, Int64]:
     """Neighbours of one group, of rows sorted by group."""
     same = group[rows][1:] == group[rows][:-1]
     return rows[:-1][same], rows[1:][same]
@@ -193,8 +192,8 @@ def _not_to_children(
     identity: Identity,
     points: Points,
     relation: Relation,
-    cause: Keys,
-    effect: Keys,
+    cause: Int64,
+    effect: Int64,
     doubtful: Mask,
 ) -> Edges:
     """Edges from ends to starts, but not to a span's own child, which it may well enclose."""

@@ -13,9 +13,8 @@ from functools import cached_property
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.order.edges import Rows
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.table import Table, views
 from spanproof.table.facts import started
 from spanproof.table.schema import TIME_MAX
@@ -37,21 +36,21 @@ class Points:
     """
 
     table: Table
-    start: Rows
-    end: Rows
-    event: Rows
+    start: Int32
+    end: Int32
+    event: Int32
 
     def __len__(self) -> int:
         return int(self.end[-1]) + 1 if self.end.size else 0
 
     @cached_property
-    def span(self) -> Rows:
+    def span(self) -> Int32:
         """int32[p]: row of the span that each point belongs to."""
         sizes = self.end - self.start + 1
         return np.repeat(np.arange(self.start.size, dtype=np.int32), sizes)
 
     @cached_property
-    def what(self) -> npt.NDArray[np.uint8]:
+    def what(self) -> Bytes:
         """uint8[p]: START, EVENT or END; an instant's point is its START."""
         what = np.full(len(self), EVENT, np.uint8)
         what[self.end] = END
@@ -59,7 +58,7 @@ class Points:
         return what
 
     @cached_property
-    def time(self) -> npt.NDArray[np.int64]:
+    def time(self) -> Int64:
         """int64[p]: Unix nanoseconds; where `timed` is false it says nothing."""
         time = np.zeros(len(self), np.int64)
         time[self.end] = self.table.numbers("spans", "end_time_unix_nano")
@@ -68,7 +67,7 @@ class Points:
         return time
 
     @cached_property
-    def timed(self) -> npt.NDArray[np.bool_]:
+    def timed(self) -> Mask:
         """bool[p]: points whose time can be compared with others.
 
         Where no span has a time other than 0, none has one at all. An end before its start
@@ -101,7 +100,7 @@ def points_of(table: Table) -> Points:
     return Points(table, first[:-1], np.where(instant, first[:-1], first[1:] - 1), event)
 
 
-def instants(table: Table) -> npt.NDArray[np.bool_]:
+def instants(table: Table) -> Mask:
     """bool[n]: spans that stand for one event; they have no events of their own."""
     marked = np.zeros(len(table), np.bool_)
     codes, texts = table.codes("span_attributes", "key")

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.order import recorded
-from spanproof.order.edges import Rows
 from spanproof.table.identity import Identity
 from spanproof.table.resources import same_resource
 from spanproof.vocabulary.attributes import PROC, SERVICE_NAME, THREAD_ID
 
 
-def processes_of(identity: Identity) -> tuple[Rows, list[str]]:
+def processes_of(identity: Identity) -> tuple[Int32, list[str]]:
     """(int32[n]: process of each span, dense, by first appearance; their names, all different).
 
     O(spans · log processes + attributes).

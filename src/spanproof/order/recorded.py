@@ -7,17 +7,15 @@ wrote it as. Refuses to know what they mean. No loop over spans.
 from __future__ import annotations
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.table import Table, views
 
-Ints = npt.NDArray[np.int64]
-Mask = npt.NDArray[np.bool_]
 _DIGITS = 18  # of a text that is read as a number: always an int64
 
 
-def numbers(table: Table, key: str) -> tuple[Ints, Mask]:
+def numbers(table: Table, key: str) -> tuple[Int64, Mask]:
     """(int64[n], bool[n]: where the span has the number); texts of digits count as well.
 
     Zipkin has no attributes but texts. O(attributes + spans).
@@ -38,7 +36,7 @@ def numbers(table: Table, key: str) -> tuple[Ints, Mask]:
     return found, there
 
 
-def codes(table: Table, key: str) -> tuple[npt.NDArray[np.int32], list[str]]:
+def codes(table: Table, key: str) -> tuple[Int32, list[str]]:
     """(int32[n]: number of the span's value, −1 where it has none; the values as text).
 
     An integer and the text of its digits are the same value. O(attributes + spans).
@@ -62,7 +60,7 @@ def codes(table: Table, key: str) -> tuple[npt.NDArray[np.int32], list[str]]:
     return found, list(known)
 
 
-def texts(table: Table, key: str) -> tuple[npt.NDArray[np.int32], list[str]]:
+def texts(table: Table, key: str) -> tuple[Int32, list[str]]:
     """(int32[n]: number of the span's text, −1 where it has none; the texts)."""
     found = np.full(len(table), -1, np.int32)
     batch = _rows(table, key)
@@ -79,7 +77,7 @@ def _rows(table: Table, key: str) -> pa.RecordBatch:
     return views.taken(table.span_attributes, rows)
 
 
-def _texts(batch: pa.RecordBatch) -> tuple[npt.NDArray[np.int32], list[str]]:
+def _texts(batch: pa.RecordBatch) -> tuple[Int32, list[str]]:
     """(int32[rows]: the code of each text or −1, the texts that occur)."""
     column = batch.column("str")
     code = views.values(column.indices, null=-1)

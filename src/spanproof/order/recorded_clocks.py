@@ -16,11 +16,10 @@ from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64
 from spanproof.errors import TraceError
 from spanproof.order import recorded
-from spanproof.order.edges import Rows
 from spanproof.order.points import Points
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
@@ -43,9 +42,9 @@ class RecordedClocks:
     unreadable  values that are no clocks, or count no event of a node that is known
     """
 
-    point: Rows
-    node: Rows
-    own: npt.NDArray[np.int64]
+    point: Int32
+    node: Int32
+    own: Int64
     counts: list[dict[int, int]]
     names: list[str]
     unreadable: int

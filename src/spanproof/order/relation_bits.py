@@ -11,12 +11,13 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64
 from spanproof.order.edges import Precedence
 from spanproof.order.graph import Graph, graph_of
-from spanproof.order.order import Order, Rows
+from spanproof.order.order import Order
 from spanproof.order.relations import Relation
 
-Words = npt.NDArray[np.int64]
+Words = Int64
 
 CHUNK: Final = 30  # spans at a time, in the low bits of a word; their parents in the next
 
@@ -37,7 +38,7 @@ class Standing(NamedTuple):
 class Relations:
     """One order, asked about k of its spans by their number in `rows`."""
 
-    def __init__(self, order: Order, rows: Rows, relations: frozenset[Relation]) -> None:
+    def __init__(self, order: Order, rows: Int32, relations: frozenset[Relation]) -> None:
         n = len(order.table)
         cause, effect, nodes = _edges(order, relations)
         self._order = graph_of(nodes, cause, effect)
@@ -52,7 +53,7 @@ class Relations:
             if edges.relation is Relation.LINK and edges.relation in relations and len(edges)
         ]
 
-    def of(self, chunk: Rows, above: Rows) -> Standing:
+    def of(self, chunk: Int32, above: Int32) -> Standing:
         """The chunk's spans are the low bits, their parents (−1: none) the high ones."""
         sources = np.concatenate([chunk, above[above >= 0]])
         places = np.concatenate([chunk - chunk[0], CHUNK + np.flatnonzero(above >= 0)])
@@ -72,7 +73,7 @@ class Relations:
         return Standing(ordered[0], ordered[1], kin[0] | kin[1], direct[self._rows])
 
 
-def _add_neighbours(time: Precedence, rows: Rows, bits: Words, word: Words) -> None:
+def _add_neighbours(time: Precedence, rows: Int32, bits: Words, word: Words) -> None:
     """Give each span the bits of the rows that ended before it began, or began after its end."""
     group = np.zeros(time.ends.size, np.int64)
     np.bitwise_or.at(group, time.group[rows], bits)
@@ -88,7 +89,7 @@ def _add_neighbours(time: Precedence, rows: Rows, bits: Words, word: Words) -> N
     word[time.by_end] |= before & group[time.group[time.by_end]]
 
 
-def _swept(graph: Graph, node: Rows, sources: Rows, bits: Words, *, forward: bool) -> Words:
+def _swept(graph: Graph, node: Int32, sources: Int32, bits: Words, *, forward: bool) -> Words:
     """By span, the bits of the sources that paths lead from (or to), its own included."""
     from spanproof.kernels.sweeps import sweep
 
@@ -101,7 +102,7 @@ def _swept(graph: Graph, node: Rows, sources: Rows, bits: Words, *, forward: boo
     return word[node]
 
 
-def _edges(order: Order, relations: frozenset[Relation]) -> tuple[Rows, Rows, int]:
+def _edges(order: Order, relations: frozenset[Relation]) -> tuple[Int32, Int32, int]:
     """(causes, effects, nodes): the spans, and a node for each start in time on a resource.
 
     A span that ends leads to the next start there, each start to the span and to the next.

@@ -10,8 +10,8 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Integers, Mask, Nanoseconds
 from spanproof.order import recorded
 from spanproof.table import Table, views
 from spanproof.table.facts import started
@@ -20,9 +20,6 @@ from spanproof.table.resources import same_resource
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.attributes import SDK_LANGUAGE, SKYWALKING_TRACE_ID
 from spanproof.vocabulary.dialects import Dialect
-
-Nanoseconds = npt.NDArray[np.int64]
-Mask = npt.NDArray[np.bool_]
 
 SECOND_NS: Final = 10**9
 MILLISECOND_NS: Final = 10**6
@@ -96,7 +93,7 @@ def suspected_ns(identity: Identity) -> Nanoseconds:
 
 
 def _all_of(
-    group: npt.NDArray[np.integer],
+    group: Integers,
     trait: Mask,
     among: Mask,
     telling: int,

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.order.order import Order
 from spanproof.table.facts import parent_cycles
 from spanproof.vocabulary.attributes import SERVICE_NAME
@@ -39,11 +39,11 @@ class Tree:
     label: list[int]
     labels: frozenset[int]
     shape: list[int]
-    _labels: npt.NDArray[np.int64]  # in reading order
+    _labels: Int64  # in reading order
     _place: list[int]
     _end: list[int]  # place after the subtree
 
-    def below(self, row: int) -> npt.NDArray[np.int64]:
+    def below(self, row: int) -> Int64:
         """Labels of the spans below a row, the first thousand in reading order."""
         begin = self._place[row] + 1
         return self._labels[begin : min(self._end[row], begin + _BELOW_MAX)]

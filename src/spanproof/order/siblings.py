@@ -13,8 +13,8 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Float64
 from spanproof.order.shapes import Tree
 
 Couple = tuple[int, int]
@@ -144,9 +144,7 @@ def most_alike(
     return pairs
 
 
-def _likeness(
-    a: Tree, b: Tree, rows_a: Sequence[int], rows_b: Sequence[int]
-) -> npt.NDArray[np.float64] | None:
+def _likeness(a: Tree, b: Tree, rows_a: Sequence[int], rows_b: Sequence[int]) -> Float64 | None:
     """float64[rows of a, rows of b]: 2 · labels in common below / labels below (Dice 1945).
 
     None where that is too much.

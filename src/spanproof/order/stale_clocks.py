@@ -16,8 +16,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.errors import LimitError
-from spanproof.order.edges import Rows
 from spanproof.order.event_order import CERTAIN, build_events
 from spanproof.order.recorded_clocks import RecordedClocks, has_clocks, recorded_clocks
 from spanproof.order.relations import Relation
@@ -101,7 +101,7 @@ def stale_clocks(identity: Identity) -> Staleness | None:
     return Staleness(len(clocks), clocks.unreadable, tuple(found))
 
 
-def _falling(clocks: RecordedClocks, span: Rows) -> Iterator[Stale]:
+def _falling(clocks: RecordedClocks, span: Int32) -> Iterator[Stale]:
     """Events of a node that repeat a count, or know less than the one before. O(clocks · nodes).
 
     What comes before an event whose count is repeated cannot be told: it may forget.

@@ -9,14 +9,11 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import LimitError
-from spanproof.order.edges import Mask, Rows
 from spanproof.order.graph import Graph
 from spanproof.order.index import Index, chains_of, index_of
-
-Counts = npt.NDArray[np.int64]
 
 CLOSURE_BUDGET: Final = 4 * 10**9  # words that pair counting may look at: some seconds
 ASK_BUDGET: Final = 2 * 10**8  # pairs of causes that the reduction may ask about
@@ -25,7 +22,7 @@ CLOSURE_BYTES: Final = 2**28
 _ASKED: Final = 2**22  # at a time
 
 
-def reduction(graph: Graph, index: Index) -> tuple[Rows, Rows]:
+def reduction(graph: Graph, index: Index) -> tuple[Int32, Int32]:
     """(causes, effects) of the edges that no other path replaces, by the nodes' first points.
 
     Raises LimitError where nodes have too many causes. O(edges + pairs of causes).
@@ -37,7 +34,7 @@ def reduction(graph: Graph, index: Index) -> tuple[Rows, Rows]:
     return graph.point(graph.cause[needed]), graph.point(effect[needed])
 
 
-def closure(graph: Graph, *, bytes_max: int) -> npt.NDArray[np.uint8]:
+def closure(graph: Graph, *, bytes_max: int) -> Bytes:
     """uint8[p, ⌈p/8⌉]: of each point those before it, as bits. Raises LimitError."""
     from spanproof.kernels.order_counts import closure_bits
 
@@ -53,13 +50,13 @@ def closure(graph: Graph, *, bytes_max: int) -> npt.NDArray[np.uint8]:
     return bits.reshape(len(graph), width)[graph.node]
 
 
-def antichain(graph: Graph, via: Rows) -> Rows | None:
+def antichain(graph: Graph, via: Int32) -> Int32 | None:
     """Points of a largest antichain, ascending; `via`: a cover by chains, to begin with."""
     found = _antichains(graph, via)
     return None if found is None else np.flatnonzero(found[1][graph.node]).astype(np.int32)
 
 
-def counted(graph: Graph, parts: Rows) -> tuple[Counts, Counts, Counts]:
+def counted(graph: Graph, parts: Int32) -> tuple[Int64, Int64, Int64]:
     """(ordered pairs, edges of the reduction, width) of components; −1: budget spent."""
     from spanproof.kernels.order_counts import closure_pairs
 
@@ -113,7 +110,7 @@ def _needed(graph: Graph, index: Index) -> Mask | None:
     return needed
 
 
-def _antichains(graph: Graph, via: Rows, parts: Rows | None = None) -> tuple[Counts, Mask] | None:
+def _antichains(graph: Graph, via: Int32, parts: Int32 | None = None) -> tuple[Int64, Mask] | None:
     """(width of each part, bool[N]: nodes of the antichains); None where none was affordable.
 
     Parts are components, all unless some are named; −1 where the budget was spent.

@@ -14,13 +14,14 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import LimitError
-from spanproof.order.edges import Edges, Mask, Rows
+from spanproof.order.edges import Edges
 from spanproof.order.graph import Graph, graph_of, knots_of, sorted_edges
 from spanproof.order.pairs import forest
 from spanproof.order.points import Points
 from spanproof.order.relations import Relation
-from spanproof.order.structure import Counts, counted
+from spanproof.order.structure import counted
 from spanproof.table.facts import parent_cycles
 from spanproof.table.identity import Identity
 
@@ -73,15 +74,15 @@ class Traces:
     built: tuple[Edges, ...]
     more: tuple[Edges, ...]
     whole: Graph
-    process: Rows
+    process: Int32
 
     @cached_property
-    def trace(self) -> Rows:
+    def trace(self) -> Int32:
         """int32[p]: number of each point's trace, −1 for none."""
         return self.identity.trace[self.points.span]
 
     @cached_property
-    def numbers(self) -> Rows:
+    def numbers(self) -> Int32:
         """The traces' numbers, by first appearance."""
         numbers, first = np.unique(self.identity.trace, return_index=True)
         return numbers[np.argsort(first, kind="stable")]
@@ -110,7 +111,7 @@ class Traces:
             for t in (self.numbers + 1).tolist()
         ]
 
-    def _counted(self, rows: Rows, n: int) -> tuple[Counts, Counts, Counts]:
+    def _counted(self, rows: Int32, n: int) -> tuple[Int64, Int64, Int64]:
         """(ordered pairs, edges of the reduction, width) of each trace; −1: not known."""
         trees = self._trees(n)
         found = self._of_trees(trees, n)
@@ -143,7 +144,7 @@ class Traces:
             trees[self.trace[knotted] + 1] = False
         return trees
 
-    def _of_trees(self, trees: Mask, n: int) -> tuple[Counts, Counts, Counts]:
+    def _of_trees(self, trees: Mask, n: int) -> tuple[Int64, Int64, Int64]:
         from spanproof.kernels.order_counts import nested_orders
 
         points, spans = self.points, len(self.identity.table)
@@ -180,7 +181,7 @@ class Traces:
         cause, effect = (np.concatenate([pair[k] for pair in chosen]) for k in (0, 1))
         return graph_of(len(self.points), cause, effect)
 
-    def _detours(self) -> tuple[Rows, Rows]:
+    def _detours(self) -> tuple[Int32, Int32]:
         """Pairs of a trace joined by a path through other traces alone.
 
         There are some only where traces lead to each other in a circle.
@@ -216,7 +217,7 @@ class Traces:
         return pairs[:, 0], pairs[:, 1]
 
 
-def _rings(source: Rows, target: Rows) -> Mask:
+def _rings(source: Int32, target: Int32) -> Mask:
     """bool[m]: edges between traces that lead round to where they began."""
     names, numbers = np.unique(np.concatenate([source, target]), return_inverse=True)
     a = numbers[: source.size].astype(np.int32)
@@ -226,7 +227,7 @@ def _rings(source: Rows, target: Rows) -> Mask:
     return member[a] == member[b]
 
 
-def _downwards(parent: Rows) -> Rows:
+def _downwards(parent: Int32) -> Int32:
     """Rows so that each stands behind its parent; on a circle, in any order."""
     cycle, _count = parent_cycles(parent)
     above = np.where(cycle >= 0, -1, parent).astype(np.int32)

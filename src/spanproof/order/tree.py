@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import numpy as np
 
-from spanproof.order.order import Order, Rows
+from spanproof.arrays import Int32
+from spanproof.order.order import Order
 from spanproof.table.facts import parent_cycles
 
 
-def reading_order(order: Order) -> tuple[Rows, Rows]:
+def reading_order(order: Order) -> tuple[Int32, Int32]:
     """(rows in preorder, trace by trace; by row, its depth).
 
     Traces stand in order of first appearance, spans without a trace id last; roots and

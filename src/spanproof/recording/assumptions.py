@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from difflib import get_close_matches
 from typing import Final, NamedTuple
 
-from spanproof.errors import UsageError
+from spanproof.errors import UsageError, suggestion
 from spanproof.execution import Execution
 from spanproof.order.relations import Relation
 from spanproof.order.skew.answer import Model
@@ -42,10 +41,9 @@ def _names(text: str | Iterable[str]) -> list[str]:
 
 def _kind(name: str, kinds: dict[str, Relation]) -> Relation:
     if name not in kinds:
-        near = get_close_matches(name, kinds, n=1)
         raise UsageError(
             f"{name!r} is no kind of edge to trust",
-            f"did you mean {near[0]}?" if near else f"choose of {', '.join(kinds)}",
+            suggestion(name, kinds, f"choose of {', '.join(kinds)}"),
         )
     return kinds[name]
 
@@ -63,10 +61,9 @@ def _group(group: str | Sequence[str]) -> tuple[str, ...]:
 def _model(name: str) -> Model:
     models = {model.value: model for model in Model}
     if name not in models:
-        near = get_close_matches(name, models, n=1)
         raise UsageError(
             f"there is no clock model {name!r}",
-            f"did you mean {near[0]}?" if near else f"choose of {', '.join(models)}",
+            suggestion(name, models, f"choose of {', '.join(models)}"),
         )
     return models[name]
 
@@ -94,8 +91,7 @@ def assumed(execution: Execution, threads: Threads) -> Execution:
     names = execution.locks.to_pylist()
     row = {name: i for i, name in enumerate(names)}
     if missing := [name for name in wanted if name not in row]:
-        near = get_close_matches(missing[0], names, n=1)
-        hint = f"did you mean {near[0]}?" if near else f"locks: {', '.join(names[:10])}"
+        hint = suggestion(missing[0], names, f"locks: {', '.join(names[:10])}")
         raise UsageError(f"there is no lock {missing[0]!r}", hint)
     return replace(
         execution,

@@ -12,8 +12,8 @@ from functools import cached_property
 from typing import Literal, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.formats.how import How
 from spanproof.formats.readers import Reading
 from spanproof.order import Order
@@ -35,7 +35,7 @@ class Repaired(NamedTuple):
 
     identity: Identity
     repairs: dict[str, int]  # rule → spans that it touched
-    resources: npt.NDArray[np.int64]  # where those of each input end
+    resources: Int64  # where those of each input end
 
 
 class Contents:

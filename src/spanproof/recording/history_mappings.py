@@ -17,10 +17,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from collections.abc import Mapping as Map
-from difflib import get_close_matches
 from typing import Any, Final, TypeVar
 
-from spanproof.errors import UsageError
+from spanproof.errors import UsageError, suggestion
 from spanproof.history.recorded import Mapping
 from spanproof.history.recorded.mapping import (
     CLOCKS,
@@ -239,5 +238,4 @@ class _Reader:
 
 
 def _near(value: Any, known: Collection[str]) -> str:
-    near = get_close_matches(str(value), known, n=1)
-    return f"did you mean {near[0]}?" if near else f"known: {', '.join(filter(None, known))}"
+    return suggestion(str(value), known, f"known: {', '.join(filter(None, known))}")

@@ -11,8 +11,8 @@ from functools import cached_property, partial
 from typing import Final, Literal, Unpack
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.errors import TraceError, UsageError
 from spanproof.execution import Execution
 from spanproof.formats.how import AS_USUAL, How, Options
@@ -133,7 +133,7 @@ class Recording:
         return build(self.identity, vouched=self.vouched)
 
     @cached_property
-    def resolution_ns(self) -> npt.NDArray[np.int64]:
+    def resolution_ns(self) -> Int64:
         """By row of `spans`: how coarse its times are."""
         return resolution_ns(self.identity)
 

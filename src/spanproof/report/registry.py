@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from difflib import get_close_matches
 from enum import Enum
 from importlib import import_module
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from spanproof.errors import UsageError
+from spanproof.errors import UsageError, suggestion
 from spanproof.findings import Code, Judgement
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary import operations, parallel, pram, turing
@@ -284,12 +283,13 @@ def chosen(only: str | Iterable[str]) -> tuple[list[str], frozenset[str]]:
             checks.add(name.partition(".")[0])
             codes.add(name)
         else:
-            near = get_close_matches(name, [*CHECKS, *CODES], n=1)
             raise UsageError(
                 f"there is no check or finding code {name!r}",
-                f"did you mean {near[0]}?"
-                if near
-                else f"checks: {', '.join(CHECKS)}; codes: {', '.join(CODES)}",
+                suggestion(
+                    name,
+                    [*CHECKS, *CODES],
+                    f"checks: {', '.join(CHECKS)}; codes: {', '.join(CODES)}",
+                ),
             )
     if only and not checks:
         raise UsageError(f"{only!r} names no check", f"checks: {', '.join(CHECKS)}")

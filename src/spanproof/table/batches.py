@@ -11,12 +11,10 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.table import views
 from spanproof.table.schema import Signal
 from spanproof.vocabulary.otlp import Message
-
-Ints = npt.NDArray[np.int32]
-Mask = npt.NDArray[np.bool_]
 
 _VALUES = ("str", "int", "double", "bool", "bytes", "ser")
 
@@ -74,7 +72,7 @@ class Batches:
         """A number column as a read-only NumPy array, without a copy (booleans are copied)."""
         return views.values(getattr(self, batch).column(column))
 
-    def codes(self, batch: str, column: str) -> tuple[Ints, pa.StringArray]:
+    def codes(self, batch: str, column: str) -> tuple[Int32, pa.StringArray]:
         """A text column as (codes, texts); the code of a null is −1."""
         array = getattr(self, batch).column(column)
         return views.values(array.indices, null=-1), array.dictionary
@@ -122,7 +120,7 @@ class Batches:
         """The same table with other batches under these names."""
         return replace(self, **batches)
 
-    def numbered(self, requests: npt.NDArray[np.integer]) -> Self:
+    def numbered(self, requests: Integers) -> Self:
         """The same rows, what was request i now with the number requests[i], which ascend."""
         request = requests[self.numbers("resources", "request")].astype(np.int32)
         table = self.with_columns("resources", {"request": pa.array(request)})
@@ -237,7 +235,7 @@ class Batches:
                 raise ValueError(f"residue: a row beyond {table}")
 
 
-def offsets(parents: npt.NDArray[Any], n: int) -> npt.NDArray[np.int64]:
+def offsets(parents: npt.NDArray[Any], n: int) -> Int64:
     """Where each parent's children begin: int64[n + 1] for an ascending parent column."""
     return np.searchsorted(parents, np.arange(n + 1), side="left").astype(np.int64)
 
@@ -287,7 +285,7 @@ def _kept_residue(
     residue: pa.RecordBatch,
     owned: dict[int, str | None],
     kept: dict[str, Mask],
-    renumber: dict[str, Ints],
+    renumber: dict[str, Int32],
 ) -> pa.RecordBatch:
     owners, rows = residue.column("owner").to_numpy(), residue.column("row").to_numpy()
     mask, new = np.ones(rows.size, np.bool_), rows.copy()

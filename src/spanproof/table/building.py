@@ -16,14 +16,12 @@ from types import NoneType
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Mask
 from spanproof.table.schema import SCHEMAS, TEXT
+from spanproof.table.values import varint
 from spanproof.vocabulary.otlp import ValueType
-
-Ints = npt.NDArray[np.int32]
-Mask = npt.NDArray[np.bool_]
 
 TYPES: Final = {  # plain numbers: they are looked up for every value
     NoneType: int(ValueType.EMPTY),
@@ -57,7 +55,7 @@ def attributes(name: str, owners: Sequence[dict[str, Any]]) -> pa.RecordBatch:
     return _attributes(name, parents, keys, list(chain.from_iterable(map(dict.values, owners))))
 
 
-def _attributes(name: str, parents: Ints, keys: list[str], values: list[Any]) -> pa.RecordBatch:
+def _attributes(name: str, parents: Int32, keys: list[str], values: list[Any]) -> pa.RecordBatch:
     types = np.fromiter(map(TYPES.__getitem__, map(type, values)), np.uint8, len(values))
 
     def chosen(of: ValueType) -> tuple[Mask, Iterable[Any]]:
@@ -92,13 +90,13 @@ def encoded(value: Any) -> bytes:
         case str():
             return _block(1, _utf8(value))
         case bool():
-            return _varint(2 << 3) + _varint(value)
+            return varint(2 << 3) + varint(value)
         case int() if -(2**63) <= value < 2**63:
-            return _varint(3 << 3) + _varint(value)
+            return varint(3 << 3) + varint(value)
         case int():
             return _block(1, str(value).encode())
         case float():
-            return _varint(4 << 3 | 1) + struct.pack("<d", value)
+            return varint(4 << 3 | 1) + struct.pack("<d", value)
         case bytes():
             return _block(7, value)
         case Mapping():
@@ -169,16 +167,6 @@ def _sendable(value: Any) -> Any:
     return value if whole else str(value)
 
 
-def _varint(number: int) -> bytes:
-    number &= 2**64 - 1
-    written = bytearray()
-    while number > 0x7F:
-        written.append(number & 0x7F | 0x80)
-        number >>= 7
-    written.append(number)
-    return bytes(written)
-
-
 def _block(field: int, content: bytes) -> bytes:
     """A length-delimited field."""
-    return _varint(field << 3 | 2) + _varint(len(content)) + content
+    return varint(field << 3 | 2) + varint(len(content)) + content

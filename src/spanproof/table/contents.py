@@ -10,9 +10,10 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.table import views
 from spanproof.table.metrics import Metrics
-from spanproof.table.series import Ints, interned, numbered
+from spanproof.table.series import interned, numbered
 
 _TOLD: Final = {  # batch: its own columns, and those of what belongs to its rows
     "number_points": ((), ()),
@@ -29,7 +30,7 @@ _TOLD: Final = {  # batch: its own columns, and those of what belongs to its row
 }  # fmt: skip
 
 
-def contents_of(metrics: Metrics, points: str) -> Ints:
+def contents_of(metrics: Metrics, points: str) -> Int32:
     """int32[n]: numbered by first appearance; 0 for number points, whose value says all.
 
     O(points + buckets).

@@ -11,7 +11,8 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.table.identity import MISSING, NO_PARENT, Identity, Mask, Rows
+from spanproof.arrays import Int32, Mask
+from spanproof.table.identity import MISSING, NO_PARENT, Identity
 from spanproof.table.table import Table
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import SpanKind
@@ -30,7 +31,7 @@ def started(table: Table) -> Mask:
     return start != 0
 
 
-def parent_cycles(parent: Rows) -> tuple[Rows, int]:
+def parent_cycles(parent: Int32) -> tuple[Int32, int]:
     """(int32[n]: the cycle a row is on, or −1; how many), a span that is its own parent too."""
     from spanproof.kernels.forest import parent_cycles as kernel
 

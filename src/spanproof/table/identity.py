@@ -14,8 +14,8 @@ from functools import cached_property
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.table.interning import SEED, Numbering
 from spanproof.table.table import Table
 from spanproof.table.views import valid
@@ -23,10 +23,7 @@ from spanproof.vocabulary.attributes import LOCAL_ADDRESS, SERVICE_NAME
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import Message, SpanKind, WireType
 
-Rows = npt.NDArray[np.int32]
-Keys = npt.NDArray[np.int64]
-Mask = npt.NDArray[np.bool_]
-Doubt = tuple[Rows, Keys, Rows, Keys]
+Doubt = tuple[Int32, Int64, Int32, Int64]
 """Children and the class of each one's likely parents; rows and the class of each."""
 
 NO_PARENT = -1
@@ -46,26 +43,26 @@ class Identity:
     """
 
     table: Table
-    trace: Rows
-    link_trace: Rows
+    trace: Int32
+    link_trace: Int32
 
     @property
-    def span(self) -> Rows:
+    def span(self) -> Int32:
         """int32[n]: number of the span id's bytes; −1 for none."""
         return self._numbers[0]
 
     @property
-    def named(self) -> Rows:
+    def named(self) -> Int32:
         """int32[n]: number of the parent id's bytes; −1 for none."""
         return self._numbers[1]
 
     @property
-    def link_span(self) -> Rows:
+    def link_span(self) -> Int32:
         """int32[m]: number of the bytes of the targets' span ids; −1 for none."""
         return self._numbers[2]
 
     @cached_property
-    def _numbers(self) -> list[Rows]:
+    def _numbers(self) -> list[Int32]:
         links = _Ids(self.table, "links", "span_id")
         return _numbered(_Ids(self.table, "spans", "span_id"), self._named_ids, links)
 
@@ -79,23 +76,23 @@ class Identity:
         return int(np.unique(self.trace[self.trace >= 0]).size)
 
     @cached_property
-    def resource(self) -> Rows:
+    def resource(self) -> Int32:
         """int32[n]: row of the span's resource."""
         return self.table.numbers("scopes", "resource")[self.table.numbers("spans", "scope")]
 
     @cached_property
-    def service(self) -> Rows:
+    def service(self) -> Int32:
         """int32[n]: number of the span's service name; −1 where the resource has none."""
         return self._of_resource(SERVICE_NAME)
 
-    def _of_resource(self, attribute: str) -> Rows:
+    def _of_resource(self, attribute: str) -> Int32:
         numbers: dict[object, int] = {None: -1}
         values = self.table.attribute("resources", attribute)
         codes = [numbers.setdefault(value, len(numbers) - 1) for value in values]
         return np.array(codes, np.int32)[self.resource]
 
     @cached_property
-    def key(self) -> Keys:
+    def key(self) -> Int64:
         """int64[n]: (trace, span) as one number; −1 where either is missing."""
         return _joined(self.trace, self.span)
 
@@ -108,7 +105,7 @@ class Identity:
         return (first != np.arange(self.key.size)) & (self.key >= 0)
 
     @cached_property
-    def parent(self) -> Rows:
+    def parent(self) -> Int32:
         """int32[n]: the parent's row, NO_PARENT, or MISSING; a span may be its own."""
         return self._resolved[0]
 
@@ -120,7 +117,7 @@ class Identity:
             doubtful[children] = True
         return doubtful
 
-    def earliest_parent(self, start: Keys) -> Keys:
+    def earliest_parent(self, start: Int64) -> Int64:
         """int64[n]: of all spans that may be the parent, the earliest start; `start` by row.
 
         Only where there is a parent; elsewhere the value means nothing.
@@ -133,7 +130,7 @@ class Identity:
         return earliest
 
     @cached_property
-    def target(self) -> Rows:
+    def target(self) -> Int32:
         """int32[m]: the row that each link points to (the first of its key), or MISSING."""
         if not self.link_trace.size:
             return np.zeros(0, np.int32)
@@ -145,16 +142,16 @@ class Identity:
         return (self.parent == MISSING) & np.isin(self.named, self.span[self.span >= 0])
 
     @cached_property
-    def plain_parent(self) -> Rows:
+    def plain_parent(self) -> Int32:
         """int32[n]: as `parent`, by service alone: what the facts of a file are about."""
         return self._resolve(near=False)[0]
 
     @cached_property
-    def _resolved(self) -> tuple[Rows, list[Doubt]]:
+    def _resolved(self) -> tuple[Int32, list[Doubt]]:
         return self._resolve(near=True)
 
     @cached_property
-    def _plain(self) -> Rows | None:
+    def _plain(self) -> Int32 | None:
         """The parents, where all ids have their length and no two spans of a trace share one.
 
         That is how it should be; else None. O(spans), a trace at a time.
@@ -178,7 +175,7 @@ class Identity:
         )  # fmt: skip
         return parent if status == DONE else None
 
-    def _resolve(self, *, near: bool) -> tuple[Rows, list[Doubt]]:
+    def _resolve(self, *, near: bool) -> tuple[Int32, list[Doubt]]:
         """Parents, and what is in doubt; `near`: addresses count as well as services."""
         if self._plain is not None:
             return self._plain, []
@@ -202,7 +199,7 @@ class Identity:
             for children, wanted, rows, classes in several
         ]
 
-    def _among_namesakes(self, parent: Rows, eligible: Mask, near: bool) -> list[Doubt]:
+    def _among_namesakes(self, parent: Int32, eligible: Mask, near: bool) -> list[Doubt]:
         """Choose among spans with one key; changes `parent`, returns what stays in doubt."""
         _unique, key = np.unique(self.key, return_inverse=True)
         doubled = np.zeros(key.size, np.bool_)
@@ -278,7 +275,7 @@ def _content(wire: bytes) -> bytes:
     return wire[at + 1 :]
 
 
-def _numbered(*columns: _Ids) -> list[Rows]:
+def _numbered(*columns: _Ids) -> list[Int32]:
     """Numbers by first appearance across the columns; −1 for those that name nobody."""
     # Nearly every span has an id of its own; traces have several spans.
     n = columns[0].valid.size
@@ -293,7 +290,7 @@ def _numbered(*columns: _Ids) -> list[Rows]:
     return _by_appearance(numbers)
 
 
-def _by_appearance(numbers: list[Rows]) -> list[Rows]:
+def _by_appearance(numbers: list[Int32]) -> list[Int32]:
     """The same numbers in the order in which they are met."""
     every = np.concatenate(numbers)
     known, first = np.unique(every, return_index=True)
@@ -303,12 +300,12 @@ def _by_appearance(numbers: list[Rows]) -> list[Rows]:
     return np.split(place[every], np.cumsum([column.size for column in numbers])[:-1])
 
 
-def _joined(high: Rows, low: Rows) -> Keys:
+def _joined(high: Int32, low: Int32) -> Int64:
     """Two numbers as one; −1 where either is."""
     return np.where((high < 0) | (low < 0), -1, (high.astype(np.int64) << 32) | low)
 
 
-def _grouped(a: npt.NDArray[np.integer], b: npt.NDArray[np.integer]) -> Keys:
+def _grouped(a: Integers, b: Integers) -> Int64:
     """A dense number for each pair."""
     pairs = (a.astype(np.int64) << 32) | (b.astype(np.int64) & 0xFFFFFFFF)
     return np.unique(pairs, return_inverse=True)[1]
@@ -321,18 +318,18 @@ class _First:
     two traces share a span id): then a table of that half answers, else a search.
     """
 
-    def __init__(self, keys: Keys) -> None:
+    def __init__(self, keys: Int64) -> None:
         self._keys = keys
         rows = np.flatnonzero(keys >= 0)[::-1].astype(np.int32)
         low = keys[rows] & _LOW
         self._table = np.full(int(low.max(initial=-1)) + 1, -1, np.int32)
         self._table[low] = rows  # the last one written, which is the first row, stays
-        self._order: Rows | None = None
+        self._order: Int32 | None = None
         if (keys[self._table[low]] != keys[rows]).any():
             self._order = np.argsort(keys, kind="stable").astype(np.int32)
             self._keys = keys[self._order]
 
-    def rows_of(self, keys: Keys) -> Rows:
+    def rows_of(self, keys: Int64) -> Int32:
         """int32: the first row of each key; MISSING where there is none, or the key is −1."""
         rows = np.full(keys.size, MISSING, np.int32)
         if self._order is None:
@@ -349,6 +346,6 @@ class _First:
         return rows
 
 
-def _beside(children: Rows, wanted: Keys, gone: Rows) -> tuple[Rows, Keys]:
+def _beside(children: Int32, wanted: Int64, gone: Int32) -> tuple[Int32, Int64]:
     keep = ~np.isin(children, gone)
     return children[keep], wanted[keep]

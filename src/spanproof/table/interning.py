@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import LimitError
 
 SEED = int.from_bytes(os.urandom(4), "little") & 0x7FFFFFFF  # codes do not depend on it
@@ -35,10 +35,10 @@ class Interner:
 
     def codes(
         self,
-        data: npt.NDArray[np.uint8],
-        at: npt.NDArray[np.int32],
-        size: npt.NDArray[np.int32],
-    ) -> npt.NDArray[np.int32]:
+        data: Bytes,
+        at: Int32,
+        size: Int32,
+    ) -> Int32:
         """int32 code of each slice data[at:at + size]. Raises NotUtf8. O(bytes) expected."""
         from spanproof.kernels import dictionary as k
 
@@ -96,9 +96,7 @@ class Numbering:
         """How many different ids were met."""
         return int(self._state[0])
 
-    def numbers(
-        self, words: npt.NDArray[np.int64], valid: npt.NDArray[np.bool_]
-    ) -> npt.NDArray[np.int32]:
+    def numbers(self, words: Int64, valid: Mask) -> Int32:
         """int32 number of each id; −1 where there is none, or nothing but zeros. O(ids)."""
         from spanproof.kernels import identifiers as k
 

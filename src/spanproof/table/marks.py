@@ -6,15 +6,13 @@ Decides where the new rows stand, and that nothing else moves. Refuses to know w
 from __future__ import annotations
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int64, Mask
 from spanproof.table import views
 from spanproof.table.schema import KEY_VALUE_OF
-from spanproof.table.table import Mask, Table
+from spanproof.table.table import Table
 from spanproof.vocabulary.otlp import Message
-
-Ints = npt.NDArray[np.int64]
 
 
 def with_span_attributes(table: Table, added: pa.RecordBatch, kept: Mask) -> Table:
@@ -42,7 +40,7 @@ def with_span_attributes(table: Table, added: pa.RecordBatch, kept: Mask) -> Tab
     )
 
 
-def _followed(residue: pa.RecordBatch, place: Ints) -> pa.RecordBatch:
+def _followed(residue: pa.RecordBatch, place: Int64) -> pa.RecordBatch:
     """Residue of span attributes under their new row numbers; that of dropped ones goes."""
     if not residue.num_rows:
         return residue

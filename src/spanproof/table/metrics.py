@@ -25,6 +25,7 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Float64, Int64
 from spanproof.table import views
 from spanproof.table.batches import Batches, offsets
 from spanproof.table.schema import (
@@ -243,18 +244,18 @@ class Metrics(Batches):
         """Points of every kind."""
         return sum(int(getattr(self, points).num_rows) for points in POINTS)
 
-    def values(self, batch: str = "number_points") -> npt.NDArray[np.float64]:
+    def values(self, batch: str = "number_points") -> Float64:
         """float64[n]: the number of each point or exemplar; NaN where there is none.
 
         An integer beyond 2⁵³ is the double nearest to it.
         """
         rows: pa.RecordBatch = getattr(self, batch)
-        doubles: npt.NDArray[np.float64] = views.values(rows["double"], null=np.nan)
+        doubles: Float64 = views.values(rows["double"], null=np.nan)
         if rows["int"].null_count == rows.num_rows:
             return doubles
         return np.where(views.valid(rows["int"]), views.values(rows["int"]), doubles)
 
-    def edges(self, batch: str) -> npt.NDArray[np.int64]:
+    def edges(self, batch: str) -> Int64:
         """int64[n + 1]: where the rows of each parent begin in a batch, and where the last end."""
         column, parent = METRICS.parents[batch]
         rows: npt.NDArray[Any] = self.numbers(batch, column)

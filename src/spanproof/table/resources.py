@@ -7,14 +7,14 @@ happened under equal attributes, in the order they stand.
 from __future__ import annotations
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32
 from spanproof.table.batches import Batches, offsets
 from spanproof.table.interning import Interner
 from spanproof.table.views import values
 
 
-def same_resource(table: Batches) -> npt.NDArray[np.int32]:
+def same_resource(table: Batches) -> Int32:
     """int32[resources]: a dense number, equal for equal resources. O(resource attributes)."""
     n = table.resources.num_rows
     rows = attribute_codes(table, "resource_attributes")
@@ -33,7 +33,7 @@ def same_resource(table: Batches) -> npt.NDArray[np.int32]:
     )
 
 
-def attribute_codes(table: Batches, name: str) -> npt.NDArray[np.int32]:
+def attribute_codes(table: Batches, name: str) -> Int32:
     """int32[n]: a number for each row of that batch: equal for equal key, type and value."""
     batch = getattr(table, name)
     n = batch.num_rows

@@ -14,15 +14,14 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int32
 from spanproof.table.batches import Batches
 from spanproof.table.interning import Interner
 from spanproof.table.metrics import POINTS, Metrics
 from spanproof.table.resources import attribute_codes
 
-Ints = npt.NDArray[np.int32]
 
-
-def series_of(metrics: Metrics, points: str = "number_points") -> Ints:
+def series_of(metrics: Metrics, points: str = "number_points") -> Int32:
     """int32[n]: the series of each row of that batch, numbered from 0 by first appearance.
 
     O(points + attributes log attributes).
@@ -44,7 +43,7 @@ def series_of(metrics: Metrics, points: str = "number_points") -> Ints:
     return numbered(metric[metrics.numbers(points, "parent_id")], own)
 
 
-def _sets(table: Batches, batch: str, owner: str) -> Ints:
+def _sets(table: Batches, batch: str, owner: str) -> Int32:
     """int32[owners]: equal numbers for equal sets of attributes."""
     parent = table.numbers(batch, "parent_id")
     keys = table.codes(batch, "key")[0]
@@ -60,7 +59,7 @@ def _sets(table: Batches, batch: str, owner: str) -> Ints:
     return interned(pairs, edges[:-1], np.diff(edges))
 
 
-def numbered(*columns: npt.NDArray[Any]) -> Ints:
+def numbered(*columns: npt.NDArray[Any]) -> Int32:
     """int32[rows]: equal numbers for rows that are equal in every column."""
     width = len(columns)
     if not columns[0].size:
@@ -70,7 +69,7 @@ def numbered(*columns: npt.NDArray[Any]) -> Ints:
     return interned(words, starts, np.full(starts.size, width))
 
 
-def interned(words: npt.NDArray[Any], starts: Any, lengths: Any) -> Ints:
+def interned(words: npt.NDArray[Any], starts: Any, lengths: Any) -> Int32:
     """int32[rows]: numbers by first appearance of words[start:start + length]."""
     interner = Interner(text=False)
     size = words.itemsize

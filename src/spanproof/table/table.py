@@ -7,7 +7,8 @@ from typing import ClassVar
 
 import pyarrow as pa
 
-from spanproof.table.batches import Batches, Mask, offsets
+from spanproof.arrays import Mask
+from spanproof.table.batches import Batches, offsets
 from spanproof.table.schema import KEY_VALUE_OF, TRACES, Signal
 
 

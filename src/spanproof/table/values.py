@@ -47,7 +47,7 @@ def parsed(wire: bytes) -> Value:
             stack.pop()
             continue
         start = at
-        tag, at = _varint(wire, at, end)
+        tag, at = _varint_at(wire, at, end)
         number, wire_type = tag >> 3, tag & 7
         field = NUMBERS[kind].get(number)
         if number == 0 or number >= 2**29:
@@ -55,7 +55,7 @@ def parsed(wire: bytes) -> Value:
         if field is None or WIRE_TYPE[field.type] != wire_type:
             at = _skipped(wire, at, end, tag)
         elif wire_type == WireType.LEN:
-            size, at = _varint(wire, at, end)
+            size, at = _varint_at(wire, at, end)
             if size > end - at:
                 raise TraceError(f"a length of {size}, {end - at} bytes left", str(start), _HINT)
             if field.message is None:
@@ -70,7 +70,7 @@ def parsed(wire: bytes) -> Value:
             word, at = _bytes(wire, at, end, 8)
             _hold(kind, target, number, struct.unpack("<d", word)[0])
         else:
-            value, at = _varint(wire, at, end)
+            value, at = _varint_at(wire, at, end)
             if number == 2:
                 _hold(kind, target, number, value != 0)
             else:
@@ -120,10 +120,10 @@ def pieces(wire: bytes) -> Iterator[tuple[int, int, int, int, int]]:
     at, end = 0, len(wire)
     while at < end:
         start = at
-        tag, content = _varint(wire, at, end)
+        tag, content = _varint_at(wire, at, end)
         at = _skipped(wire, content, end, tag)
         if tag & 7 == WireType.LEN:
-            _, content = _varint(wire, content, end)
+            _, content = _varint_at(wire, content, end)
         yield tag >> 3, tag & 7, start, content, at
 
 
@@ -154,13 +154,13 @@ def _skipped(wire: bytes, at: int, end: int, tag: int) -> int:
     while True:
         number, wire_type = tag >> 3, tag & 7
         if wire_type == WireType.VARINT:
-            _, at = _varint(wire, at, end)
+            _, at = _varint_at(wire, at, end)
         elif wire_type == WireType.FIXED64:
             _, at = _bytes(wire, at, end, 8)
         elif wire_type == WireType.FIXED32:
             _, at = _bytes(wire, at, end, 4)
         elif wire_type == WireType.LEN:
-            size, at = _varint(wire, at, end)
+            size, at = _varint_at(wire, at, end)
             _, at = _bytes(wire, at, end, size)
         elif wire_type == WireType.GROUP and len(groups) < DEPTH_MAX:
             groups.append(number)
@@ -168,10 +168,10 @@ def _skipped(wire: bytes, at: int, end: int, tag: int) -> int:
             raise TraceError(f"wire type {wire_type} where none belongs", str(at), _HINT)
         if not groups:
             return at
-        tag, at = _varint(wire, at, end)
+        tag, at = _varint_at(wire, at, end)
 
 
-def _varint(wire: bytes, at: int, end: int) -> tuple[int, int]:
+def _varint_at(wire: bytes, at: int, end: int) -> tuple[int, int]:
     value = 0
     for shift in range(0, 70, 7):
         if at >= end:
@@ -195,3 +195,19 @@ def _text(content: bytes, at: int) -> str:
         return content.decode()
     except UnicodeDecodeError as error:
         raise TraceError("a text that is not UTF-8", str(at + error.start), _HINT) from None
+
+
+_ONE_BYTE = [bytes((n,)) for n in range(0x80)]  # most tags, and most lengths
+
+
+def varint(number: int) -> bytes:
+    """A number of up to 64 bits; a negative one takes ten bytes, as protobuf has it."""
+    if 0 <= number < 0x80:
+        return _ONE_BYTE[number]
+    number &= 2**64 - 1
+    written = bytearray()
+    while number > 0x7F:
+        written.append(number & 0x7F | 0x80)
+        number >>= 7
+    written.append(number)
+    return bytes(written)

@@ -8,10 +8,12 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Integers, Mask
+
 _FEW = 1000
 
 
-def valid(array: pa.Array) -> npt.NDArray[np.bool_]:
+def valid(array: pa.Array) -> Mask:
     """bool[n]: where the array is not null."""
     bitmap = array.buffers()[0]
     if bitmap is None or not array.null_count:
@@ -35,7 +37,7 @@ def values(array: pa.Array, null: float = 0) -> npt.NDArray[Any]:
     return np.where(valid(array), numbers, numbers.dtype.type(null))
 
 
-def taken(batch: pa.RecordBatch, rows: npt.NDArray[np.integer]) -> pa.RecordBatch:
+def taken(batch: pa.RecordBatch, rows: Integers) -> pa.RecordBatch:
     """The rows chosen, in their order."""
     if rows.size > _FEW:
         return batch.take(pa.array(rows))

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from spanproof.arrays import Int32
 from spanproof.drawing.spacetime.edges import messages
 from spanproof.drawing.spacetime.model import (
     AXES,
@@ -31,7 +32,6 @@ from spanproof.drawing.waterfall.bars import Drawer
 from spanproof.errors import UsageError
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural
-from spanproof.order.order import Rows
 from spanproof.table.identity import MISSING
 
 SPANS_MAX: Final = 500
@@ -49,8 +49,8 @@ class SpaceTimes:
 
     def draw(
         self,
-        whole: Rows,
-        depth: Rows,
+        whole: Int32,
+        depth: Int32,
         findings: Sequence[Finding] = (),
         *,
         axis: str | None = None,
@@ -103,7 +103,7 @@ class SpaceTimes:
         )
 
     def _stays(
-        self, places: Places, depth: Rows, findings: Sequence[Finding], here: int
+        self, places: Places, depth: Int32, findings: Sequence[Finding], here: int
     ) -> tuple[Stay, ...]:
         codes: dict[int, dict[str, None]] = defaultdict(dict)
         for finding in findings:

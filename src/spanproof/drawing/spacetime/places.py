@@ -14,11 +14,11 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int32, Mask
 from spanproof.drawing.spacetime.model import LOGICAL, TIME
 from spanproof.order import Order, recorded
 from spanproof.order.clock_edges import clock
 from spanproof.order.edges import Edges
-from spanproof.order.order import Rows
 from spanproof.order.points import Points, instants, points_of
 from spanproof.vocabulary.attributes import (
     CLOCK_DOMAIN,
@@ -48,13 +48,13 @@ class Columns:
         return self.table.numbers("spans", "kind")
 
     @cached_property
-    def failed(self) -> npt.NDArray[np.bool_]:
+    def failed(self) -> Mask:
         """bool[n]: spans whose status is ERROR."""
         status = self.table.numbers("spans", "status_code")
         return np.asarray(status == StatusCode.ERROR, np.bool_)
 
     @cached_property
-    def instant(self) -> npt.NDArray[np.bool_]:
+    def instant(self) -> Mask:
         return instants(self.table)
 
     @cached_property
@@ -66,7 +66,7 @@ class Columns:
         return clock(self.identity, self.points)
 
     @cached_property
-    def lamport(self) -> Rows:
+    def lamport(self) -> Int32:
         """int32[points]: Lamport's clock of each point of the table."""
         from spanproof.order.event_order import build_events
 
@@ -85,7 +85,7 @@ class Columns:
         return ProcessName(service, tasks[task[row]] if task[row] >= 0 else detail)
 
     @cached_property
-    def _tasks(self) -> tuple[Rows, list[str]]:
+    def _tasks(self) -> tuple[Int32, list[str]]:
         return recorded.codes(self.table, PROC)
 
     @cached_property
@@ -102,7 +102,7 @@ class Columns:
         ]
 
 
-def _owned(owners: npt.NDArray[np.int32], row: int) -> range:
+def _owned(owners: Int32, row: int) -> range:
     """The rows of a table whose ascending owner column has that value."""
     low, high = np.searchsorted(owners, [row, row + 1])
     return range(int(low), int(high))

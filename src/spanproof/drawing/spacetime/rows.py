@@ -13,9 +13,9 @@ from typing import NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.drawing.spacetime.places import Columns
 from spanproof.findings import Finding
-from spanproof.order.order import Rows
 
 
 class Chosen(NamedTuple):
@@ -25,7 +25,7 @@ class Chosen(NamedTuple):
 
 def chosen(
     columns: Columns,
-    whole: Rows,
+    whole: Int32,
     findings: Sequence[Finding],
     path: Iterable[int],
     spans_max: int,
@@ -41,7 +41,7 @@ def chosen(
     return Chosen(rows, sorted(islice(others, max(spans_max // 2, 1))))
 
 
-def _of_trace(columns: Columns, whole: Rows, named: Iterable[int], spans_max: int) -> list[int]:
+def _of_trace(columns: Columns, whole: Int32, named: Iterable[int], spans_max: int) -> list[int]:
     if whole.size <= spans_max:
         return [int(row) for row in whole.tolist()]
     parent, trace = columns.identity.parent, columns.identity.trace
@@ -62,7 +62,7 @@ def _of_trace(columns: Columns, whole: Rows, named: Iterable[int], spans_max: in
     return [int(row) for row in whole[wanted].tolist()]
 
 
-def _elsewhere(columns: Columns, whole: Rows, named: Iterable[int]) -> Iterator[int]:
+def _elsewhere(columns: Columns, whole: Int32, named: Iterable[int]) -> Iterator[int]:
     trace = columns.identity.trace
     here = trace[whole[0]] if whole.size else -1
     return (row for row in named if row >= 0 and trace[row] != here)

@@ -8,15 +8,14 @@ from functools import cached_property
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64
 from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.errors import UsageError
 from spanproof.findings import Code, Finding
 from spanproof.order import Order
 from spanproof.order.names import Names
-from spanproof.order.order import Rows
 from spanproof.order.tree import reading_order
 from spanproof.table.identity import MISSING
 from spanproof.table.schema import TIME_MAX
@@ -47,7 +46,7 @@ class SpanLines:
     def _stacks(self) -> list[Any]:
         return self._order.table.attribute("spans", STACK)
 
-    def extent(self, rows: Rows) -> tuple[int, int]:
+    def extent(self, rows: Int32) -> tuple[int, int]:
         """(when the first of the spans starts, how long it is to the last end or start), in ns."""
         rows = rows[self._order.timed[rows]]
         if not rows.size:
@@ -89,7 +88,7 @@ class Drawer:
         self.legend = legend
 
     @cached_property
-    def _walk(self) -> tuple[Rows, Rows, npt.NDArray[np.int64], Rows]:
+    def _walk(self) -> tuple[Int32, Int32, Int64, Int32]:
         """(rows in reading order, depth by row, where each trace begins, its number)."""
         walk, depth = reading_order(self.order)
         trace = self.order.identity.trace[walk]
@@ -144,7 +143,7 @@ class Drawer:
             raise UsageError(f"{len(found)} traces begin with {trace_id!r}", "give more digits")
         return found[0]
 
-    def rows(self, trace: int) -> tuple[Rows, Rows]:
+    def rows(self, trace: int) -> tuple[Int32, Int32]:
         """(a trace's rows in reading order; by row of the table, its depth)."""
         walk, depth, begins, traces = self._walk
         at = int(np.flatnonzero(traces == trace)[0])
@@ -199,7 +198,7 @@ class Drawer:
             legend=self.legend,
         )
 
-    def _cut(self, whole: Rows, findings: Sequence[Finding], room: int) -> Rows:
+    def _cut(self, whole: Int32, findings: Sequence[Finding], room: int) -> Int32:
         """The rows that findings name with those above them, then the first ones, in order."""
         parent = self.order.identity.parent
         keep: set[int] = set()

@@ -11,9 +11,10 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64
 from spanproof.errors import TraceError
 from spanproof.formats.histories.events import OK, Calls, Events
-from spanproof.formats.histories.notation import Codes, Numbers, Tokens
+from spanproof.formats.histories.notation import Tokens
 from spanproof.history import NOTHING, Access, Outcome, Transactions
 from spanproof.history.building import Coder, Names
 from spanproof.vocabulary.consistency import OBJECTS
@@ -70,7 +71,7 @@ def transactions(events: Events, calls: Calls, kind: str, initial: Any) -> Trans
     )
 
 
-def names(tokens: Tokens, values: Numbers) -> set[Any]:
+def names(tokens: Tokens, values: Int64) -> set[Any]:
     """What the operations of these transactions are called."""
     lists = values[tokens.are_vectors(values)]
     _begins, op = tokens.inside(lists)
@@ -79,7 +80,7 @@ def names(tokens: Tokens, values: Numbers) -> set[Any]:
     return set(tokens.plain(first[np.unique(tokens.value[first], return_index=True)[1]]))
 
 
-def _parts(tokens: Tokens, op: Numbers) -> tuple[Codes, Numbers, Numbers]:
+def _parts(tokens: Tokens, op: Int64) -> tuple[Int32, Int64, Int64]:
     """Of each operation: what it does, and the tokens of its key and its value."""
     begins, part = tokens.inside(op)
     if (wrong := np.flatnonzero(np.diff(begins) != 3)).size:

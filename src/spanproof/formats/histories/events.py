@@ -11,8 +11,9 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.errors import TraceError
-from spanproof.formats.histories.notation import Numbers, Tokens
+from spanproof.formats.histories.notation import Tokens
 from spanproof.history import NEVER
 
 INVOKE, OK, FAIL, INFO = range(4)
@@ -28,15 +29,15 @@ class Events(NamedTuple):
     """
 
     tokens: Tokens
-    event: Numbers
-    type: Numbers
-    f: Numbers
-    process: Numbers
-    value: Numbers
-    time: Numbers
-    order: Numbers  # as the recorder counted
-    key: Numbers
-    error: Numbers
+    event: Int64
+    type: Int64
+    f: Int64
+    process: Int64
+    value: Int64
+    time: Int64
+    order: Int64  # as the recorder counted
+    key: Int64
+    error: Int64
 
 
 class Calls(NamedTuple):
@@ -50,12 +51,12 @@ class Calls(NamedTuple):
     returned  int64[n]  … and answered; NEVER where the outcome is not known
     """
 
-    asked: Numbers
-    answered: Numbers
-    outcome: Numbers
-    process: Numbers
-    invoke: Numbers
-    returned: Numbers
+    asked: Int64
+    answered: Int64
+    outcome: Int64
+    process: Int64
+    invoke: Int64
+    returned: Int64
 
     def clients(self) -> list[Any]:
         """The process of each; `...` where nobody can tell."""
@@ -133,7 +134,7 @@ def calls_of(events: Events) -> Calls:
     return Calls(asked, answered, outcome, process[asked], invoke, returned)
 
 
-def _types(tokens: Tokens, picked: Numbers) -> Numbers:
+def _types(tokens: Tokens, picked: Int64) -> Int64:
     """The type that each token names; −1 for none."""
     from spanproof.kernels.notation import ATOM
 
@@ -152,7 +153,7 @@ def _of_clients(events: Events) -> Events:
     return Events(events.tokens, *(column[~strange] for column in events[1:]))
 
 
-def _times(events: Events) -> list[Numbers]:
+def _times(events: Events) -> list[Int64]:
     """The clocks of a history, the best first: times, the recorder's count, the order of lines."""
     told = [
         events.tokens.value[column]
@@ -162,7 +163,7 @@ def _times(events: Events) -> list[Numbers]:
     return [*told, np.arange(events.type.size, dtype=np.int64)]
 
 
-def _alike(events: Events, process: Numbers) -> Numbers:
+def _alike(events: Events, process: Int64) -> Int64:
     """A group for each call without a process: a completion joins the last invocation like it."""
     group = process.copy()
     names, values = events.tokens.plain(events.f), events.tokens.plain(events.value)

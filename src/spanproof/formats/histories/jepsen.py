@@ -20,13 +20,13 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.formats.histories import elle
 from spanproof.formats.histories.events import FAIL, INVOKE, OK, Calls, Events, calls_of
 from spanproof.formats.histories.functions import functions_of, kind_of
-from spanproof.formats.histories.notation import Codes, Numbers, Tokens
+from spanproof.formats.histories.notation import Tokens
 from spanproof.history import EMPTY, FALSE, NIL, NOTHING, TRUE, History, Outcome, Transactions
 from spanproof.history.building import Coder, Names
 from spanproof.vocabulary.consistency import CONTAINERS, OBJECTS
@@ -47,16 +47,16 @@ class _Said(NamedTuple):
     events: Events
     kind: str
     functions: list[str]
-    f: npt.NDArray[np.uint8]
-    key: Numbers
-    asked: Numbers
-    told: Numbers  # of those that are known to have taken effect
+    f: Bytes
+    key: Int64
+    asked: Int64
+    told: Int64  # of those that are known to have taken effect
 
-    def does(self, *names: str) -> npt.NDArray[np.bool_]:
+    def does(self, *names: str) -> Mask:
         """Where the function is one of these."""
         return np.array([name in names for name in self.functions], bool)[self.f]
 
-    def returns(self, what: str) -> npt.NDArray[np.bool_]:
+    def returns(self, what: str) -> Mask:
         """Where the function returns such a thing."""
         known = OBJECTS[self.kind].functions if self.kind in OBJECTS else {}
         return self.does(*(f for f in self.functions if known.get(f, "value") == what))
@@ -131,7 +131,7 @@ def _operations(said: _Said, calls: Calls, initial: Any, *, failed_cas: bool) ->
     )
 
 
-def _arguments(said: _Said, coder: Coder) -> tuple[Codes, Codes]:
+def _arguments(said: _Said, coder: Coder) -> tuple[Int32, Int32]:
     """(arguments, what a cas writes)."""
     tokens, asked, cas = said.events.tokens, said.asked, said.does("cas")
     new = np.full(asked.size, NOTHING, np.int32)
@@ -150,7 +150,7 @@ def _arguments(said: _Said, coder: Coder) -> tuple[Codes, Codes]:
     return arg, new
 
 
-def _answers(said: _Said, coder: Coder) -> Codes:
+def _answers(said: _Said, coder: Coder) -> Int32:
     """A flag is told by the outcome of a cas, and else not at all if :value is none."""
     cas, ok = said.does("cas"), said.told >= 0
     ret = said.events.tokens.coded(np.where(said.returns("") | cas, -1, said.told), coder.codes)
@@ -161,7 +161,7 @@ def _answers(said: _Said, coder: Coder) -> Codes:
     return ret
 
 
-def _atomic(tokens: Tokens, whole: Numbers) -> Iterator[Any]:
+def _atomic(tokens: Tokens, whole: Int64) -> Iterator[Any]:
     """Of each `txn` its operations, ("r" | "w", key, value)."""
     for token, operations in zip(whole.tolist(), tokens.plain(whole), strict=True):
         if not isinstance(operations, tuple) or not all(
@@ -172,7 +172,7 @@ def _atomic(tokens: Tokens, whole: Numbers) -> Iterator[Any]:
         yield tuple((op[0][0], *op[1:]) for op in operations)
 
 
-def _split(said: _Said, lonely: npt.NDArray[np.bool_]) -> _Said:
+def _split(said: _Said, lonely: Mask) -> _Said:
     """The same on independent keys, if all values are pairs of a key and a value."""
     tokens = said.events.tokens
     if not tokens.are_vectors(said.asked[said.does("read") & ~lonely]).any():

@@ -12,10 +12,10 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64
 from spanproof.errors import UsageError
 from spanproof.formats.histories.written_values import as_edn, as_json, plain_name, told
 from spanproof.history import FALSE, NEVER, History, Outcome, Transactions, transaction
-from spanproof.history.operations import Codes, Rows
 from spanproof.vocabulary.consistency import OBJECTS
 
 OBSERVED: Final = "not-equal"
@@ -79,8 +79,8 @@ def _edn(event: dict[str, Any]) -> str:
 
 
 def _processes(
-    process: Codes, names: list[Any], invoke: Rows, returned: Rows
-) -> tuple[Rows, Rows, Rows]:
+    process: Int32, names: list[Any], invoke: Int64, returned: Int64
+) -> tuple[Int64, Int64, Int64]:
     """(number of its process, place within it, row behind which it begins at once or −1) of each.
 
     The number is the name, if all names are numbers. Who comes behind an operation that never
@@ -108,7 +108,7 @@ def _processes(
 
 
 def _ordered(
-    invoke: Rows, returned: Rows, number: Rows, place: Rows, touching: Rows
+    invoke: Int64, returned: Int64, number: Int64, place: Int64, touching: Int64
 ) -> Iterator[tuple[int, bool]]:
     """(operation, whether it is asked for) for each event, in order of time."""
     ends = np.flatnonzero(returned != NEVER)

@@ -17,12 +17,9 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import LimitError, TraceError
 from spanproof.history import NOTHING
-
-Bytes = npt.NDArray[np.uint8]
-Numbers = npt.NDArray[np.int64]
-Codes = npt.NDArray[np.int32]
 
 DEPTH_MAX: Final = 64
 _FAULTS: Final = (
@@ -89,9 +86,9 @@ class Tokens:
     data: Bytes
     kind: Bytes
     depth: Bytes
-    value: Numbers
-    at: Numbers
-    atoms: Numbers  # of each: first byte, size, hash
+    value: Int64
+    at: Int64
+    atoms: Int64  # of each: first byte, size, hash
     _known: dict[int, Any] = field(default_factory=dict)
 
     def __len__(self) -> int:
@@ -128,7 +125,7 @@ class Tokens:
             for token, kind, value in zip(picked.tolist(), kinds.tolist(), values, strict=True)
         ]
 
-    def coded(self, tokens: Numbers, codes: Callable[[Iterable[Any]], list[int]]) -> Codes:
+    def coded(self, tokens: Int64, codes: Callable[[Iterable[Any]], list[int]]) -> Int32:
         """What `codes` gives for each value, asked once for each distinct one; −1 gives NOTHING."""
         from spanproof.kernels.notation import ATOM, INTEGER
 
@@ -148,13 +145,13 @@ class Tokens:
             found[rest] = codes(self.plain(tokens[rest]))
         return found
 
-    def are_vectors(self, tokens: Numbers) -> npt.NDArray[np.bool_]:
+    def are_vectors(self, tokens: Int64) -> Mask:
         """Where a vector stands."""
         from spanproof.kernels.notation import VECTOR
 
         return self._kinds(tokens) == VECTOR
 
-    def pairs(self, tokens: Numbers) -> tuple[Numbers, Numbers]:
+    def pairs(self, tokens: Int64) -> tuple[Int64, Int64]:
         """(first, second) form of each vector of two; −1 for anything else."""
         from spanproof.kernels.notation import pairs
 
@@ -162,7 +159,7 @@ class Tokens:
         pairs(self.kind, self.value, tokens, first, second)
         return first, second
 
-    def inside(self, tokens: Numbers) -> tuple[Numbers, Numbers]:
+    def inside(self, tokens: Int64) -> tuple[Int64, Int64]:
         """(offsets, tokens): what each vector or set holds directly; nil holds nothing.
 
         Raises TraceError for anything else.
@@ -184,12 +181,12 @@ class Tokens:
         """Where a token stands."""
         return _line(self.data, int(self.at[token]))
 
-    def lines(self, tokens: Numbers) -> Numbers:
+    def lines(self, tokens: Int64) -> Int64:
         """The line of each token, the first being 1."""
         ends = np.flatnonzero(self.data == 10)
         return np.searchsorted(ends, self.at[tokens]).astype(np.int64) + 1
 
-    def _kinds(self, tokens: Numbers) -> npt.NDArray[np.int8]:
+    def _kinds(self, tokens: Int64) -> npt.NDArray[np.int8]:
         """What each token is; −1 for none."""
         return np.where(tokens < 0, np.int8(-1), (self.kind[tokens] & 7).view(np.int8))
 
@@ -231,13 +228,13 @@ def in_order(items: Iterable[Any]) -> list[Any]:
         return sorted(found, key=repr)
 
 
-def coded(numbers: Numbers, codes: Callable[[Iterable[int]], list[int]]) -> Codes:
+def coded(numbers: Int64, codes: Callable[[Iterable[int]], list[int]]) -> Int32:
     """What `codes` gives for each number, asked once for each distinct one."""
     distinct, place = _distinct(numbers)
     return np.array(codes(distinct.tolist()), np.int32)[place]
 
 
-def _distinct(numbers: Numbers) -> tuple[Numbers, Numbers]:
+def _distinct(numbers: Int64) -> tuple[Int64, Int64]:
     """(distinct numbers in order, the place of each among them)."""
     if not numbers.size:
         return numbers, numbers

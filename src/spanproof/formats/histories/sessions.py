@@ -14,8 +14,9 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.errors import TraceError, UsageError
-from spanproof.formats.histories.notation import Numbers, Tokens, coded, edn
+from spanproof.formats.histories.notation import Tokens, coded, edn
 from spanproof.history import NOTHING, Access, Outcome, Transactions
 from spanproof.history.building import Coder, Names
 
@@ -77,8 +78,8 @@ def awdit(data: bytes, kind: str | None, initial: Any) -> Transactions:
 
 
 def _transactions(
-    tokens: Tokens, kind: str | None, initial: Any, op: Numbers, key: Numbers, value: Numbers,
-    unit: Numbers, session: Numbers, outcome: Numbers,
+    tokens: Tokens, kind: str | None, initial: Any, op: Int64, key: Int64, value: Int64,
+    unit: Int64, session: Int64, outcome: Int64,
 ) -> Transactions:  # fmt: skip
     """Of each operation, sorted by unit: op, key, value, unit. Of each unit: session, outcome."""
     kind = kind or "transactions"
@@ -107,7 +108,7 @@ def _transactions(
     )
 
 
-def _atoms(tokens: Tokens, told: Callable[[str], int]) -> Numbers:
+def _atoms(tokens: Tokens, told: Callable[[str], int]) -> Int64:
     """What is told of the spelling of each token that is a word; 0 of all others."""
     from spanproof.kernels.notation import ATOM
 

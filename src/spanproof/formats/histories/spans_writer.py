@@ -11,7 +11,6 @@ from hashlib import blake2b
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
 from spanproof.history import (
@@ -33,8 +32,6 @@ from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
 ORIGIN_NS: Final = 1_767_225_600 * 10**9
 """2026: what is added to times that are no Unix times, so that they can be read as such."""
-
-Longs = npt.NDArray[np.int64]
 
 
 def spans_of(history: History | Transactions, *, id: str = "", level: str = "") -> Table:  # noqa: A002

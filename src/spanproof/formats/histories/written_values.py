@@ -10,10 +10,10 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.errors import UsageError
 from spanproof.history import EMPTY, NOTHING, History
 from spanproof.history.building import value_of
-from spanproof.history.operations import Codes
 
 _INTEGER: Final = re.compile(r"0|-?[1-9][0-9]{0,17}")
 
@@ -23,7 +23,7 @@ def plain_name(name: str) -> int | str:
     return int(name) if _INTEGER.fullmatch(name) else name
 
 
-def told(history: History, column: Codes) -> list[Any]:
+def told(history: History, column: Int32) -> list[Any]:
     """The value of each code; `...` where there is none or nobody knows it."""
     distinct, place = np.unique(column, return_inverse=True)
     found = [

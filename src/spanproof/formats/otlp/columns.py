@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.formats.otlp import wire
 from spanproof.formats.otlp.layout import HAS, Layout
 from spanproof.table.interning import Interner
@@ -27,11 +27,11 @@ class Stretch:
     """What the kernel filled from one stretch of bytes."""
 
     plan: Layout
-    data: npt.NDArray[np.uint8]
-    ser: npt.NDArray[np.uint8]
-    cells: npt.NDArray[np.int32]
-    wide: npt.NDArray[np.int64]
-    bases: npt.NDArray[np.int64]
+    data: Bytes
+    ser: Bytes
+    cells: Int32
+    wide: Int64
+    bases: Int64
     rows: dict[str, int]
     n_bytes: int  # of the message bytes it was filled from
 
@@ -40,21 +40,21 @@ class Stretch:
         """What its cells take."""
         return self.cells.nbytes + self.wide.nbytes
 
-    def column(self, table: str, name: str) -> npt.NDArray[np.int32]:
+    def column(self, table: str, name: str) -> Int32:
         base = self.bases[self.plan.slots[table, name]]
         return self.cells[base : base + self.rows[table]]
 
-    def wide_column(self, table: str, name: str) -> npt.NDArray[np.int64]:
+    def wide_column(self, table: str, name: str) -> Int64:
         base = self.bases[self.plan.slots[table, name]]
         return self.wide[base : base + self.rows[table]]
 
-    def numbers(self, table: str, name: str) -> tuple[npt.NDArray[np.int32], npt.NDArray[np.int64]]:
+    def numbers(self, table: str, name: str) -> tuple[Int32, Int64]:
         """(which member it is, 0 for none; its bits) of a number that may be absent."""
         slot, n = self.plan.slots[table, name], self.rows[table]
         member, bits = self.bases[slot], self.bases[slot + 1]
         return self.cells[member : member + n], self.wide[bits : bits + n]
 
-    def slices(self, table: str, name: str) -> tuple[npt.NDArray[np.int32], npt.NDArray[np.int32]]:
+    def slices(self, table: str, name: str) -> tuple[Int32, Int32]:
         slot, n = self.plan.slots[table, name], self.rows[table]
         at, size = self.bases[slot], self.bases[slot + 1]
         return self.cells[at : at + n], self.cells[size : size + n]
@@ -168,9 +168,7 @@ class Columns:
         at, size = stretch.slices(name, "ser")
         return _binaries(stretch.ser, at, size, size >= 0)
 
-    def _codes(
-        self, stretch: Stretch, name: str, column: str, slices: tuple[Any, Any]
-    ) -> npt.NDArray[np.int32]:
+    def _codes(self, stretch: Stretch, name: str, column: str, slices: tuple[Any, Any]) -> Int32:
         interner = self._interners.setdefault((name, column), Interner())
         return interner.codes(stretch.data, *slices)
 
@@ -208,25 +206,23 @@ def _ids(stretch: Stretch, name: str, column: str, kind: pa.DataType) -> pa.Arra
     return pa.Array.from_buffers(kind, at.size, [_bitmap(valid == 1), pa.py_buffer(ids)])
 
 
-def _bitmap(valid: npt.NDArray[np.bool_]) -> pa.Buffer | None:
+def _bitmap(valid: Mask) -> pa.Buffer | None:
     if valid.all():
         return None
     return pa.py_buffer(np.packbits(valid, bitorder="little"))
 
 
-def _numbers(
-    bits: npt.NDArray[np.int64], valid: npt.NDArray[np.bool_], field: pa.Field
-) -> pa.Array:
+def _numbers(bits: Int64, valid: Mask, field: pa.Field) -> pa.Array:
     if not valid.any():
         return pa.nulls(bits.size, field.type)
     return pa.Array.from_buffers(field.type, bits.size, [_bitmap(valid), pa.py_buffer(bits.copy())])
 
 
 def _binaries(
-    data: npt.NDArray[np.uint8],
-    at: npt.NDArray[np.int32],
-    size: npt.NDArray[np.int32],
-    valid: npt.NDArray[np.bool_],
+    data: Bytes,
+    at: Int32,
+    size: Int32,
+    valid: Mask,
 ) -> pa.Array:
     """A nullable binary column of slices, null where `valid` is False."""
     from spanproof.kernels.gather import gather

@@ -14,20 +14,17 @@ from typing import Any, NamedTuple, Protocol
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.formats.otlp.residue import Slices
-
-Bytes = npt.NDArray[np.uint8]
-Longs = npt.NDArray[np.int64]
-Mask = npt.NDArray[np.bool_]
 
 
 class Field(Protocol):
     """One field of every row."""
 
-    def measure(self, tag: int, sizes: Longs) -> None:
+    def measure(self, tag: int, sizes: Int64) -> None:
         """Add what each row's field takes, its tag included."""
 
-    def write(self, tag: int, cursors: Longs, data: Bytes) -> None:
+    def write(self, tag: int, cursors: Int64, data: Bytes) -> None:
         """Write it at each row's cursor and advance that past it."""
 
 
@@ -40,7 +37,7 @@ class Message:
         for tag, field in self._fields:
             field.measure(tag, self.sizes)
 
-    def write(self, cursors: Longs, data: Bytes) -> None:
+    def write(self, cursors: Int64, data: Bytes) -> None:
         """Write each row's content at its cursor, which ends behind it."""
         ends = cursors + self.sizes
         for tag, field in self._fields:
@@ -56,14 +53,14 @@ class Varint:
         self._present = self._values != 0 if present is None else present
         self._any = bool(self._present.any())
 
-    def measure(self, tag: int, sizes: Longs) -> None:
+    def measure(self, tag: int, sizes: Int64) -> None:
         from spanproof.kernels.encode import add_varint_sizes
 
         if self._any:
             present = self._present.view(np.uint8)
             _done(add_varint_sizes(_tag_size(tag), self._values, present, sizes))
 
-    def write(self, tag: int, cursors: Longs, data: Bytes) -> None:
+    def write(self, tag: int, cursors: Int64, data: Bytes) -> None:
         from spanproof.kernels.encode import put_varints
 
         if self._any:
@@ -79,11 +76,11 @@ class Word:
         self._present = self._words != 0 if present is None else present
         self._any = bool(self._present.any())
 
-    def measure(self, tag: int, sizes: Longs) -> None:
+    def measure(self, tag: int, sizes: Int64) -> None:
         if self._any:
             sizes += (_tag_size(tag) + self._width) * self._present
 
-    def write(self, tag: int, cursors: Longs, data: Bytes) -> None:
+    def write(self, tag: int, cursors: Int64, data: Bytes) -> None:
         from spanproof.kernels.encode import put_words
 
         if self._any:
@@ -98,13 +95,13 @@ class Run:
         self._rows = rows
         self._any = bool((rows.lengths >= 0).any())
 
-    def measure(self, tag: int, sizes: Longs) -> None:
+    def measure(self, tag: int, sizes: Int64) -> None:
         from spanproof.kernels.encode import add_slice_sizes
 
         if self._any:
             _done(add_slice_sizes(_tag_size(tag), self._rows.lengths, sizes))
 
-    def write(self, tag: int, cursors: Longs, data: Bytes) -> None:
+    def write(self, tag: int, cursors: Int64, data: Bytes) -> None:
         from spanproof.kernels.encode import put_slices
 
         if self._any:
@@ -114,18 +111,18 @@ class Run:
 class Texts(NamedTuple):
     """A text of each row, by its code in a dictionary; -1, and a length of -1: none."""
 
-    codes: npt.NDArray[np.int32]
-    starts: Longs
-    lengths: Longs
+    codes: Int32
+    starts: Int64
+    lengths: Int64
     source: Bytes
 
-    def measure(self, tag: int, sizes: Longs) -> None:
+    def measure(self, tag: int, sizes: Int64) -> None:
         from spanproof.kernels.encode import add_text_sizes
 
         if self._any():
             _done(add_text_sizes(_tag_size(tag), self.codes, self.lengths, sizes))
 
-    def write(self, tag: int, cursors: Longs, data: Bytes) -> None:
+    def write(self, tag: int, cursors: Int64, data: Bytes) -> None:
         from spanproof.kernels.encode import put_texts
 
         if self._any():
@@ -142,12 +139,12 @@ class Part:
         self._message = message
         self._lengths = np.where(present | (message.sizes > 0), message.sizes, -1)
 
-    def measure(self, tag: int, sizes: Longs) -> None:
+    def measure(self, tag: int, sizes: Int64) -> None:
         from spanproof.kernels.encode import add_slice_sizes
 
         _done(add_slice_sizes(_tag_size(tag), self._lengths, sizes))
 
-    def write(self, tag: int, cursors: Longs, data: Bytes) -> None:
+    def write(self, tag: int, cursors: Int64, data: Bytes) -> None:
         from spanproof.kernels.encode import put_headers
 
         _done(put_headers(tag, self._lengths, cursors, data))
@@ -157,16 +154,16 @@ class Part:
 class OneOf:
     """A message within each row that has one, under the tag of the member that it is."""
 
-    def __init__(self, message: Message, tags: Longs) -> None:
+    def __init__(self, message: Message, tags: Int64) -> None:
         self._message, self._tags = message, tags
         self._lengths = np.where(tags > 0, message.sizes, -1)
 
-    def measure(self, _tag: int, sizes: Longs) -> None:
+    def measure(self, _tag: int, sizes: Int64) -> None:
         from spanproof.kernels.encode import add_slice_sizes
 
         _done(add_slice_sizes(1, self._lengths, sizes))
 
-    def write(self, _tag: int, cursors: Longs, data: Bytes) -> None:
+    def write(self, _tag: int, cursors: Int64, data: Bytes) -> None:
         from spanproof.kernels.encode import put_headers
 
         for tag in np.unique(self._tags[self._tags > 0]).tolist():
@@ -182,14 +179,14 @@ class Children:
         self._message, self._parents = message, np.ascontiguousarray(parents, np.int32)
         self._sizes = np.zeros(self._parents.size, np.int64)
 
-    def measure(self, tag: int, sizes: Longs) -> None:
+    def measure(self, tag: int, sizes: Int64) -> None:
         from spanproof.kernels.encode import add_child_sizes, add_slice_sizes
 
         if self._parents.size:
             _done(add_slice_sizes(_tag_size(tag), self._message.sizes, self._sizes))
             _done(add_child_sizes(self._parents, self._sizes, sizes))
 
-    def write(self, tag: int, cursors: Longs, data: Bytes) -> None:
+    def write(self, tag: int, cursors: Int64, data: Bytes) -> None:
         from spanproof.kernels.encode import place_children, put_headers
 
         if self._parents.size:
@@ -199,7 +196,7 @@ class Children:
             self._message.write(places, data)
 
 
-def packed_varints(values: npt.NDArray[Any]) -> tuple[Longs, Bytes]:
+def packed_varints(values: npt.NDArray[Any]) -> tuple[Int64, Bytes]:
     """(where each value's varint begins, and the last one's end; the varints back to back)."""
     from spanproof.kernels.encode import add_varint_sizes, put_varints
 

@@ -11,13 +11,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.source import allowance, unzstd
-
-Bytes = npt.NDArray[np.uint8]
 
 SINGLE, VARINT, BE32, BE32_ZSTD = (
     "otlp-protobuf",

@@ -13,10 +13,10 @@ from collections.abc import Callable
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from spanproof.arrays import Int64
 from spanproof.formats.otlp import json_texts as json_values
 from spanproof.formats.otlp.protobuf_writer import PRESENT_WITH
 from spanproof.formats.otlp.residue import Residue
@@ -152,7 +152,7 @@ class Columns:
         some = np.diff(edges) > 0
         return pc.coalesce(bodies.take(pa.array(edges[1:] - begin - 1, mask=~some)), NOTHING)
 
-    def _edges(self, batch: str, first: int, last: int) -> npt.NDArray[np.int64]:
+    def _edges(self, batch: str, first: int, last: int) -> Int64:
         """Where the children of each row begin, and where the last one's end."""
         parents = self._table.numbers(batch, self._signal.parents[batch][0])
         return np.searchsorted(parents, np.arange(first, last + 1)).astype(np.int64)
@@ -286,7 +286,7 @@ def _objects(fields: list[pa.Array], n: int, end: bytes = b"}") -> pa.Array:
     return pc.binary_join_element_wise(texts, pa.scalar(end, TEXT), NOTHING)
 
 
-def _list(name: bytes, texts: pa.Array, edges: npt.NDArray[np.int64]) -> pa.Array:
+def _list(name: bytes, texts: pa.Array, edges: Int64) -> pa.Array:
     """A repeated field: the texts from each edge to the next; nothing where there are none."""
     lists = pa.LargeListArray.from_arrays(pa.array(edges - edges[0]), texts)
     some = pa.array(np.diff(edges) > 0)

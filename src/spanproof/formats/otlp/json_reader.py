@@ -20,8 +20,8 @@ from functools import cache
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.errors import LimitError, NotATraceError, TraceError
 from spanproof.formats.otlp.wire import Wire
 from spanproof.table.schema import snake_case
@@ -107,9 +107,9 @@ KEEP_GOING: Final = "--keep-going checks the readable rest and lists what it lef
 class Tables(NamedTuple):
     """The vocabulary as the kernel reads it, and the names again for messages."""
 
-    names: npt.NDArray[np.uint8]
-    rows: npt.NDArray[np.int32]
-    tables: npt.NDArray[np.int32]
+    names: Bytes
+    rows: Int32
+    tables: Int32
     words: tuple[str, ...]  # the name of row i
     fields: tuple[Field | None, ...]  # of row i
 
@@ -227,7 +227,7 @@ def _arrays(listed: list[tuple[int, str, Field | None, list[int]]]) -> Tables:
     )
 
 
-def _find_byte(data: npt.NDArray[np.uint8], byte: int, start: int) -> int:
+def _find_byte(data: Bytes, byte: int, start: int) -> int:
     """The offset of the first such byte from start on, or the data's size."""
     step = 1 << 16
     for at in range(start, data.size, step):
@@ -237,7 +237,7 @@ def _find_byte(data: npt.NDArray[np.uint8], byte: int, start: int) -> int:
     return data.size
 
 
-def is_lines(data: npt.NDArray[np.uint8]) -> bool:
+def is_lines(data: Bytes) -> bool:
     """Whether the text is JSON lines rather than one document, judged by its content.
 
     It is where the first line is a whole object and anything follows on a later one. A
@@ -257,7 +257,7 @@ def is_lines(data: npt.NDArray[np.uint8]) -> bool:
     return _is_value(data[second:end]) and not _is_value(data)
 
 
-def _content(data: npt.NDArray[np.uint8], start: int) -> int:
+def _content(data: Bytes, start: int) -> int:
     """The offset of the first byte from start on that is not JSON's white space."""
     step = 1 << 12
     for at in range(start, data.size, step):
@@ -267,7 +267,7 @@ def _content(data: npt.NDArray[np.uint8], start: int) -> int:
     return data.size
 
 
-def _is_value(text: npt.NDArray[np.uint8]) -> bool:
+def _is_value(text: Bytes) -> bool:
     from spanproof.kernels import json_otlp as k
 
     return _Reader(text, k.SCAN).run() == k.DONE
@@ -276,7 +276,7 @@ def _is_value(text: npt.NDArray[np.uint8]) -> bool:
 class _Reader:
     """One pass of the kernel over a text, stopped and resumed at each error."""
 
-    def __init__(self, data: npt.NDArray[np.uint8], mode: int, signal: str = "traces") -> None:
+    def __init__(self, data: Bytes, mode: int, signal: str = "traces") -> None:
         from spanproof.kernels import json_otlp as k
 
         self.k, self.data, self.mode = k, data, mode
@@ -314,7 +314,7 @@ class _Reader:
                 return code
             self.ends = np.concatenate([self.ends, np.empty(3 * self.ends.size, np.int64)])
 
-    def frames(self) -> npt.NDArray[np.int64]:
+    def frames(self) -> Int64:
         """The open frames, outermost first; a view of the stack."""
         depth = int(self.state[self.k.S_DEPTH])
         return self.stack.reshape(-1, self.k.F_WIDTH)[:depth]
@@ -559,7 +559,7 @@ _RANGES: Final = {
 
 
 def to_wire(
-    data: npt.NDArray[np.uint8],
+    data: Bytes,
     signal: str = "traces",
     *,
     lines: bool,

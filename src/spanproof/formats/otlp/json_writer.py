@@ -16,9 +16,9 @@ from functools import partial
 from typing import BinaryIO, Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int64
 from spanproof.formats.otlp.json_columns import Columns
 from spanproof.formats.otlp.protobuf_writer import Messages, check_size
 from spanproof.formats.otlp.residue import slices
@@ -132,7 +132,7 @@ class _Document:
 class _Texts:
     """The texts of rows that are asked for in ascending order, made a chunk at a time."""
 
-    def __init__(self, spelt: Callable[[int, int], pa.Array], sizes: npt.NDArray[np.int64]) -> None:
+    def __init__(self, spelt: Callable[[int, int], pa.Array], sizes: Int64) -> None:
         check_size(int(sizes.max(initial=0)))
         self._spelt = spelt
         self._ends = np.cumsum(sizes + 64)
@@ -165,6 +165,6 @@ class _Texts:
         self._data = memoryview(data or b"")
 
 
-def _url_sizes(table: Batches, batch: str) -> npt.NDArray[np.int64]:
+def _url_sizes(table: Batches, batch: str) -> Int64:
     codes, dictionary = table.codes(batch, "schema_url")
     return slices(dictionary).lengths[codes]

@@ -13,9 +13,9 @@ from functools import cache
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64
 from spanproof.table.schema import TRACES, Signal
 from spanproof.vocabulary.metrics import DATA
 from spanproof.vocabulary.otlp import WIRE_TYPE, Field, Message, Type, ValueType
@@ -52,13 +52,13 @@ class Layout:
 
     signal: Signal
     columns: dict[str, tuple[str, ...]]
-    fields: npt.NDArray[np.int32]
-    tables: npt.NDArray[np.int32]
-    parents: npt.NDArray[np.int32]
+    fields: Int32
+    tables: Int32
+    parents: Int32
     slots: dict[tuple[str, str], int]
     n_slots: int
 
-    def places(self, rows: dict[str, int]) -> tuple[npt.NDArray[np.int64], int, int]:
+    def places(self, rows: dict[str, int]) -> tuple[Int64, int, int]:
         """(each slot's first cell, cells of 32 bits, cells of 64) for that many rows a table."""
         bases = np.zeros(self.n_slots, np.int64)
         sizes, slot = [0, 0], 0

@@ -13,22 +13,20 @@ from dataclasses import replace
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.errors import TraceError
 from spanproof.formats.otlp.wire import Wire, block
 from spanproof.table.values import pieces
 from spanproof.vocabulary.otlp import WireType
-
-Longs = npt.NDArray[np.int64]
 
 _MEMBERS: Final = {"metrics": (5, 7, 9, 10, 11), "logs": (5,)}
 _PATH: Final = (1, 2, 2)  # fields that lead from a request to its records
 
 
 def joined(
-    wire: Wire, starts: Longs, ends: Longs, message: int, position: int, signal: str
-) -> tuple[Wire, Longs, Longs]:
+    wire: Wire, starts: Int64, ends: Int64, message: int, position: int, signal: str
+) -> tuple[Wire, Int64, Int64]:
     """The messages from a position on, every record's parts joined; those before it are gone.
 
     What is broken stays as it is. Places within the new bytes are not those in the file.

@@ -10,8 +10,8 @@ from collections import Counter
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.otlp.columns import Columns, Stretch
 from spanproof.formats.otlp.layout import Layout, layout
@@ -53,9 +53,7 @@ class _Scratch:
         self.cells = np.zeros(0, np.int32)
         self.wide = np.zeros(0, np.int64)
 
-    def zeroed(
-        self, n_cells: int, n_wide: int
-    ) -> tuple[npt.NDArray[np.int32], npt.NDArray[np.int64]]:
+    def zeroed(self, n_cells: int, n_wide: int) -> tuple[Int32, Int64]:
         if self.cells.size < n_cells:
             self.cells = np.zeros(n_cells + n_cells // 4, np.int32)
         else:
@@ -145,7 +143,7 @@ def collect(
     return columns
 
 
-def stretch_notes(counts: npt.NDArray[np.int64]) -> Counter[str]:
+def stretch_notes(counts: Int64) -> Counter[str]:
     """What the kernel counted beside rows."""
     from spanproof.kernels import otlp_protobuf as k
 
@@ -156,13 +154,13 @@ def stretch_notes(counts: npt.NDArray[np.int64]) -> Counter[str]:
 def _stretch(
     wire: Wire,
     plan: Layout,
-    starts: npt.NDArray[np.int64],
-    ends: npt.NDArray[np.int64],
+    starts: Int64,
+    ends: Int64,
     message: int,
     position: int,
     scratch: _Scratch,
     room: int,
-) -> tuple[Stretch, tuple[int, int, npt.NDArray[np.int64]]]:
+) -> tuple[Stretch, tuple[int, int, Int64]]:
     """The columns of the next stretch, and (message, position, counts) after it."""
     from spanproof.kernels import otlp_protobuf as k
 
@@ -176,7 +174,7 @@ def _stretch(
 
     bases = np.zeros(plan.n_slots, np.int64)
 
-    def scan(fill: bool, into: npt.NDArray[np.int64]) -> None:
+    def scan(fill: bool, into: Int64) -> None:
         at = k.scan(
             data, starts, ends, cursor, STRETCH_BYTES, wire.ours, fill, plan.fields,
             plan.tables, plan.parents, bases, into, cells, wide, ser, stack, status,
@@ -201,20 +199,20 @@ def _stretch(
     return stretch, (message + int(cursor[2]), position + int(cursor[3]), counts)
 
 
-def _passed(ends: npt.NDArray[np.int64], cursor: npt.NDArray[np.int64]) -> int:
+def _passed(ends: Int64, cursor: Int64) -> int:
     """How many bytes the cursor has passed; positions count from where it began."""
     last = int(cursor[2])
     return int(cursor[3]) if last < ends.size else int(ends[-1])
 
 
 def _without(
-    data: npt.NDArray[np.uint8],
-    starts: npt.NDArray[np.int64],
-    ends: npt.NDArray[np.int64],
+    data: Bytes,
+    starts: Int64,
+    ends: Int64,
     message: int,
     position: int,
     offset: int,
-) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], tuple[int, int]]:
+) -> tuple[Int64, Int64, tuple[int, int]]:
     """The messages without the top-level field that holds `offset`, and what is gone.
 
     Where the field's end is not known, the rest of its message goes with it.
@@ -233,7 +231,7 @@ def _without(
     return starts, ends, (at, after)
 
 
-def _field_end(data: npt.NDArray[np.uint8], at: int, end: int) -> int:
+def _field_end(data: Bytes, at: int, end: int) -> int:
     """Where the length-delimited field at `at` ends; `end` if that cannot be told."""
     numbers = []
     for _ in range(2):

@@ -17,6 +17,7 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Bytes, Mask
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.otlp.fields import (
     Children,
@@ -38,9 +39,6 @@ from spanproof.vocabulary.metrics import DATA
 from spanproof.vocabulary.otlp import FIELDS, WIRE_TYPE, Type, ValueType
 from spanproof.vocabulary.otlp import Field as Row
 from spanproof.vocabulary.otlp import Message as Kind
-
-Bytes = npt.NDArray[np.uint8]
-Longs = npt.NDArray[np.int64]
 
 SIZE_MAX: Final = 2**31 - 1
 """Bytes of one protobuf message; the official parsers take no more."""
@@ -274,7 +272,7 @@ def _any_values(table: Batches, batch: str) -> Message:
     if (kept.lengths >= 0).any():
         types = np.where(kept.lengths >= 0, np.uint8(ValueType.EMPTY), types)
 
-    def words(column: str, of: ValueType) -> tuple[npt.NDArray[Any], npt.NDArray[np.bool_]]:
+    def words(column: str, of: ValueType) -> tuple[npt.NDArray[Any], Mask]:
         mask = types == of
         if not mask.any():
             return np.zeros(0, np.int64), mask
@@ -301,7 +299,7 @@ def _any_values(table: Batches, batch: str) -> Message:
     return Message(rows.num_rows, [*tagged, (0, Run(kept))])
 
 
-def _strings(table: Batches, batch: str, present: npt.NDArray[np.bool_]) -> Texts:
+def _strings(table: Batches, batch: str, present: Mask) -> Texts:
     """The string of each attribute that is one; a null there is an empty one."""
     codes, dictionary = table.codes(batch, "str")
     starts, lengths, source = slices(dictionary)

@@ -13,13 +13,10 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Bytes, Int64, Mask
 from spanproof.table.batches import Batches
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.otlp import WIRE_TYPE, Message, Type
-
-Bytes = npt.NDArray[np.uint8]
-Longs = npt.NDArray[np.int64]
-Mask = npt.NDArray[np.bool_]
 
 
 def n_unknown_fields(table: Batches) -> int:
@@ -37,8 +34,8 @@ def n_unknown_fields(table: Batches) -> int:
 class Slices(NamedTuple):
     """Row i's bytes: `data[starts[i]:starts[i] + lengths[i]]`; a negative length: none."""
 
-    starts: Longs
-    lengths: Longs
+    starts: Int64
+    lengths: Int64
     data: Bytes
 
 

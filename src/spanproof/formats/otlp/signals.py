@@ -14,7 +14,8 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.formats.otlp.frames import Bytes, fields
+from spanproof.arrays import Bytes
+from spanproof.formats.otlp.frames import fields
 from spanproof.formats.otlp.wire import Wire
 
 SIGNALS: Final = ("traces", "metrics", "logs")

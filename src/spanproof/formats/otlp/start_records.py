@@ -15,13 +15,13 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Bytes
 from spanproof.errors import TraceError
-from spanproof.formats.otlp.frames import Bytes
 from spanproof.formats.otlp.protobuf_reader import decode
-from spanproof.formats.otlp.wire import Wire, block, number, varint
+from spanproof.formats.otlp.wire import Wire, block, number
 from spanproof.table import Table, views
 from spanproof.table.logs import Logs
-from spanproof.table.values import fields
+from spanproof.table.values import fields, varint
 from spanproof.vocabulary.concurrency import (
     SPAN_START,
     SPAN_START_KIND,

@@ -12,9 +12,10 @@ from collections import Counter
 from dataclasses import dataclass, field
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int64
 from spanproof.errors import TraceError
+from spanproof.table.values import varint
 
 
 @dataclass(slots=True, kw_only=True)
@@ -27,11 +28,11 @@ class Wire:
     wrote the bytes itself, so that `DIALECT_FIELD` means what it says.
     """
 
-    data: npt.NDArray[np.uint8]
-    starts: npt.NDArray[np.int64]
-    ends: npt.NDArray[np.int64]
+    data: Bytes
+    starts: Int64
+    ends: Int64
     ours: bool = False
-    numbers: npt.NDArray[np.int64] | None = None
+    numbers: Int64 | None = None
     notes: Counter[str] = field(default_factory=Counter)
     signals: Counter[str] = field(default_factory=Counter)
     left_out: list[TraceError] = field(default_factory=list)
@@ -56,22 +57,6 @@ class Wire:
             notes=notes if notes is not None else Counter(),
             left_out=left_out if left_out is not None else [],
         )
-
-
-_ONE_BYTE = [bytes((n,)) for n in range(0x80)]  # most tags, and most lengths
-
-
-def varint(number: int) -> bytes:
-    """A number of up to 64 bits; a negative one takes ten bytes, as protobuf has it."""
-    if 0 <= number < 0x80:
-        return _ONE_BYTE[number]
-    number &= 2**64 - 1
-    written = bytearray()
-    while number > 0x7F:
-        written.append(number & 0x7F | 0x80)
-        number >>= 7
-    written.append(number)
-    return bytes(written)
 
 
 def number(field: int, value: int) -> bytes:

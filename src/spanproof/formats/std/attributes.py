@@ -6,20 +6,18 @@ Decides how names, places and words share one list of texts. Refuses to know wha
 from __future__ import annotations
 
 import re
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Numbers
 from spanproof.execution.events import Execution, Operand
 from spanproof.execution.numbering import joined
 from spanproof.formats.std.counts import NONE
 from spanproof.table.building import batch
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.otlp import ValueType
-
-Rows = npt.NDArray[Any]
 
 _PLACE: Final = re.compile(r"(?:(.+):)?(0|[1-9][0-9]{0,17})", re.DOTALL)
 _OPERANDS: Final = (Operand.THREAD, Operand.VARIABLE, Operand.LOCK, Operand.SIGNAL)
@@ -31,7 +29,7 @@ _WORDS: Final = (
 class Text(NamedTuple):
     """Texts, by their numbers in `Texts`; −1 for none."""
 
-    codes: Rows
+    codes: Numbers
 
 
 class Texts:
@@ -55,7 +53,7 @@ class Texts:
         self.line = np.array([int(found[2]) if found else NONE for found in split], np.int64)
         self._words = dict(zip(_WORDS, words.tolist(), strict=True))
 
-    def of(self, operand: Operand, rows: Rows) -> Text:
+    def of(self, operand: Operand, rows: Numbers) -> Text:
         """The names in these rows."""
         return Text(np.append(self._of[operand], NONE)[rows])
 
@@ -69,9 +67,9 @@ class Attributes:
 
     def __init__(self, texts: Texts) -> None:
         self._texts = texts
-        self._parts: list[tuple[str, ValueType, Rows, Rows]] = []
+        self._parts: list[tuple[str, ValueType, Numbers, Numbers]] = []
 
-    def add(self, key: str, owner: Rows, value: Rows | Text | str) -> None:
+    def add(self, key: str, owner: Numbers, value: Numbers | Text | str) -> None:
         """One for each owner, none where a number is below 0; a `str` is one for all."""
         kind = ValueType.STR
         if isinstance(value, str):
@@ -85,7 +83,7 @@ class Attributes:
             (key, kind, owner[there].astype(np.int32), value[there].astype(np.int64))
         )
 
-    def add_places(self, owner: Rows, asked: Rows, had: Rows) -> None:
+    def add_places(self, owner: Numbers, asked: Numbers, had: Numbers) -> None:
         """Rows of `places`: where it was done, and where it was asked for if that is elsewhere."""
         texts = self._texts
         self.add(names.CODE_PATH, owner, Text(np.append(texts.path, NONE)[had]))

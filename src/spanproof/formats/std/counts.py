@@ -5,16 +5,14 @@ Decides which request an event ends, and the how-manieth it is. Refuses to know 
 
 from __future__ import annotations
 
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Numbers
 from spanproof.errors import TraceError
 from spanproof.execution.events import Execution, Op
 from spanproof.execution.numbering import dense
-
-Rows = npt.NDArray[Any]
 
 NONE: Final = -1
 LEADS_TO: Final = {
@@ -42,12 +40,12 @@ class Counts(NamedTuple):
     held     int64  of a release: the event in which its thread had acquired
     """
 
-    asked: Rows
-    pending: Rows
-    seq: Rows
-    turn: Rows
-    follows: Rows
-    held: Rows
+    asked: Numbers
+    pending: Numbers
+    seq: Numbers
+    turn: Numbers
+    follows: Numbers
+    held: Numbers
 
 
 def counted(x: Execution) -> Counts:
@@ -71,7 +69,7 @@ def counted(x: Execution) -> Counts:
     return Counts(asked, pending, seq, turn, follows, held)
 
 
-def nth(group: Rows) -> Rows:
+def nth(group: Numbers) -> Numbers:
     """int64[n]: the how-manieth of its group each entry is, from 1."""
     order = np.argsort(group, kind="stable")
     begins = np.flatnonzero(np.append(True, np.diff(group[order]) != 0)[: order.size])
@@ -81,7 +79,7 @@ def nth(group: Rows) -> Rows:
     return number
 
 
-def _requests(x: Execution) -> tuple[Rows, Rows]:
+def _requests(x: Execution) -> tuple[Numbers, Numbers]:
     """A request ends with the next event of its thread, if that has or gives up what it asked."""
     order = np.argsort(x.thread, kind="stable")
     first, then = order[:-1], order[1:]
@@ -104,7 +102,7 @@ def _requests(x: Execution) -> tuple[Rows, Rows]:
     return asked, pending
 
 
-def _sections(x: Execution, turn: Rows) -> Rows:
+def _sections(x: Execution, turn: Numbers) -> Numbers:
     """Number acquisitions by lock; a release ends the last one that was not yet released."""
     rows = np.flatnonzero(np.isin(x.op, _ACQUIRES + _RELEASES))
     op = x.op[rows]

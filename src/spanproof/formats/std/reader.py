@@ -14,9 +14,9 @@ from secrets import randbits
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.errors import LimitError, TraceError
 from spanproof.execution import Execution, Op
 from spanproof.execution.events import OPERAND, Operand
@@ -34,8 +34,6 @@ _SHAPE: Final = (
     + ", ".join(SPELLED.values())
 )
 _EVENTS_MAX: Final = 2**31 - 2
-Bytes = npt.NDArray[np.uint8]
-Ints = npt.NDArray[np.int32]
 
 
 def execution_of(text: str | bytes | Bytes, *, complete: bool = False) -> Execution:
@@ -77,7 +75,7 @@ def execution_of(text: str | bytes | Bytes, *, complete: bool = False) -> Execut
     return execution
 
 
-def _scanned(data: Bytes, n: int) -> tuple[npt.NDArray[np.uint8], Ints, dict[int, pa.StringArray]]:
+def _scanned(data: Bytes, n: int) -> tuple[Bytes, Int32, dict[int, pa.StringArray]]:
     """Operations, four rows of numbers, and the names they count in."""
     from spanproof.kernels import std_text as k
 
@@ -104,7 +102,7 @@ def _scanned(data: Bytes, n: int) -> tuple[npt.NDArray[np.uint8], Ints, dict[int
     )
 
 
-def _names(data: Bytes, told: npt.NDArray[np.int64], kind: int) -> pa.StringArray:
+def _names(data: Bytes, told: Int64, kind: int) -> pa.StringArray:
     """Names in the order of their numbers; threads with their T."""
     from spanproof.kernels import std_text as k
 
@@ -126,7 +124,7 @@ def _names(data: Bytes, told: npt.NDArray[np.int64], kind: int) -> pa.StringArra
     return pa.array(["T" + name for name in names.to_pylist()]) if kind == Operand.THREAD else names
 
 
-def _notified(op: Any, thread: Ints, signal: Ints, token: Ints, n_before: int) -> int:
+def _notified(op: Any, thread: Int32, signal: Int32, token: Int32, n_before: int) -> int:
     """Give each notification a token, and each wake that of the one it followed; how many."""
     from spanproof.kernels.sections import notifications
 

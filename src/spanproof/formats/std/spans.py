@@ -10,12 +10,12 @@ Refuses to know text, and what is right. Source: docs/reference/semantic-convent
 from __future__ import annotations
 
 from hashlib import blake2b
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Mask, Numbers
 from spanproof.execution.events import Execution, Op, Operand
 from spanproof.formats.std.attributes import Attributes, Text, Texts
 from spanproof.formats.std.counts import LEADS_TO, NONE, counted
@@ -23,8 +23,6 @@ from spanproof.table import Table
 from spanproof.table.building import batch
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.otlp import SpanKind
-
-Rows = npt.NDArray[Any]
 
 _STEP_NS: Final = 1000
 _NAMES: Final = {  # what was done, or is waited for: the span or event that tells it
@@ -84,7 +82,7 @@ class _Writer:
         self.row[self.points] = np.arange(self.points.size)
         self.of_spans, self.of_points = Attributes(self.texts), Attributes(self.texts)
 
-    def _did(self, *told_by: str) -> npt.NDArray[np.bool_]:
+    def _did(self, *told_by: str) -> Mask:
         return np.isin(self.what, [op for op, name in _NAMES.items() if name in told_by])
 
     def table(self) -> Table:
@@ -141,7 +139,7 @@ class _Writer:
             ),
         )
 
-    def _lives(self) -> tuple[Rows, Rows]:
+    def _lives(self) -> tuple[Numbers, Numbers]:
         """(the event that first forked each thread, the one that ended it), −1 for none."""
         found = []
         for op, of in ((Op.FORK, self.x.object), (Op.END, self.x.thread)):
@@ -151,7 +149,7 @@ class _Writer:
             found.append(event)
         return found[0], found[1]
 
-    def _first_seen(self) -> Rows:
+    def _first_seen(self) -> Numbers:
         """The time of each thread's first event; 1 for a thread that has none."""
         time = np.ones(len(self.x.threads), np.int64)
         time[self.x.thread[::-1]] = self.time[::-1]
@@ -179,7 +177,7 @@ class _Writer:
         last = np.where(ended >= 0, ended, forked)[known]
         self.of_spans.add_places(known, x.place[first], x.place[last])
 
-    def _tell_forks(self, owner: Rows, forks: Rows) -> None:
+    def _tell_forks(self, owner: Numbers, forks: Numbers) -> None:
         parent = self.texts.of(Operand.THREAD, self.x.thread[forks])
         self.of_spans.add(names.TASK_PARENT, owner, parent)
         self.of_spans.add(names.TASK_PARENT_SEQ, owner, self.counts.seq[forks])
@@ -236,7 +234,7 @@ class _Writer:
         add(names.MEMORY_SEQ, owner, self.counts.turn[rows])
 
 
-def _ids(rows: Rows, prefix: bytes = b"") -> pa.Array:
+def _ids(rows: Numbers, prefix: bytes = b"") -> pa.Array:
     """The id of each span row, counted from 1; none for −1. With a prefix, that is the id."""
     if prefix:
         data = np.tile(np.frombuffer(prefix, np.uint8), (rows.size, 1))
@@ -247,7 +245,7 @@ def _ids(rows: Rows, prefix: bytes = b"") -> pa.Array:
     return pa.Array.from_buffers(kind, rows.size, [bitmap, pa.py_buffer(data)])
 
 
-def _named(ops: Rows) -> pa.DictionaryArray:
+def _named(ops: Numbers) -> pa.DictionaryArray:
     distinct = list(dict.fromkeys(_NAMES.values()))
     of_op = np.zeros(len(Op), np.int32)
     of_op[list(_NAMES)] = [distinct.index(name) for name in _NAMES.values()]

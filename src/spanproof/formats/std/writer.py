@@ -13,10 +13,10 @@ from typing import Any, Final
 from urllib.parse import quote
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from spanproof.arrays import Int64
 from spanproof.errors import UsageError
 from spanproof.execution import Execution, Op
 from spanproof.execution.events import OPERAND, Operand
@@ -27,7 +27,6 @@ _OF_THREAD: Final = re.compile(r"[|\n]|^[ \t\r]|[ \t\r]$|^$")
 _OF_OPERAND: Final = re.compile(r"[,)\n]|^[ \t\r]|[ \t\r]$|^$")
 _OF_PLACE: Final = re.compile(r"\n|^[ \t\r]|[ \t\r]$|^$")
 _EVENTS: Final = 2**20  # written at a time
-Indices = npt.NDArray[np.int64]
 
 
 def to_text(execution: Execution) -> bytes:
@@ -71,7 +70,7 @@ def _pieces(execution: Execution) -> Iterator[bytes]:
         yield lines.buffers()[2].to_pybytes()
 
 
-def _second(execution: Execution, locks: list[str]) -> tuple[Indices, list[str]]:
+def _second(execution: Execution, locks: list[str]) -> tuple[Int64, list[str]]:
     """(a row of the second operands for each event, these): locks of waits, numbers of signals."""
     op, token = execution.op, execution.token.astype(np.int64)
     waits = np.flatnonzero((op == Op.WAIT) | (op == Op.WAKE))

@@ -10,19 +10,17 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.execution.numbering import dense, distinct
 from spanproof.execution.records import Records
-from spanproof.history.operations import NIL, NOTHING, Codes, History, Outcome, Rows
+from spanproof.history.operations import NIL, NOTHING, History, Outcome
 from spanproof.history.recorded.answer import Recorded, left
 from spanproof.history.recorded.cells import Pool
 from spanproof.table.identity import Identity
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.attributes import THREAD_ID
-
-Mask = npt.NDArray[np.bool_]
 
 NAME: Final = "shared variables"
 NO_VALUE: Final = "accesses that do not tell a value"
@@ -63,10 +61,10 @@ def accesses(identity: Identity) -> Recorded | None:
 class _Names:
     """What records call tasks and variables, with their process where there are several."""
 
-    def __init__(self, records: Records, rows: Rows) -> None:
+    def __init__(self, records: Records, rows: Int64) -> None:
         self.records, self.rows = records, rows
 
-    def of(self, numbers: Rows, order: Rows, *keys: str) -> tuple[Codes, pa.StringArray]:
+    def of(self, numbers: Int64, order: Int64, *keys: str) -> tuple[Int32, pa.StringArray]:
         """(the numbers made dense, a name each)."""
         known, place = distinct(numbers)
         first = np.zeros(known.size, np.int64)
@@ -82,7 +80,7 @@ class _Names:
 
 
 def _history(
-    texts: _Names, order: Rows, task: Rows, where: Rows, value: Codes, reads: Mask, turn: Rows
+    texts: _Names, order: Int64, task: Int64, where: Int64, value: Int32, reads: Mask, turn: Int64
 ) -> History:
     records, n = texts.records, order.size
     time = records.start[texts.rows[order]]

@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import History, Rows
+from spanproof.arrays import Int64, Integers
+from spanproof.history.operations import History
 from spanproof.history.transactions import Transactions
 
 _KEPT: Final = 1000
@@ -21,7 +21,7 @@ class Left(NamedTuple):
     rows: tuple[int, ...]
 
 
-def left(rules: dict[str, npt.NDArray[np.integer]]) -> dict[str, Left]:
+def left(rules: dict[str, Integers]) -> dict[str, Left]:
     """Of each rule that left anything out; `rules` has its spans."""
     return {
         rule: Left(rows.size, tuple(rows[:_KEPT].tolist()))
@@ -50,7 +50,7 @@ class Recorded:
     left_out: dict[str, Left]
     notes: dict[str, int] = field(default_factory=dict)
     lacking: tuple[str, ...] = ()
-    overlaps: Rows = field(default_factory=lambda: np.zeros((0, 2), np.int64))
+    overlaps: Int64 = field(default_factory=lambda: np.zeros((0, 2), np.int64))
     level: str = ""
     clock: str = "order"
     widen_ns: int = 0

@@ -9,12 +9,12 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import Codes, Outcome, Rows
+from spanproof.arrays import Bytes, Int32, Int64, Integers, Mask
+from spanproof.history.operations import Outcome
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import OUTERMOST, SELF, Mapping, source
-from spanproof.history.recorded.places import Mask, Places
+from spanproof.history.recorded.places import Places
 from spanproof.vocabulary.otlp import SpanKind
 
 _RESENT: Final = (source("attr:http.request.resend_count"), source("attr:http.resend_count"))
@@ -31,20 +31,20 @@ class Calls(NamedTuple):
     again   int64[…]  tries before the last that may have had an effect of their own
     """
 
-    first: Rows
-    last: Rows
-    speaks: Rows
-    begin: Rows
-    end: Rows
-    again: Rows
+    first: Int64
+    last: Int64
+    speaks: Int64
+    begin: Int64
+    end: Int64
+    again: Int64
 
 
 def calls(
     places: Places,
     mapping: Mapping,
     candidates: Mask,
-    alike: npt.NDArray[np.integer],
-    outcome: npt.NDArray[np.uint8],
+    alike: Integers,
+    outcome: Bytes,
 ) -> Calls:
     """The calls by their first candidate. `alike`: the same number for the same function and key.
 
@@ -88,9 +88,7 @@ def calls(
     )
 
 
-def named_by_another(
-    places: Places, nameless: Mask, named: Mask, f: npt.NDArray[np.integer]
-) -> Mask:
+def named_by_another(places: Places, nameless: Mask, named: Mask, f: Integers) -> Mask:
     """bool[spans]: candidates without a key that are a part of a call which has one, or around it:
     two libraries tell of one call, and one of them knows more."""
     found = np.zeros(len(places), np.bool_)
@@ -102,7 +100,7 @@ def named_by_another(
     return found
 
 
-def _above(places: Places, candidates: Mask) -> Codes:
+def _above(places: Places, candidates: Mask) -> Int32:
     """int32[n]: the nearest candidate above each span on its side of the call, or −1.
 
     Above a server or a consumer something else was asked for. Circles of parents lead nowhere.
@@ -119,7 +117,7 @@ def _above(places: Places, candidates: Mask) -> Codes:
     return np.where(good & ~serves & (found != np.arange(n)), found, -1).astype(np.int32)
 
 
-def _followed(follow: Rows) -> Rows:
+def _followed(follow: Int64) -> Int64:
     """Where each row ends up, by doubling the steps; O(n log n), also where it is a circle."""
     for _ in range(int(follow.size).bit_length() + 1):
         further = follow[follow]
@@ -129,9 +127,7 @@ def _followed(follow: Rows) -> Rows:
     return follow
 
 
-def _resent(
-    places: Places, rows: Rows, alike: npt.NDArray[np.integer], start: Rows
-) -> tuple[Rows, Rows]:
+def _resent(places: Places, rows: Int64, alike: Integers, start: Int64) -> tuple[Int64, Int64]:
     """(tries that say they are not the first, the try before each): siblings, by start."""
     pool, none = Pool("exact"), rows[:0]
     told = places.first(_RESENT, pool)
@@ -146,7 +142,7 @@ def _resent(
     return order[at], order[at - 1]
 
 
-def _joined(root: Rows, tries: Rows, before: Rows) -> None:
+def _joined(root: Int64, tries: Int64, before: Int64) -> None:
     """Tries belong to the call of the one before; changes `root`. They come by start."""
     for row, previous in zip(tries.tolist(), before.tolist(), strict=True):
         if root[row] == row:

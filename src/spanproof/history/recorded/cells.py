@@ -14,9 +14,10 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.execution.numbering import distinct
 from spanproof.history.building import Coder
-from spanproof.history.operations import FALSE, NIL, NOTHING, TRUE, Codes, Rows
+from spanproof.history.operations import FALSE, NIL, NOTHING, TRUE
 
 ABSENT, NULL, NO, YES, INTEGER, OTHER = range(6)
 EXACT, NUMBERS, TEXTS = "exact", "numbers", "texts"
@@ -30,8 +31,8 @@ class Cells(NamedTuple):
     number  int64[n]  the integer, or the place among the other values of the `Pool`
     """
 
-    kind: npt.NDArray[np.uint8]
-    number: Rows
+    kind: Bytes
+    number: Int64
 
     @classmethod
     def nothing(cls, n: int) -> Cells:
@@ -39,7 +40,7 @@ class Cells(NamedTuple):
         return cls(np.zeros(n, np.uint8), np.zeros(n, np.int64))
 
     @property
-    def there(self) -> npt.NDArray[np.bool_]:
+    def there(self) -> Mask:
         """bool[n]: where there is a value, be it null."""
         return self.kind != ABSENT
 
@@ -87,7 +88,7 @@ class Pool:
                 found.kind[i], found.number[i] = self._cell(value)
         return found
 
-    def integers(self, numbers: Rows) -> Cells:
+    def integers(self, numbers: Int64) -> Cells:
         """Integers as cells."""
         if self.how != TEXTS:
             return Cells(np.full(numbers.size, INTEGER, np.uint8), numbers.astype(np.int64))
@@ -107,7 +108,7 @@ class Pool:
             return INTEGER, value
         return OTHER, self._coder.code(value)
 
-    def distinct(self, cells: Cells) -> tuple[Codes, list[Any]]:
+    def distinct(self, cells: Cells) -> tuple[Int32, list[Any]]:
         """(place of each among the different values, −1 for none; those values). O(n log n)."""
         codes, values = np.full(cells.kind.size, -1, np.int32), list[Any]()
         for kind, value in ((NULL, None), (NO, False), (YES, True)):
@@ -122,7 +123,7 @@ class Pool:
             values += told if kind == INTEGER else [self.others[number] for number in told]
         return codes, values
 
-    def coded(self, *columns: Cells) -> tuple[list[Codes], npt.NDArray[Any]]:
+    def coded(self, *columns: Cells) -> tuple[list[Int32], npt.NDArray[Any]]:
         """The columns as a history has them, and its `values`. O(n log n)."""
         kind = np.concatenate([cells.kind for cells in columns])
         number = np.concatenate([cells.number for cells in columns])

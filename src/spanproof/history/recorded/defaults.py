@@ -14,10 +14,11 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Mask
 from spanproof.errors import TraceError
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import SELF, Condition, Mapping, Part, Source, source
-from spanproof.history.recorded.places import Mask, Places
+from spanproof.history.recorded.places import Places
 from spanproof.vocabulary import operations as names
 from spanproof.vocabulary.consistency import OBJECTS
 

@@ -9,12 +9,12 @@ from __future__ import annotations
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import Outcome, Rows
+from spanproof.arrays import Bytes, Int64, Mask
+from spanproof.history.operations import Outcome
 from spanproof.history.recorded.mapping import Grouping, Mapping
 from spanproof.history.recorded.outcomes import ends
-from spanproof.history.recorded.places import Mask, Places
+from spanproof.history.recorded.places import Places
 from spanproof.history.recorded.requests import Asked
 from spanproof.history.recorded.selection import asking
 
@@ -31,11 +31,11 @@ class Groups(NamedTuple):
     outcome  uint8[t]  `Outcome`
     """
 
-    of: Rows
-    row: Rows
-    begin: Rows
-    end: Rows
-    outcome: npt.NDArray[np.uint8]
+    of: Int64
+    row: Int64
+    begin: Int64
+    end: Int64
+    outcome: Bytes
 
 
 def groups(places: Places, mapping: Mapping, asked: Asked) -> Groups:
@@ -80,9 +80,7 @@ def groups(places: Places, mapping: Mapping, asked: Asked) -> Groups:
     return _with_operations(found)
 
 
-def _between(
-    places: Places, row: Rows, begin: Rows, kind: npt.NDArray[np.uint8]
-) -> tuple[Rows, Mask]:
+def _between(places: Places, row: Int64, begin: Int64, kind: Bytes) -> tuple[Int64, Mask]:
     """(the place of the BEGIN before each, whether it is still open): siblings, by start."""
     parent = places.identity.parent[row]
     order = np.lexsort((row, kind != BEGIN, begin, parent))

@@ -7,9 +7,10 @@ from typing import Final
 import numpy as np
 import pyarrow as pa
 
+from spanproof.arrays import Int64
 from spanproof.execution.numbering import distinct
 from spanproof.history.building import EMPTY_WORD
-from spanproof.history.operations import EMPTY, NEVER, NIL, NOTHING, History, Outcome, Rows
+from spanproof.history.operations import EMPTY, NEVER, NIL, NOTHING, History, Outcome
 from spanproof.history.recorded.answer import Recorded
 from spanproof.history.recorded.cells import YES, Pool
 from spanproof.history.recorded.mapping import Mapping, source
@@ -84,7 +85,7 @@ def _history(places: Places, mapping: Mapping, found: Gathered, who: Sessions) -
     )
 
 
-def _heard(places: Places, rows: Rows) -> Rows:
+def _heard(places: Places, rows: Int64) -> Int64:
     """int64[·, 2]: operations that link to all updates their replica had received, and those."""
     told = places.cells(_HEARD, Pool("exact")).kind == YES
     owner, target = places.table.numbers("links", "parent_id"), places.identity.target

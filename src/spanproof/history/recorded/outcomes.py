@@ -12,12 +12,12 @@ from collections import Counter
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Mask
 from spanproof.history.operations import Outcome
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import Condition, Mapping, Part, Predicate, source
-from spanproof.history.recorded.places import Mask, Places
+from spanproof.history.recorded.places import Places
 from spanproof.vocabulary import operations as names
 from spanproof.vocabulary.otlp import StatusCode
 
@@ -92,7 +92,7 @@ class Ends(NamedTuple):
     unlisted            errors that no rule and no row of the table knows, and how many they are
     """
 
-    outcome: npt.NDArray[np.uint8]
+    outcome: Bytes
     unlisted: dict[str, int]
 
 

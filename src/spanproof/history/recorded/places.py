@@ -12,12 +12,11 @@ from re import compile as regex
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.execution.numbering import distinct
-from spanproof.history.operations import Codes
 from spanproof.history.recorded.cells import Cells, Pool
 from spanproof.history.recorded.mapping import (
     ATTRIBUTE,
@@ -34,9 +33,6 @@ from spanproof.table.identity import Identity
 from spanproof.table.values import python_value
 from spanproof.vocabulary.otlp import SpanKind, ValueType
 
-Mask = npt.NDArray[np.bool_]
-Longs = npt.NDArray[np.int64]
-
 _STATUS: Final = ("unset", "ok", "error")
 _WORDS_MAX: Final = 1000
 _FAR_NS: Final = 2**61
@@ -49,13 +45,13 @@ class Places:
     """
 
     def __init__(
-        self, identity: Identity, coarse_ns: Longs | None = None, within: Mask | None = None
+        self, identity: Identity, coarse_ns: Int64 | None = None, within: Mask | None = None
     ) -> None:
         self.identity, self.table = identity, identity.table
         self.coarse_ns = np.ones(len(self.table), np.int64) if coarse_ns is None else coarse_ns
         self._attributes = {of: _Attributes(self.table, of) for of in ("span", "event", "resource")}
         self._tests: dict[Condition, Mask] = {}
-        self._names: dict[Source, tuple[Codes, list[str]]] = {}
+        self._names: dict[Source, tuple[Int32, list[str]]] = {}
         self._within = np.ones(len(self.table), np.bool_) if within is None else within
 
     def within(self, rows: Mask) -> Places:
@@ -68,12 +64,12 @@ class Places:
         return len(self.table)
 
     @cached_property
-    def start(self) -> Longs:
+    def start(self) -> Int64:
         """int64[spans]: Unix nanoseconds, of which sums and differences fit as well."""
         return np.clip(self.table.numbers("spans", "start_time_unix_nano"), 0, _FAR_NS)
 
     @cached_property
-    def end(self) -> Longs:
+    def end(self) -> Int64:
         """int64[spans]: the same; 0 where the span has no end, or one before its start."""
         end = self.table.numbers("spans", "end_time_unix_nano")
         return np.where((end >= self.start) & (end < _FAR_NS), end, 0)
@@ -117,7 +113,7 @@ class Places:
             found = found.or_else(lambda source=source: self.cells(source, pool))  # type: ignore[misc]
         return found
 
-    def first_name(self, sources: Sequence[Source]) -> tuple[Codes, list[str]]:
+    def first_name(self, sources: Sequence[Source]) -> tuple[Int32, list[str]]:
         """(int32[spans], the names): what the first place that says anything says, or −1."""
         if len(sources) == 1:
             return self.names(sources[0])
@@ -125,13 +121,13 @@ class Places:
         codes, values = pool.distinct(self.first(sources, pool))
         return codes, list(map(_text, values))
 
-    def names(self, source: Source) -> tuple[Codes, list[str]]:
+    def names(self, source: Source) -> tuple[Int32, list[str]]:
         """(int32[spans], the names): −1 where one of the parts is not there. Read once."""
         if source not in self._names:
             self._names[source] = self._named(source)
         return self._names[source]
 
-    def _named(self, source: Source) -> tuple[Codes, list[str]]:
+    def _named(self, source: Source) -> tuple[Int32, list[str]]:
         codes, texts = np.zeros(len(self), np.int64), [""]
         for part in source:
             pool = Pool("exact")
@@ -208,25 +204,25 @@ class _Attributes:
         self._keys, self._texts = table.codes(self._name, "key")
         self._owner = table.numbers(self._name, "parent_id")
 
-    def having(self, key: str) -> tuple[Longs, Codes]:
+    def having(self, key: str) -> tuple[Int64, Int32]:
         """(attributes with that key, whose they are)."""
         code = views.code_of(self._texts, key)
         rows = np.flatnonzero(self._keys == code) if code >= 0 else np.zeros(0, np.int64)
         return rows, self._owner[rows]
 
     @cached_property
-    def _type(self) -> npt.NDArray[np.uint8]:
+    def _type(self) -> Bytes:
         return self._table.numbers(self._name, "type")
 
     @cached_property
-    def _int(self) -> Longs:
+    def _int(self) -> Int64:
         return self._table.numbers(self._name, "int")
 
     @cached_property
-    def _text(self) -> tuple[Codes, pa.StringArray]:
+    def _text(self) -> tuple[Int32, pa.StringArray]:
         return self._table.codes(self._name, "str")
 
-    def cells(self, rows: Longs, pool: Pool) -> Cells:
+    def cells(self, rows: Int64, pool: Pool) -> Cells:
         """The values of these attributes."""
         found, types = Cells.nothing(rows.size), self._type[rows]
         codes, texts = self._text

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from spanproof.history.operations import Rows
+from spanproof.arrays import Int64
 from spanproof.history.recorded.answer import Recorded
 from spanproof.history.recorded.defaults import CONVENTIONS, told
 from spanproof.history.recorded.mapping import Mapping
@@ -25,7 +25,7 @@ def histories(
     mappings: Sequence[Mapping] = (),
     *,
     initial: Any = ...,
-    coarse_ns: Rows | None = None,
+    coarse_ns: Int64 | None = None,
 ) -> list[Recorded]:
     """A history for each mapping; without one, whatever the spans say of themselves, else the
     first of the usual mappings that finds operations.

@@ -12,13 +12,14 @@ from typing import Final, NamedTuple, Self
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.history.operations import Codes, Outcome, Rows
+from spanproof.arrays import Bytes, Int32, Int64, Mask
+from spanproof.history.operations import Outcome
 from spanproof.history.recorded.answer import Left, left
 from spanproof.history.recorded.calls import Calls, calls, named_by_another
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import Mapping
 from spanproof.history.recorded.outcomes import Ends, ends
-from spanproof.history.recorded.places import Mask, Places
+from spanproof.history.recorded.places import Places
 from spanproof.history.recorded.selection import returns, selected
 from spanproof.history.recorded.values import BARE, OBSERVING, Values, pool_of, values
 from spanproof.vocabulary.consistency import OBJECTS
@@ -37,12 +38,12 @@ class Asked(NamedTuple):
     row  the span that knows the answer; key: place among `Gathered.keys`
     """
 
-    row: Rows
-    key: Codes
+    row: Int64
+    key: Int32
     f: npt.NDArray[np.int16]
-    outcome: npt.NDArray[np.uint8]
-    begin: Rows
-    end: Rows
+    outcome: Bytes
+    begin: Int64
+    end: Int64
     values: Values
 
     def keep(self, rows: npt.NDArray[np.generic]) -> Self:
@@ -110,7 +111,7 @@ def gathered(places: Places, mapping: Mapping) -> Gathered:
     )
 
 
-def _without(rows: Mask, *told: Rows) -> Rows:
+def _without(rows: Mask, *told: Int64) -> Int64:
     """The other rows."""
     others = rows.copy()
     for each in told:
@@ -138,7 +139,7 @@ def _lacking(n_blind: int, n_nameless: int) -> tuple[str, ...]:
 
 def _asked(
     grouped: Calls,
-    what: tuple[npt.NDArray[np.int16], Codes],
+    what: tuple[npt.NDArray[np.int16], Int32],
     done: Ends,
     told: Values,
     observes: Mask,

@@ -8,13 +8,14 @@ from typing import Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Integers, Mask
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import FIELD, Mapping
-from spanproof.history.recorded.places import Mask, Places
+from spanproof.history.recorded.places import Places
 from spanproof.vocabulary.consistency import OBJECTS
 from spanproof.vocabulary.otlp import SpanKind
 
-LeftOut = dict[str, npt.NDArray[np.integer]]
+LeftOut = dict[str, Integers]
 
 NOT_SELECTED: Final = "not selected"
 OTHER_SIDE: Final = "not of who asked (server, internal)"

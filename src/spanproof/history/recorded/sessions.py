@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from spanproof.history.operations import Codes, Rows
+from spanproof.arrays import Int32, Int64
 from spanproof.history.recorded.mapping import Mapping, source
 from spanproof.history.recorded.places import Places
 from spanproof.vocabulary import operations as names
@@ -35,12 +35,12 @@ class Sessions(NamedTuple):
                            said of sessions
     """
 
-    process: Codes
+    process: Int32
     names: pa.StringArray
-    overlaps: Rows
+    overlaps: Int64
 
 
-def sessions(places: Places, mapping: Mapping, rows: Rows, begin: Rows, end: Rows) -> Sessions:
+def sessions(places: Places, mapping: Mapping, rows: Int64, begin: Int64, end: Int64) -> Sessions:
     """The sessions of the operations told by these spans. O(n log n)."""
     first: Sessions | None = None
     options = mapping.process or USUAL
@@ -65,7 +65,7 @@ def sessions(places: Places, mapping: Mapping, rows: Rows, begin: Rows, end: Row
     return first or Sessions(np.full(rows.size, -1, np.int32), pa.array([], pa.string()), rows[:0])
 
 
-def overlaps(process: Codes, begin: Rows, end: Rows, coarse_ns: Rows) -> Rows:
+def overlaps(process: Int32, begin: Int64, end: Int64, coarse_ns: Int64) -> Int64:
     """int64[k, 2]: neighbours in a session of which the second certainly began before the first
     had ended.
 
@@ -77,7 +77,7 @@ def overlaps(process: Codes, begin: Rows, end: Rows, coarse_ns: Rows) -> Rows:
     return np.stack([before[at_once], after[at_once]], axis=1)
 
 
-def untied(process: Codes, begin: Rows) -> Codes:
+def untied(process: Int32, begin: Int64) -> Int32:
     """The sessions, but for operations that began at one time with another: nobody can tell which
     came first. O(n log n)."""
     before, after = _neighbours(process, begin, begin)
@@ -87,7 +87,7 @@ def untied(process: Codes, begin: Rows) -> Codes:
     return found
 
 
-def _neighbours(process: Codes, begin: Rows, end: Rows) -> tuple[Rows, Rows]:
+def _neighbours(process: Int32, begin: Int64, end: Int64) -> tuple[Int64, Int64]:
     """Operations of one session and the next ones there, by their beginnings."""
     order = np.lexsort((end, begin, process))
     order = order[process[order] >= 0]
@@ -96,7 +96,7 @@ def _neighbours(process: Codes, begin: Rows, end: Rows) -> tuple[Rows, Rows]:
     return before[same], after[same]
 
 
-def left_alone(process: Codes, unknown: Rows, begin: Rows, known: pa.StringArray) -> Sessions:
+def left_alone(process: Int32, unknown: Int64, begin: Int64, known: pa.StringArray) -> Sessions:
     """The sessions without what may still go on while they do: those are sessions of their own.
 
     `unknown`: operations without an answer. Whoever gave one up and went on does not wait for it,

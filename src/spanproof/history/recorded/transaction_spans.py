@@ -6,12 +6,13 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.history.operations import Codes, Outcome
+from spanproof.arrays import Int32, Mask
+from spanproof.history.operations import Outcome
 from spanproof.history.recorded.answer import Recorded, left
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import Mapping, source
 from spanproof.history.recorded.outcomes import ends
-from spanproof.history.recorded.places import Mask, Places
+from spanproof.history.recorded.places import Places
 from spanproof.history.recorded.selection import NOT_SELECTED
 from spanproof.history.recorded.sessions import left_alone, sessions
 from spanproof.history.transaction_building import ACCESS, Transaction, transactions_of
@@ -21,7 +22,7 @@ NO_TRANSACTION: Final = "without operations that can be read"
 Operations = list[tuple[str, Any, Any]]
 
 
-OperationLists = tuple[Codes, list[Operations | None]]
+OperationLists = tuple[Int32, list[Operations | None]]
 """(int32[spans]: which of the lists of operations each span has, or −1; those lists)"""
 
 

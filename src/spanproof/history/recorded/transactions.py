@@ -6,7 +6,8 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.history.operations import Outcome, Rows
+from spanproof.arrays import Int64
+from spanproof.history.operations import Outcome
 from spanproof.history.recorded.answer import Recorded
 from spanproof.history.recorded.groups import Groups, groups
 from spanproof.history.recorded.mapping import Mapping
@@ -50,7 +51,7 @@ def transactions(places: Places, mapping: Mapping) -> Recorded:
 
 
 def _written(
-    found: Gathered, asked: Asked, whole: Groups, who: Sessions, order: Rows
+    found: Gathered, asked: Asked, whole: Groups, who: Sessions, order: Int64
 ) -> list[Transaction]:
     """Each transaction with its operations in their order."""
     codes, values = found.pool.distinct(asked.values.arg.or_else(lambda: asked.values.ret))

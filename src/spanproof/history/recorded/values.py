@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Integers
 from spanproof.history.recorded.cells import EXACT, INTEGER, NO, NULL, NUMBERS, TEXTS, Cells, Pool
 from spanproof.history.recorded.mapping import NULL as NIL
 from spanproof.history.recorded.mapping import Mapping, Source
@@ -54,7 +55,7 @@ def values(
     mapping: Mapping,
     pool: Pool,
     functions: tuple[str, ...],
-    f: npt.NDArray[np.integer],
+    f: Integers,
 ) -> Values:
     """The values of all spans. A sort of each place's values."""
     found = Values(*(Cells.nothing(len(places)) for _ in range(3)))

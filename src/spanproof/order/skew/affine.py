@@ -20,12 +20,9 @@ from functools import cached_property
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Floats, Int32, Int64, Integers
 from spanproof.order.skew.constraints import Constraints
-
-Floats = npt.NDArray[np.floating]
-Ints = npt.NDArray[np.int64]
 
 DRIFT_MAX: Final = Fraction(1, 1999)
 _BITS: Final = 48  # drifts are held as whole multiples of 2⁻⁴⁸
@@ -40,8 +37,8 @@ class TooWideError(ArithmeticError):
 class Point:
     """Offsets and drifts, exact: o in whole ns at the origin, δ in multiples of 2⁻⁴⁸."""
 
-    offset: Ints
-    drift: Ints
+    offset: Int64
+    drift: Int64
 
     def ppm(self) -> Floats:
         return np.ldexp(self.drift.astype(np.float64), -_BITS) * 1e6
@@ -58,22 +55,22 @@ class Affine:
     rough           int64[d]  what was taken off
     """
 
-    domains: npt.NDArray[np.int32]
-    source: npt.NDArray[np.int32]
-    target: npt.NDArray[np.int32]
-    before: Ints
-    after: Ints
-    rough: Ints
+    domains: Int32
+    source: Int32
+    target: Int32
+    before: Int64
+    after: Int64
+    rough: Int64
 
     @property
     def d(self) -> int:
         return int(self.domains.size)
 
     @cached_property
-    def slack(self) -> Ints:
+    def slack(self) -> Int64:
         return self.after - self.before
 
-    def taken(self, rows: npt.NDArray[np.integer]) -> Affine:
+    def taken(self, rows: Integers) -> Affine:
         return Affine(
             self.domains,
             self.source[rows],
@@ -84,7 +81,7 @@ class Affine:
         )
 
     @cached_property
-    def hulls(self) -> npt.NDArray[np.int64]:
+    def hulls(self) -> Int64:
         """Rows that imply all others, for every offset and drift.
 
         With m the middle of a constraint's two times and w their difference, it says
@@ -162,9 +159,7 @@ class Affine:
         return (total, most) if total + most < 0 else None
 
 
-def affine(
-    constraints: Constraints, rows: npt.NDArray[np.integer], origin_ns: int, reference: int
-) -> Affine:
+def affine(constraints: Constraints, rows: Integers, origin_ns: int, reference: int) -> Affine:
     """The constraints of these rows, of one component, about an origin on a clock near it.
 
     The reference is a domain, which need not be among them. Raises TooWideError.
@@ -187,7 +182,7 @@ def affine(
     return Affine(domains.astype(np.int32), source, target, before, after, taken)
 
 
-def _too_wide(cause_ns: Ints, slack: Ints, origin_ns: int, rough: list[int]) -> bool:
+def _too_wide(cause_ns: Int64, slack: Int64, origin_ns: int, rough: list[int]) -> bool:
     """Whether differences of these may leave int64."""
     ends = [int(end) for array in (cause_ns, slack) for end in (array.min(), array.max())]
     widest = max(abs(ends[0] - origin_ns), abs(ends[1] - origin_ns))
@@ -195,9 +190,7 @@ def _too_wide(cause_ns: Ints, slack: Ints, origin_ns: int, rough: list[int]) -> 
     return widest >= _LARGEST
 
 
-def _rough(
-    d: int, source: npt.NDArray[np.int32], target: npt.NDArray[np.int32], slack: Ints
-) -> list[int]:
+def _rough(d: int, source: Int32, target: Int32, slack: Int64) -> list[int]:
     """Offsets by which no clock is far off: along a tree of constraints, breadth first, by
     the middle of what each pair of domains allows."""
     least: dict[tuple[int, int], int] = {}

@@ -11,8 +11,8 @@ from enum import Enum
 from typing import NamedTuple, Protocol
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Integers
 from spanproof.findings import Verdict
 from spanproof.order.relations import Relation
 
@@ -181,17 +181,17 @@ class Explains(Protocol):
 class Raw:
     """Constraints violated at face value, each an entry."""
 
-    kind: npt.NDArray[np.uint8]
-    cause: npt.NDArray[np.int32]
-    effect: npt.NDArray[np.int32]
-    early_ns: npt.NDArray[np.int64]
-    slack_ns: npt.NDArray[np.int64]
-    how: npt.NDArray[np.uint8]  # place in How
+    kind: Bytes
+    cause: Int32
+    effect: Int32
+    early_ns: Int64
+    slack_ns: Int64
+    how: Bytes  # place in How
 
     def __len__(self) -> int:
         return int(self.cause.size)
 
-    def worst(self, how: How | None, limit: int | None) -> npt.NDArray[np.integer]:
+    def worst(self, how: How | None, limit: int | None) -> Integers:
         """Places of those of one kind, or of all: the earliest effects first, then by rows."""
         rows = np.arange(len(self))
         if how is not None:
@@ -238,7 +238,7 @@ class Skew:
     feasible_definite: bool | None
     feasible_all: bool | None
     domains: tuple[Domain, ...]
-    domain_of: npt.NDArray[np.int32]
+    domain_of: Int32
     n_constraints: dict[str, int]
     raw_violations: dict[str, int]
     how: dict[str, int]

@@ -6,14 +6,11 @@ Refuses to know what the weights are for.
 from __future__ import annotations
 
 import numpy as np
-import numpy.typing as npt
 
-Ints = npt.NDArray[np.int64]
+from spanproof.arrays import Int64, Integers
 
 
-def circulation(
-    source: npt.NDArray[np.integer], target: npt.NDArray[np.integer], weight: Ints, d: int
-) -> Ints | None:
+def circulation(source: Integers, target: Integers, weight: Int64, d: int) -> Int64 | None:
     """The weights with what is missing added along shortest paths; None where no path is.
 
     What a domain receives too much is sent on, over edges that carry weight already, to one
@@ -40,9 +37,7 @@ def circulation(
     return found
 
 
-def _path(
-    start: int, balance: Ints, target: npt.NDArray[np.integer], out: list[list[int]]
-) -> list[int] | None:
+def _path(start: int, balance: Int64, target: Integers, out: list[list[int]]) -> list[int] | None:
     """Edges of a shortest path to a domain that receives too little."""
     via: dict[int, tuple[int, int]] = {}
     queue = [start]

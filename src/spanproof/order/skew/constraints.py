@@ -16,7 +16,8 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.order.edges import Rows, link_edges, linked_early
+from spanproof.arrays import Bytes, Int32, Mask, Nanoseconds
+from spanproof.order.edges import link_edges, linked_early
 from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
 from spanproof.table import Table
 from spanproof.table.facts import parent_cycles, started
@@ -24,9 +25,6 @@ from spanproof.table.identity import MISSING, Identity
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.table import offsets
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
-
-Mask = npt.NDArray[np.bool_]
-Times = npt.NDArray[np.int64]
 
 KINDS: Final = (
     Relation.PARENT_START,
@@ -53,12 +51,12 @@ class Clocked:
     resolution          int64[n]  ns that are added to an effect's time; 0: exact
     """
 
-    start: Times
-    end: Times
+    start: Nanoseconds
+    end: Nanoseconds
     begun: Mask
     ended: Mask
-    domain: Rows
-    resolution: Times
+    domain: Int32
+    resolution: Nanoseconds
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,14 +75,14 @@ class Constraints:
     identity       whose spans they are of
     """
 
-    kind: npt.NDArray[np.uint8]
-    cause: Rows
-    effect: Rows
-    source: Rows
-    target: Rows
-    cause_ns: Times
-    effect_ns: Times
-    slack_ns: Times
+    kind: Bytes
+    cause: Int32
+    effect: Int32
+    source: Int32
+    target: Int32
+    cause_ns: Nanoseconds
+    effect_ns: Nanoseconds
+    slack_ns: Nanoseconds
     definite: Mask
     n: dict[Relation, int]
     left_out: dict[str, int]
@@ -94,12 +92,12 @@ class Constraints:
         return int(self.cause.size)
 
     @property
-    def face_ns(self) -> Times:
+    def face_ns(self) -> Nanoseconds:
         """int64[m]: the slack without any resolution."""
         return self.effect_ns - self.cause_ns
 
 
-def clocked(table: Table, domain: Rows, resolution: Times | None) -> Clocked:
+def clocked(table: Table, domain: Int32, resolution: Nanoseconds | None) -> Clocked:
     """Times and what they are worth; without a resolution they are read as exact.
 
     Where no span has a time other than 0, none has one at all. An end before its start is no
@@ -184,8 +182,8 @@ def constraints(identity: Identity, by: Clocked, trust: Collection[Relation]) ->
 
 
 def _of_kind(
-    kind: Relation, cause: Rows, effect: Rows, by: Clocked
-) -> tuple[tuple[Rows, Rows, Times, Times], int]:
+    kind: Relation, cause: Int32, effect: Int32, by: Clocked
+) -> tuple[tuple[Int32, Int32, Nanoseconds, Nanoseconds], int]:
     """((cause, effect and their times), how many constraints there are): those within one
     domain that hold are counted only."""
     cause_ends, effect_ends = ENDS[kind]
@@ -200,7 +198,7 @@ def _of_kind(
     return (cause[kept], effect[kept], before[kept], after[kept]), n
 
 
-def _synchronous(table: Table, above: Rows, child: Rows) -> Mask:
+def _synchronous(table: Table, above: Int32, child: Int32) -> Mask:
     """bool: pairs of a CLIENT that reports no error and the SERVER it called."""
     kind = table.numbers("spans", "kind")
     failed = table.numbers("spans", "status_code") == StatusCode.ERROR
@@ -208,7 +206,7 @@ def _synchronous(table: Table, above: Rows, child: Rows) -> Mask:
     return client[above] & (kind == SpanKind.SERVER)[child]
 
 
-def _single(cause: Rows, effect: Rows, doubt: Mask) -> tuple[Rows, Rows, Mask]:
+def _single(cause: Int32, effect: Int32, doubt: Mask) -> tuple[Int32, Int32, Mask]:
     """Links given twice count once."""
     if cause.size < 2 or (np.diff(effect) != 0).all():  # owners ascend: each has one link
         return cause, effect, doubt
@@ -217,7 +215,7 @@ def _single(cause: Rows, effect: Rows, doubt: Mask) -> tuple[Rows, Rows, Mask]:
     return cause[first], effect[first], doubt[first]
 
 
-def _circles(identity: Identity) -> Rows | None:
+def _circles(identity: Identity) -> Int32 | None:
     """int32[n]: the circle of causes that a row is on, or −1; None where there are none."""
     n = len(identity.table)
     target = identity.target

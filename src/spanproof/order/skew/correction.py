@@ -8,9 +8,9 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.errors import TraceError
 from spanproof.findings.durations import plural
 from spanproof.order.skew.answer import Domain, Skew
@@ -24,9 +24,6 @@ from spanproof.vocabulary.attributes import (
     SKEW_OFFSET_NS,
 )
 from spanproof.vocabulary.otlp import ValueType
-
-Ints = npt.NDArray[np.int64]
-Mask = npt.NDArray[np.bool_]
 
 KEYS: Final = (SKEW_OFFSET_NS, SKEW_OFFSET_LEAST_NS, SKEW_OFFSET_MOST_NS)
 
@@ -47,7 +44,7 @@ def corrected(table: Table, skew: Skew) -> Table:
     return _marked(moved, skew, fits[skew.domain_of] if len(table) else np.zeros(0, np.bool_))
 
 
-def _per_domain(values: list[int | None]) -> Ints:
+def _per_domain(values: list[int | None]) -> Int64:
     """int64; what no time can be moved by stands for what is larger still."""
     far = TIME_MAX
     return np.array([min(max(x or 0, -far), far) for x in values] or [0], np.int64)
@@ -56,7 +53,7 @@ def _per_domain(values: list[int | None]) -> Ints:
 # -- times
 
 
-def _moved(table: Table, offset: Ints) -> Table:
+def _moved(table: Table, offset: Int64) -> Table:
     start = table.numbers("spans", "start_time_unix_nano")
     end = table.numbers("spans", "end_time_unix_nano")
     begun = started(table) & (start < TIME_MAX)
@@ -73,7 +70,7 @@ def _moved(table: Table, offset: Ints) -> Table:
     return table.with_columns("spans", spans).with_columns("events", events)
 
 
-def _less(time: Ints, offset: Ints, moving: Mask) -> Ints:
+def _less(time: Int64, offset: Int64, moving: Mask) -> Int64:
     """time − offset where there is a time. Raises TraceError beyond [0, TIME_MAX)."""
     # Neither bound can overflow: time lies in [0, TIME_MAX), offset in ±TIME_MAX.
     below = moving & (offset > time)
@@ -113,7 +110,7 @@ def _value(domain: Domain, key: int) -> int | None:
     return None if domain.offset_ns is None else domain.offset_ns[key - 1]
 
 
-def _earlier(table: Table) -> tuple[Ints, Mask]:
+def _earlier(table: Table) -> tuple[Int64, Mask]:
     """(int64[spans]: what an earlier correction took off, attribute rows to keep)."""
     codes, texts = table.codes("span_attributes", "key")
     found = np.zeros(len(table), np.int64)
@@ -126,9 +123,7 @@ def _earlier(table: Table) -> tuple[Ints, Mask]:
     return found, ~(marks[0] | marks[1] | marks[2])
 
 
-def _attributes(
-    owners: npt.NDArray[np.integer], keys: npt.NDArray[np.int32], numbers: Ints
-) -> pa.RecordBatch:
+def _attributes(owners: Integers, keys: Int32, numbers: Int64) -> pa.RecordBatch:
     schema = SCHEMAS["span_attributes"]
     n = owners.size
     columns = {

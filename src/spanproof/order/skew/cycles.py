@@ -14,13 +14,14 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.errors import LimitError
 from spanproof.order.skew.offsets import Graph, Offsets
 
 _BUDGET: Final = 10**10  # edges looked at: some ten seconds
 
 
-def least_cycle(offsets: Offsets, component: int) -> npt.NDArray[np.int64]:
+def least_cycle(offsets: Offsets, component: int) -> Int64:
     """Edges of the least negative cycle of an infeasible component, head to tail, from its
     lowest domain.
 
@@ -85,7 +86,7 @@ class _Component:
             )
         return int(best[0]), int(best[1]), int(best[2])
 
-    def walk(self, start: int, length: int) -> npt.NDArray[np.int64]:
+    def walk(self, start: int, length: int) -> Int64:
         """Edges of the least walk of that length from a domain back to it: the rounds of
         that start once more, kept, and followed backwards."""
         rounds: list[dict[int, int]] = [{start: 0}]

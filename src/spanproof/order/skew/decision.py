@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Integers, Mask
 from spanproof.findings import Verdict
 from spanproof.order.relations import ASSUMED, DEFINITE, Relation
 from spanproof.order.skew.answer import (
@@ -218,9 +218,7 @@ class Judged:
         return None if used is None else used.offsets.between(cause, effect)
 
 
-def _once(
-    found: Constraints, rows: npt.NDArray[np.integer], impossible: npt.NDArray[np.bool_]
-) -> npt.NDArray[np.integer]:
+def _once(found: Constraints, rows: Integers, impossible: Mask) -> Integers:
     """Places of the violations to tell, each edge once.
 
     A span that ends before its link's target starts has started before it too. The weaker

@@ -13,12 +13,10 @@ from functools import cached_property
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Floats, Integers
 from spanproof.order.skew.affine import DRIFT_MAX, Affine, Point
 from spanproof.order.skew.circulation import circulation
-
-Floats = npt.NDArray[np.floating]
 
 _TOLERANCE: Final = 1e-9  # of HiGHS, in its units
 _ROUNDS: Final = 1000
@@ -188,12 +186,12 @@ class Programme:
         return x[:d], x[d : 2 * d], float(x[2 * d])
 
     @cached_property
-    def _heads(self) -> npt.NDArray[np.integer]:
+    def _heads(self) -> Integers:
         """Where each pair's constraints begin on the hull, which stands by pair."""
         key = self._hull.source.astype(np.int64) * self._system.d + self._hull.target
         return np.flatnonzero(np.diff(key, prepend=-1))
 
-    def _worst(self, left: Floats, below: float = np.inf) -> npt.NDArray[np.integer]:
+    def _worst(self, left: Floats, below: float = np.inf) -> Integers:
         """Of each pair the constraint with the least left, where that is below a bound."""
         least = np.minimum.reduceat(left, self._heads)
         sizes = np.diff(np.append(self._heads, left.size))
@@ -201,12 +199,12 @@ class Programme:
         pair = np.searchsorted(self._heads, hit, side="right")
         return hit[np.diff(pair, prepend=0) != 0]
 
-    def _most(self, left: Floats, below: float) -> npt.NDArray[np.integer]:
+    def _most(self, left: Floats, below: float) -> Integers:
         """The few of those with the least left of all."""
         rows = self._worst(left, below)
         return rows[np.argsort(left[rows], kind="stable")][: _ENTER * self._system.d]
 
-    def _tree(self) -> npt.NDArray[np.integer]:
+    def _tree(self) -> Integers:
         """Of each domain one constraint on the way from the first one to it, and one on the
         way back, breadth first by the tightest of pairs: what bounds it, if anything does."""
         tight = self._worst(self._hull.slack * 1e-3)
@@ -225,7 +223,7 @@ class Programme:
                         chosen.append(row)
         return np.array(list(dict.fromkeys(chosen)), np.int64)
 
-    def _enter(self, rows: npt.NDArray[np.integer]) -> bool:
+    def _enter(self, rows: Integers) -> bool:
         """Add constraints that are not there yet; whether there were any."""
         new = [row for row in rows.tolist() if not self._inside[row]]
         hull, d = self._hull, self._system.d

@@ -10,11 +10,8 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-Ints = npt.NDArray[np.int64]
-Numbers = npt.NDArray[np.integer]
-Mask = npt.NDArray[np.bool_]
+from spanproof.arrays import Int64, Integers, Mask
 
 FAR: Final = 2**62  # later, and farther apart, than anything
 
@@ -32,27 +29,27 @@ class Exchanges:
     """
 
     into: Mask
-    other: Numbers
-    slack: Ints
-    shown: Ints
-    there: Ints
+    other: Integers
+    slack: Int64
+    shown: Int64
+    there: Int64
     ends: Mask
-    span: Numbers
+    span: Integers
     k: int
 
-    def by_span(self, of: np.ufunc, values: Ints, start: int) -> Ints:
+    def by_span(self, of: np.ufunc, values: Int64, start: int) -> Int64:
         """int64[k]: the least or greatest of the values of each span's constraints."""
         found = np.full(self.k, start)
         of.at(found, self.span, values)
         return found
 
     @cached_property
-    def first(self) -> Ints:
+    def first(self) -> Int64:
         """int64[k]: the earliest time of each span; `last`: the latest."""
         return self.by_span(np.minimum, self.shown, FAR)
 
     @cached_property
-    def last(self) -> Ints:
+    def last(self) -> Int64:
         return self.by_span(np.maximum, self.shown, -FAR)
 
     @cached_property
@@ -65,7 +62,7 @@ class Exchanges:
         return start, end
 
     @cached_property
-    def _calls(self) -> tuple[Mask, Ints]:
+    def _calls(self) -> tuple[Mask, Int64]:
         """(bool[m]: constraints of a span with another clock that also has one the other way;
         int64[m]: what the two leave to an offset: how much longer one was than the other)."""
         pair = self.span.astype(np.int64) * (int(self.other.max(initial=0)) + 1) + self.other
@@ -97,8 +94,8 @@ class Exchanges:
 class Bounds(NamedTuple):
     """int64[d]: each clock's offset minus one's; ±FAR where nothing bounds it."""
 
-    low: Ints
-    high: Ints
+    low: Int64
+    high: Int64
 
     def broken(self, own: Exchanges) -> Mask:
         """bool[m]: constraints that the one cannot meet in place of the clock."""

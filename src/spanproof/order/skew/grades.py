@@ -12,16 +12,14 @@ from functools import cached_property
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.order.skew.affine import Affine, TooWideError, affine
 from spanproof.order.skew.answer import Model
 from spanproof.order.skew.constraints import Constraints
 from spanproof.order.skew.cycles import least_cycle
 from spanproof.order.skew.drift import Fit, fit, refuted
 from spanproof.order.skew.offsets import Graph, Offsets, graph_of, offsets_of
-
-Mask = npt.NDArray[np.bool_]
 
 _SHOWN: Final = 1000  # infeasible components of a grade whose cycle is looked for
 _DRIFT_TRIED: Final = 200  # and of those, how many are tried with drift
@@ -32,9 +30,9 @@ class Setting:
     """What is asked, and of whom. `reference` is a domain's number."""
 
     names: tuple[str, ...]
-    domain_of: npt.NDArray[np.int32]
-    n_spans: npt.NDArray[np.integer]
-    resolution_ns: npt.NDArray[np.int64]
+    domain_of: Int32
+    n_spans: Integers
+    resolution_ns: Int64
     reference: int
     origin_ns: int
     model: Model
@@ -44,7 +42,7 @@ class Setting:
 class Circle:
     """A negative cycle, and what drift makes of its component."""
 
-    def __init__(self, rows: npt.NDArray[np.int64], component: int, fit: Fit | None) -> None:
+    def __init__(self, rows: Int64, component: int, fit: Fit | None) -> None:
         self.rows, self.component = rows, component
         self.fit = fit  # None: within one domain, where no drift reverses an order
 
@@ -76,13 +74,13 @@ class Grade:
         return self.offsets.graph
 
     @cached_property
-    def inner(self) -> npt.NDArray[np.integer]:
+    def inner(self) -> Integers:
         """Constraints within one domain that do not hold."""
         found = self.constraints
         return np.flatnonzero(self.chosen & (found.source == found.target) & (found.slack_ns < 0))
 
     @cached_property
-    def infeasible(self) -> npt.NDArray[np.integer]:
+    def infeasible(self) -> Integers:
         """Components that no constant offsets fit."""
         return np.flatnonzero(~self.offsets.feasible)
 
@@ -107,7 +105,7 @@ class Grade:
         return self.constant if model is Model.CONSTANT else self.drifting
 
     @cached_property
-    def cycles(self) -> dict[int, npt.NDArray[np.int64]]:
+    def cycles(self) -> dict[int, Int64]:
         """By component: constraints of the least negative cycle among its domains."""
         return {
             component: self.graph.row[least_cycle(self.offsets, component)]
@@ -119,12 +117,12 @@ class Grade:
         """By component that constant offsets do not fit: what drift does."""
         return {component: self._fit(component) for component in list(self.cycles)[:_DRIFT_TRIED]}
 
-    def rows_of(self, component: int) -> npt.NDArray[np.integer]:
+    def rows_of(self, component: int) -> Integers:
         """Constraints between the domains of a component."""
         return self._by_component.get(component, np.zeros(0, np.int64))
 
     @cached_property
-    def _by_component(self) -> dict[int, npt.NDArray[np.integer]]:
+    def _by_component(self) -> dict[int, Integers]:
         found = self.constraints
         rows = np.flatnonzero(self.chosen & (found.source != found.target))
         number = self.graph.component[found.source[rows]]
@@ -146,7 +144,7 @@ class Grade:
                 return found
         return self._decided(self.rows_of(component), fit)
 
-    def _decided(self, rows: npt.NDArray[np.integer], by: Callable[[Affine], Fit]) -> Fit:
+    def _decided(self, rows: Integers, by: Callable[[Affine], Fit]) -> Fit:
         try:
             system = affine(self.constraints, rows, self.setting.origin_ns, self.setting.reference)
         except TooWideError:

@@ -11,12 +11,10 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.order.skew.affine import DRIFT_MAX, Affine
 from spanproof.order.skew.offsets import graph_among, offsets_of
-
-Ints = npt.NDArray[np.int64]
 
 _NS_A_NS: Final = int(1 / (2 * DRIFT_MAX))  # two clocks drift apart by 1 ns in no fewer
 _INSTANTS: Final = (17, 9)  # tried over the whole time, then beside the best of them
@@ -26,11 +24,11 @@ class Loosened(NamedTuple):
     """slack: int64[m], of each constraint, from the instant at which most is missing;
     circle: domains that lead round what is missing, empty where nothing is."""
 
-    slack: Ints
+    slack: Int64
     circle: tuple[int, ...]
 
 
-def loosened(system: Affine, more_ns: Ints) -> Loosened:
+def loosened(system: Affine, more_ns: Int64) -> Loosened:
     """The constraints with what clocks make up for, and `more_ns` for other reasons.
 
     The instant is one of a few, near where a constant offset is farthest from possible.
@@ -54,12 +52,12 @@ def loosened(system: Affine, more_ns: Ints) -> Loosened:
     return Loosened(_seen_from(system, slack, best), circle)
 
 
-def _seen_from(system: Affine, slack: Ints, instant: int) -> Ints:
+def _seen_from(system: Affine, slack: Int64, instant: int) -> Int64:
     apart = np.maximum(np.abs(system.before - instant), np.abs(system.after - instant))
     return slack + apart // _NS_A_NS + 1
 
 
-def _missing(system: Affine, slack: Ints) -> tuple[int, tuple[int, ...]]:
+def _missing(system: Affine, slack: Int64) -> tuple[int, tuple[int, ...]]:
     """How much is missing on a negative cycle, the most of all components, and its domains."""
     rows = np.arange(slack.size)
     graph = graph_among(system.source, system.target, slack, rows, system.d)

@@ -16,12 +16,11 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Integers, Mask
 from spanproof.errors import LimitError
 from spanproof.order.skew.answer import Interval
 from spanproof.order.skew.constraints import Constraints
 
-Numbers = npt.NDArray[np.integer]
-Mask = npt.NDArray[np.bool_]
 Values = npt.NDArray[Any]  # int64, or Python's integers
 
 BUDGET: Final = 4 * 10**9  # edges looked at: some seconds
@@ -43,12 +42,12 @@ class Graph:
     """
 
     n: int
-    source: npt.NDArray[np.int32]
-    target: npt.NDArray[np.int32]
-    weight: npt.NDArray[np.int64]
-    row: npt.NDArray[np.int64]
-    component: npt.NDArray[np.int32]
-    bounds: npt.NDArray[np.int32]
+    source: Int32
+    target: Int32
+    weight: Int64
+    row: Int64
+    component: Int32
+    bounds: Int32
 
     @cached_property
     def exact(self) -> bool:
@@ -69,7 +68,9 @@ def graph_of(constraints: Constraints, chosen: Mask, n: int) -> Graph:
     )
 
 
-def graph_among(source: Numbers, target: Numbers, slack: Numbers, rows: Numbers, n: int) -> Graph:
+def graph_among(
+    source: Integers, target: Integers, slack: Integers, rows: Integers, n: int
+) -> Graph:
     """The graph of these constraints, each between different domains; `rows` numbers them."""
     key = source.astype(np.int64) * n + target
     best = tightest(key, slack, n * n)
@@ -90,7 +91,7 @@ def graph_among(source: Numbers, target: Numbers, slack: Numbers, rows: Numbers,
     )
 
 
-def tightest(key: Numbers, slack: Numbers, n_keys: int) -> npt.NDArray[np.int64]:
+def tightest(key: Integers, slack: Integers, n_keys: int) -> Int64:
     """Of each key the place with the least slack, and of those the first."""
     if n_keys > _DENSE:
         keys, key = np.unique(key, return_inverse=True)
@@ -103,7 +104,7 @@ def tightest(key: Numbers, slack: Numbers, n_keys: int) -> npt.NDArray[np.int64]
     return first[first >= 0]
 
 
-def _components(source: Numbers, target: Numbers, n: int) -> npt.NDArray[np.int32]:
+def _components(source: Integers, target: Integers, n: int) -> Int32:
     from spanproof.kernels.closure import weak_components
 
     root = np.zeros(n, np.int32)
@@ -127,9 +128,9 @@ class Offsets:
 
     graph: Graph
     feasible: Mask
-    knot: npt.NDArray[np.int32]
-    via: npt.NDArray[np.int32]
-    anchor: npt.NDArray[np.int32]
+    knot: Int32
+    via: Int32
+    anchor: Int32
     upper: list[int | None]
     lower: list[int | None]
 
@@ -202,7 +203,7 @@ def _aim(low: int | None, high: int | None) -> int:
     return high if high is not None and high < 0 else 0
 
 
-def offsets_of(graph: Graph, weight_of: Numbers, reference: int) -> Offsets:
+def offsets_of(graph: Graph, weight_of: Integers, reference: int) -> Offsets:
     """Decide a graph; `weight_of` (int[n], spans of each domain) chooses the anchors of the
     components that the reference is not in. Raises LimitError where the budget is spent."""
     n = graph.n
@@ -220,7 +221,7 @@ def offsets_of(graph: Graph, weight_of: Numbers, reference: int) -> Offsets:
     return Offsets(graph, feasible, knot, via, anchor, there, lower)
 
 
-def _spread(graph: Graph, sources: Numbers, *, back: bool) -> list[int | None]:
+def _spread(graph: Graph, sources: Integers, *, back: bool) -> list[int | None]:
     """Distances from the sources, one a component; None where there is no path."""
     known = np.zeros(graph.n, np.bool_)
     known[sources] = True
@@ -256,8 +257,8 @@ def _only(graph: Graph, chosen: Mask) -> Graph:
 
 
 def _relax(
-    graph: Graph, start: list[int], known: npt.NDArray[np.uint8], *, back: bool
-) -> tuple[list[int], npt.NDArray[np.int32], npt.NDArray[np.int32]]:
+    graph: Graph, start: list[int], known: Bytes, *, back: bool
+) -> tuple[list[int], Int32, Int32]:
     """(distances, knots, via); `known` is written."""
     from spanproof.kernels.skew import relax
 

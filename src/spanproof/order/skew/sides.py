@@ -18,15 +18,11 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64, Integers, Mask
 from spanproof.errors import LimitError
 from spanproof.order.skew.exchanges import FAR, Bounds, Exchanges
 from spanproof.order.skew.offsets import Graph, Offsets, graph_among, offsets_of
-
-Ints = npt.NDArray[np.int64]
-Numbers = npt.NDArray[np.integer]
-Mask = npt.NDArray[np.bool_]
 
 BEFORE, ACROSS, AFTER = range(3)
 _GUESSES: Final = 64
@@ -94,7 +90,7 @@ class Split:
         """What the constraints that are certain say. Edges are numbered by them, or below 0."""
         own, rest = self.own, self.rest
         self.effort.spend(own.slack.size + rest.source.size)
-        columns: list[tuple[Numbers, Numbers, Ints, Ints]] = [
+        columns: list[tuple[Integers, Integers, Int64, Int64]] = [
             (rest.source, rest.target, rest.weight, np.full(rest.source.size, _ORDER - 1))
         ]
         across = (own.lasting & (may.sum(axis=0) == 1)[own.span]) & may[ACROSS, own.span]
@@ -113,7 +109,7 @@ class Split:
         graph = graph_among(source, target, slack, rows, self.d + 1)
         return offsets_of(graph, np.ones(self.d + 1, np.int64), self.domain)
 
-    def _no_longer(self, rows: Ints, clock: int) -> tuple[Ints, Ints, Ints, Ints]:
+    def _no_longer(self, rows: Int64, clock: int) -> tuple[Int64, Int64, Int64, Int64]:
         """The way there and back took only so long of calls that ran when the clock was set."""
         own = self.own
         rows = rows if own.latency_ns else rows[:0]

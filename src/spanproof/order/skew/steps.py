@@ -15,8 +15,8 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64, Mask
 from spanproof.errors import LimitError
 from spanproof.order.relations import DEFINITE, Relation
 from spanproof.order.skew.affine import TooWideError, affine
@@ -28,9 +28,6 @@ from spanproof.order.skew.offsets import Offsets
 from spanproof.order.skew.sides import Split
 from spanproof.order.skew.succession import in_order
 from spanproof.order.skew.suspects import Scene, wrong_order
-
-Ints = npt.NDArray[np.int64]
-Mask = npt.NDArray[np.bool_]
 
 LATE_NS: Final = 10**7  # servers that close their spans so much later are no reason to set a clock
 _SUSPECTS: Final = 16  # clocks that are tried
@@ -123,7 +120,7 @@ def step_of(every: Grade, definite: Grade) -> Step | None:
 class _Search:
     """The edges of a grade, loosened by `more`."""
 
-    def __init__(self, grade: Grade, more: Ints) -> None:
+    def __init__(self, grade: Grade, more: Int64) -> None:
         self.grade, self.more = grade, more
         found = self.constraints = grade.constraints
         self.setting = grade.setting

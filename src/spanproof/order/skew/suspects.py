@@ -9,17 +9,13 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int64, Integers, Mask
 from spanproof.order.skew.affine import Affine
 from spanproof.order.skew.constraints import ENDS, Constraints
 from spanproof.order.skew.exchanges import FAR, Exchanges
 from spanproof.order.skew.offsets import graph_among, offsets_of
 from spanproof.order.skew.sides import ACROSS, AFTER, BEFORE, Effort, Split
-
-Ints = npt.NDArray[np.int64]
-Rows = npt.NDArray[np.integer]
-Mask = npt.NDArray[np.bool_]
 
 
 class Wrong(NamedTuple):
@@ -31,7 +27,7 @@ class Wrong(NamedTuple):
     rows: tuple[int, ...]
 
 
-def wrong_order(constraints: Constraints, inner: Rows) -> Wrong:
+def wrong_order(constraints: Constraints, inner: Integers) -> Wrong:
     cause_ns, effect_ns = constraints.cause_ns[inner], constraints.effect_ns[inner]
     late, early = int(cause_ns.argmax()), int(effect_ns.argmin())
     rows = (int(constraints.cause[inner[late]]), int(constraints.effect[inner[early]]))
@@ -49,13 +45,13 @@ class Scene:
     """
 
     constraints: Constraints
-    rows: Rows
-    inner: Rows
+    rows: Integers
+    inner: Integers
     system: Affine
-    slack: Ints
+    slack: Int64
     effort: Effort = field(default_factory=Effort)
 
-    def of(self, suspect: int) -> Rows:
+    def of(self, suspect: int) -> Integers:
         """Which of the constraints are the suspect's."""
         system = self.system
         return np.flatnonzero((system.source == suspect) | (system.target == suspect))
@@ -101,7 +97,7 @@ class Scene:
         )
         return tuple(dict.fromkeys(map(int, near)))
 
-    def _own(self, suspect: int, at: Rows) -> tuple[Exchanges, Rows]:
+    def _own(self, suspect: int, at: Integers) -> tuple[Exchanges, Integers]:
         """Its constraints, and the rows of its spans."""
         found, system, rows = self.constraints, self.system, self.rows[at]
         into = system.target[at] == suspect
@@ -123,7 +119,7 @@ class Scene:
         )
         return own, spans
 
-    def _possible(self, own: Exchanges, spans: Rows) -> Mask:
+    def _possible(self, own: Exchanges, spans: Integers) -> Mask:
         """bool[3, k]: what its own wrong order leaves, of the sides that make a difference."""
         start, end = own.timed
         found = np.ones((3, own.k), np.bool_)
@@ -143,7 +139,7 @@ class Scene:
         return found
 
 
-def _ends(kind: npt.NDArray[np.uint8], place: int) -> Mask:
+def _ends(kind: Bytes, place: int) -> Mask:
     """bool: whether the cause's point (place 0), or the effect's, is a span's end."""
     table = np.zeros(256, np.bool_)
     for relation, ends in ENDS.items():

@@ -7,8 +7,8 @@ from dataclasses import replace
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Integers, Nanoseconds
 from spanproof.errors import UsageError
 from spanproof.findings import Verdict
 from spanproof.findings.durations import duration
@@ -22,7 +22,6 @@ from spanproof.order.skew.grades import Setting
 from spanproof.table import Table
 from spanproof.table.identity import Identity, identify
 
-Times = npt.NDArray[np.int64]
 _NAMED: Final = 5  # clocks that a sentence names
 TRUSTED: Final = (Relation.SYNC_END, Relation.LINK_START)
 
@@ -60,7 +59,7 @@ def solve(
     zero = _reference(names, n_spans, reference)
     coarse = resolution_ns(identity) if resolution else None
 
-    def solved(fine: Times | None) -> Skew:
+    def solved(fine: Nanoseconds | None) -> Skew:
         found = constraints(identity, clocked(identity.table, domain_of, fine), trust)
         coarsest = np.ones(len(names), np.int64)
         if fine is not None:
@@ -101,16 +100,14 @@ def _suspicion(coarser: Skew, finer: Skew) -> str:
     )
 
 
-def _reference(names: list[str], n_spans: npt.NDArray[np.integer], named: str | None) -> int:
+def _reference(names: list[str], n_spans: Integers, named: str | None) -> int:
     """Number of the reference: the first of those with the most spans unless named."""
     if named is None:
         return int(np.argmax(n_spans)) if names else 0
     return domain_number({name: number for number, name in enumerate(names)}, named)
 
 
-def _origin(
-    table: Table, domain_of: npt.NDArray[np.int32], reference: int, found: Constraints
-) -> int:
+def _origin(table: Table, domain_of: Int32, reference: int, found: Constraints) -> int:
     """The first time of the reference that takes part; where none does, of anybody."""
     there = np.concatenate(
         [

@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int32, Mask
 from spanproof.table import Table
-from spanproof.table.identity import Mask, Rows
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -24,7 +24,7 @@ class Change:
     kept    bool[n], rows of the table before; None: no row was dropped
     """
 
-    rows: Rows
+    rows: Int32
     count: int
     detail: Mapping[str, Any] = field(default_factory=dict)
     table: Table | None = None
@@ -39,7 +39,7 @@ class Touched:
     """
 
     rule: str
-    rows: Rows
+    rows: Int32
     count: int
     detail: Mapping[str, Any]
 

@@ -16,9 +16,9 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64
 from spanproof.recording.rules.rewriting import id_bytes
 from spanproof.table import Table, views
-from spanproof.table.identity import Rows
 from spanproof.table.interning import Interner
 from spanproof.table.schema import OWNERS, PARENTS
 from spanproof.table.table import offsets
@@ -26,18 +26,18 @@ from spanproof.table.table import offsets
 _NO_CONTENT: Final = frozenset({"request", "dialect", *(column for column, _ in PARENTS.values())})
 _OFFSET_MAX: Final = 2**31 - 1
 
-Words = list[npt.NDArray[np.int32]]
+Words = list[Int32]
 
 
-def span_contents(table: Table) -> Rows:
+def span_contents(table: Table) -> Int32:
     """int32[n]: equal for two spans exactly if they are equal in every field.
 
     O(bytes of the table) expected.
     """
     residue = _residue(table)
-    numbers: dict[str, Rows] = {}
+    numbers: dict[str, Int32] = {}
 
-    def number(name: str) -> Rows:
+    def number(name: str) -> Int32:
         words = _words(table, name)
         for child, (column, parent) in PARENTS.items():
             if parent == name and child in numbers:
@@ -89,14 +89,14 @@ def _column(array: pa.Array, *, nullable: bool) -> Words:
     return [valid.astype(np.int32), *columns] if nullable else columns
 
 
-def _texts(array: pa.DictionaryArray) -> Rows:
+def _texts(array: pa.DictionaryArray) -> Int32:
     """Codes by content: a dictionary may hold one text twice."""
     codes = array.indices.fill_null(-1).to_numpy()
     once = array.dictionary.dictionary_encode().indices.fill_null(-1).to_numpy()
     return np.where(codes < 0, -1, np.append(once, np.int32(-1))[codes]).astype(np.int32)
 
 
-def _binaries(array: pa.Array) -> Rows:
+def _binaries(array: pa.Array) -> Int32:
     """A number for each slice of bytes; −1 for null."""
     if array.null_count == len(array):
         return np.full(len(array), -1, np.int32)
@@ -108,7 +108,7 @@ def _binaries(array: pa.Array) -> Rows:
     return codes
 
 
-def _residue(table: Table) -> dict[str, tuple[Rows, Rows]]:
+def _residue(table: Table) -> dict[str, tuple[Int32, Int32]]:
     """By batch: rows, ascending, and the content of what fits none of their columns."""
     if not table.residue.num_rows:
         return {}
@@ -130,7 +130,7 @@ def _residue(table: Table) -> dict[str, tuple[Rows, Rows]]:
     return found
 
 
-def _slices(words: Words) -> Rows:
+def _slices(words: Words) -> Int32:
     """A number for each row of some columns, by their content."""
     matrix: npt.NDArray[Any] = np.stack(words, axis=1)
     n, width = matrix.shape[0], 4 * matrix.shape[1]
@@ -146,7 +146,7 @@ def _slices(words: Words) -> Rows:
     return numbers
 
 
-def _sequences(numbers: Rows, ends: npt.NDArray[np.int64]) -> Rows:
+def _sequences(numbers: Int32, ends: Int64) -> Int32:
     """A number for each parent, by the sequence of its children's numbers."""
     data = np.ascontiguousarray(numbers).view(np.uint8)
     interner = Interner(text=False)

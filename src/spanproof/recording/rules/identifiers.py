@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import numpy as np
 
+from spanproof.arrays import Mask
 from spanproof.recording.rules.change import Change, counted
-from spanproof.table.identity import MISSING, Identity, Mask, raw_ids
+from spanproof.table.identity import MISSING, Identity, raw_ids
 
 
 def invalid_id(identity: Identity) -> Change | None:

@@ -14,10 +14,11 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.recording.rules.change import Change
 from spanproof.recording.rules.rewriting import id_bytes, with_ids, with_times
 from spanproof.table import Table, views
-from spanproof.table.identity import Identity, Keys, Mask, Rows
+from spanproof.table.identity import Identity
 from spanproof.vocabulary.attributes import (
     LOGFIRE_PENDING,
     LOGFIRE_PENDING_PARENT,
@@ -85,7 +86,7 @@ def _pending(identity: Identity) -> Mask:
     return announcing(table) & names
 
 
-def _real_parents(table: Table, rows: Rows) -> list[bytes | None]:
+def _real_parents(table: Table, rows: Int32) -> list[bytes | None]:
     """The real parent's id, zeros for a root; None where it cannot be read."""
     told = table.attribute("spans", LOGFIRE_PENDING_PARENT)
     return [_id_of(told[row]) for row in rows.tolist()]
@@ -103,14 +104,14 @@ def _id_of(value: Any) -> bytes | None:
     return raw if len(raw) == len(_ROOT) else None  # fewer: fromhex skips spaces
 
 
-def _first_of_each(keys: Keys, eligible: Mask) -> Rows:
+def _first_of_each(keys: Int64, eligible: Mask) -> Int32:
     """Positions of the first eligible one of each key, ascending."""
     at = np.flatnonzero(eligible)
     _unique, first = np.unique(keys[at], return_index=True)
     return np.sort(at[first]).astype(np.int32)
 
 
-def _opened(table: Table, rows: Rows, parents: list[bytes]) -> Table:
+def _opened(table: Table, rows: Int32, parents: list[bytes]) -> Table:
     """The rows as the open spans that they announce."""
     if not rows.size:
         return table

@@ -13,8 +13,8 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.table import Table, views
-from spanproof.table.identity import Rows
 from spanproof.vocabulary.otlp import FIELDS, Message, Type
 
 _OWNERS: Final = {"spans": Message.SPAN, "events": Message.EVENT, "links": Message.LINK}
@@ -29,7 +29,7 @@ _NUMBERS: Final = {
 
 
 def with_ids(
-    table: Table, batch: str, column: str, rows: Rows, ids: Sequence[bytes | None]
+    table: Table, batch: str, column: str, rows: Int32, ids: Sequence[bytes | None]
 ) -> Table:
     """The table with other ids in some rows (None: no id); `rows` without repetition.
 
@@ -47,15 +47,13 @@ def with_ids(
     return _without_residue(table.with_columns(batch, {column: array}), batch, column, rows)
 
 
-def with_times(
-    table: Table, batch: str, column: str, times_ns: npt.NDArray[np.int64], rows: Rows
-) -> Table:
+def with_times(table: Table, batch: str, column: str, times_ns: Int64, rows: Int32) -> Table:
     """The table with other times; `rows` are those that changed."""
     changed = table.with_columns(batch, {column: pa.array(times_ns, pa.int64())})
     return _without_residue(changed, batch, column, rows)
 
 
-def id_bytes(array: pa.Array) -> npt.NDArray[np.uint8]:
+def id_bytes(array: pa.Array) -> Bytes:
     """uint8[n, width] of an id column, a view; zeros or anything where an id is null."""
     width = array.type.byte_width
     if not len(array):
@@ -64,7 +62,7 @@ def id_bytes(array: pa.Array) -> npt.NDArray[np.uint8]:
     return data[array.offset * width :][: len(array) * width].reshape(-1, width)
 
 
-def _without_residue(table: Table, batch: str, column: str, rows: Rows) -> Table:
+def _without_residue(table: Table, batch: str, column: str, rows: Int32) -> Table:
     """Drop what the residue says of the column in these rows; unknown fields stay."""
     residue = table.residue
     if not residue.num_rows:

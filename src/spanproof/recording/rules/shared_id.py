@@ -19,11 +19,12 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Int32, Mask
 from spanproof.recording.rules.change import Change
 from spanproof.recording.rules.pending_span import announcing
 from spanproof.recording.rules.rewriting import id_bytes, with_ids
 from spanproof.table import Table, views
-from spanproof.table.identity import Identity, Mask, Rows, raw_ids
+from spanproof.table.identity import Identity, raw_ids
 from spanproof.vocabulary.attributes import LOCAL_ADDRESS, SERVICE_NAME
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import SpanKind
@@ -118,7 +119,7 @@ def _left_to_clients(identity: Identity, gone: Mask) -> Mask:
     return ~np.isin(identity.key, others)
 
 
-def _followers(identity: Identity, is_half: Mask) -> tuple[Rows, Rows, int]:
+def _followers(identity: Identity, is_half: Mask) -> tuple[Int32, Int32, int]:
     """Children that go with a half, the half of each, and how many children are in doubt."""
     parent, doubtful = identity.parent.copy(), identity.doubtful
     split_keys = identity.key[is_half]
@@ -137,7 +138,7 @@ def _followers(identity: Identity, is_half: Mask) -> tuple[Rows, Rows, int]:
     return rows, parent[rows], int(in_doubt.sum())
 
 
-def _derived_ids(identity: Identity, halves: Rows, old: list[bytes]) -> list[bytes]:
+def _derived_ids(identity: Identity, halves: Int32, old: list[bytes]) -> list[bytes]:
     """An id for each half: the same in every run, not zero, new in its trace."""
     traces = _trace_ids(identity, halves)
     places = _places(identity.table)
@@ -165,7 +166,7 @@ def _digest(parts: Iterable[bytes]) -> bytes:
     return hashed.digest()
 
 
-def _trace_ids(identity: Identity, rows: Rows) -> list[bytes]:
+def _trace_ids(identity: Identity, rows: Int32) -> list[bytes]:
     """Trace ids of 16 bytes or whatever length they have."""
     table = identity.table
     raw = raw_ids(table, "spans", "trace_id")

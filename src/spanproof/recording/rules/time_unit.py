@@ -16,11 +16,12 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Mask, Nanoseconds
 from spanproof.recording.rules.change import Change
 from spanproof.recording.rules.pending_span import labelled
 from spanproof.recording.rules.rewriting import with_times
 from spanproof.table import Table
-from spanproof.table.identity import Identity, Mask, Rows
+from spanproof.table.identity import Identity
 from spanproof.vocabulary.dialects import Dialect
 
 UNITS: Final = {"s": 10**9, "ms": 10**6, "us": 10**3}  # nanoseconds
@@ -37,8 +38,6 @@ _TIMES: Final = (
     ("spans", "end_time_unix_nano"),
     ("events", "time_unix_nano"),
 )
-
-Times = npt.NDArray[np.int64]
 
 
 def scale(identity: Identity) -> Change | None:
@@ -76,7 +75,7 @@ def _noted(table: Table, used: dict[int, Mask]) -> Table:
     return table.with_columns("spans", {"dialect": pa.array(dialect)})
 
 
-def _factors(times: Times) -> Times | None:
+def _factors(times: Nanoseconds) -> Nanoseconds | None:
     """int64[n]: what each time is to be multiplied by; None: all by 1."""
     low = times[times < _LOW_S * 10**9]
     if not low.size or low.max() == 0:
@@ -87,7 +86,7 @@ def _factors(times: Times) -> Times | None:
     return factors if factors.max() > 1 else None
 
 
-def _within(times: Times, ns: int) -> Mask:
+def _within(times: Nanoseconds, ns: int) -> Mask:
     unit = 10**9 // ns
     return (times >= _LOW_S * unit) & (times < _HIGH_S * unit)
 
@@ -139,6 +138,6 @@ def _told(used: dict[int, Mask]) -> dict[str, int]:
     return {str(ns): int(mask.sum()) for ns, mask in sorted(used.items())}
 
 
-def _resources(identity: Identity, rows: Rows) -> int:
+def _resources(identity: Identity, rows: Int32) -> int:
     touched: npt.NDArray[Any] = np.unique(identity.resource[rows])
     return int(touched.size)

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import numpy as np
 
+from spanproof.arrays import Mask
 from spanproof.recording.rules.change import Change, counted
 from spanproof.table import Table
 from spanproof.table.facts import MODERN_NS, started
-from spanproof.table.identity import Identity, Mask
+from spanproof.table.identity import Identity
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.dialects import Dialect
 

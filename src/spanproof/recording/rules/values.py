@@ -5,14 +5,14 @@ Of a key given twice, the last value is read. Source: docs/explanation/normalisa
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Mask, Numbers
 from spanproof.recording.rules.change import Change, counted
 from spanproof.table import Table
-from spanproof.table.identity import Identity, Mask
+from spanproof.table.identity import Identity
 from spanproof.table.views import values
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
@@ -24,8 +24,6 @@ _OWNERS: Final = {  # attribute table: its owner
     "link_attributes": "links",
 }
 _FEW: Final = 16  # attributes of one owner up to which all pairs are compared
-
-Numbers = npt.NDArray[Any]
 
 
 def unknown_enum(identity: Identity) -> Change | None:

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Mask
 from spanproof.findings import Finding
 from spanproof.findings.durations import duration
 from spanproof.order import EDGE_KINDS, Order, Relation
@@ -56,9 +56,9 @@ def reversal_findings(
 class Clocks(NamedTuple):
     """What is known of the clocks that timed the spans, by row."""
 
-    domain: npt.NDArray[np.int32]
+    domain: Int32
     names: list[str]
-    coarse: npt.NDArray[np.bool_]
+    coarse: Mask
 
     def of(self, row: int) -> str:
         return self.names[self.domain[row]]
@@ -71,7 +71,7 @@ def _finding(
     cause: int,
     effect: int,
     clocks: Clocks,
-    component: npt.NDArray[np.int32],
+    component: Int32,
 ) -> Finding:
     early_ns = int(order.start[cause] - order.start[effect])
     one_clock = bool(clocks.domain[cause] == clocks.domain[effect])

@@ -13,8 +13,8 @@ from functools import cached_property
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Integers
 from spanproof.findings import Finding
 from spanproof.findings.durations import compared
 from spanproof.order.names import Names
@@ -74,7 +74,7 @@ class SkewFindings:
 
     # -- what there is to tell
 
-    def _alone(self, how: How) -> npt.NDArray[np.integer]:
+    def _alone(self, how: How) -> Integers:
         """Places of the violations of one kind that one clock timed, the worst first."""
         raw, clock = self.skew.raw, self.skew.domain_of
         places = raw.worst(how, None)
@@ -108,9 +108,7 @@ class SkewFindings:
         cause, effect = clock[raw.cause[places]], clock[raw.effect[places]]
         return self._grouped(places, cause.astype(np.int64) * len(self.skew.domains) + effect)
 
-    def _grouped(
-        self, places: npt.NDArray[np.integer], key: npt.NDArray[np.integer]
-    ) -> list[Group]:
+    def _grouped(self, places: Integers, key: Integers) -> list[Group]:
         """Groups of one key, the one with the worst violation first; `places` stand worst first."""
         _keys, first, group = np.unique(key, return_index=True, return_inverse=True)
         found = [Group(int(places[place]), {}) for place in first.tolist()]

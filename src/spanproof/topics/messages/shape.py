@@ -5,15 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-import numpy as np
-import numpy.typing as npt
-
+from spanproof.arrays import Int64
 from spanproof.findings import Code, Finding
 
 
 class Fault(NamedTuple):
     message: str
-    rows: tuple[int, ...] | npt.NDArray[np.int64]  # of the table, the accused first
+    rows: tuple[int, ...] | Int64  # of the table, the accused first
     evidence: dict[str, Any]
 
     def finding(self, code: str, codes: Mapping[str, Code]) -> Finding:
@@ -29,5 +27,5 @@ class Fault(NamedTuple):
 class Shape(NamedTuple):
     """All that went wrong in one way; `tell` is asked only of those that are shown."""
 
-    found: npt.NDArray[np.int64] | Sequence[Any]
+    found: Int64 | Sequence[Any]
     tell: Callable[[Any], Fault]

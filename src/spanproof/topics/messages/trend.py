@@ -11,9 +11,8 @@ from __future__ import annotations
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-Longs = npt.NDArray[np.int64]
+from spanproof.arrays import Int64
 
 DEPTH_LEAST: Final = 100
 """A queue that was emptied below this in its last quarter is no finding."""
@@ -34,7 +33,7 @@ class Growth(NamedTuple):
         return {field: round(value, 3) for field, value in self._asdict().items()}
 
 
-def growth(time_ns: Longs, depth: Longs) -> Growth | None:
+def growth(time_ns: Int64, depth: Int64) -> Growth | None:
     """The growth of a queue, given its depth at moments in ascending order; None without any.
 
     O(points), and a fixed number of pairs.

@@ -15,11 +15,10 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Float64, Int64
 from spanproof.errors import UsageError
 from spanproof.topics.metrics import tree
 
-Floats: TypeAlias = npt.NDArray[np.float64]
-Ints: TypeAlias = npt.NDArray[np.int64]
 Values: TypeAlias = npt.NDArray[Any]  # float64 or int64
 
 SMALLER: Final = 2.0**-64
@@ -33,28 +32,28 @@ _BLOCK: Final = 256
 class Aggregates:
     """A row a series; of no numbers count and sum are 0, the rest NaN (of integers 0)."""
 
-    count: Ints  # numbers, NaN not among them
-    unknown: Ints  # NaN
+    count: Int64  # numbers, NaN not among them
+    unknown: Int64  # NaN
     sum: npt.NDArray[Any]  # float64; of integers int64, or object where one needs more bits
     low: Values
     high: Values
-    squares: Floats  # squared distances from the mean, summed; NaN unless asked for
-    quantiles: dict[float, Floats] = field(default_factory=dict)
+    squares: Float64  # squared distances from the mean, summed; NaN unless asked for
+    quantiles: dict[float, Float64] = field(default_factory=dict)
 
     @property
-    def mean(self) -> Floats:
+    def mean(self) -> Float64:
         """sum / count; NaN of none."""
         with np.errstate(all="ignore"):
             return np.where(self.count > 0, self.sum.astype(np.float64) / self.count, np.nan)
 
     @property
-    def variance(self) -> Floats:
+    def variance(self) -> Float64:
         """Of the values as a whole population: squares / count."""
         with np.errstate(all="ignore"):
             return np.where(self.count > 0, self.squares / self.count, np.nan)
 
     @property
-    def sum_error(self) -> Floats:
+    def sum_error(self) -> Float64:
         """At most so far is each sum from the exact one; 0 for integers.
 
         (34 + log2(n / 256)) · 2⁻⁵³ · Σ|value|, where Σ|value| is taken as n · max|value| if the
@@ -119,7 +118,7 @@ def _held(values: npt.ArrayLike) -> Values:
     return np.ascontiguousarray(held, kind)
 
 
-def _together(values: Values, series: npt.NDArray[Any], n: int | None) -> tuple[Values, Ints]:
+def _together(values: Values, series: npt.NDArray[Any], n: int | None) -> tuple[Values, Int64]:
     from spanproof.kernels.metric_series import together
 
     if series.shape != values.shape or series.dtype.kind not in "iu":
@@ -133,7 +132,7 @@ def _together(values: Values, series: npt.NDArray[Any], n: int | None) -> tuple[
     return grouped.view(values.dtype), bounds
 
 
-def _of_doubles(values: Floats, bounds: Ints, *, squares: bool, workers: int) -> Aggregates:
+def _of_doubles(values: Float64, bounds: Int64, *, squares: bool, workers: int) -> Aggregates:
     count, total, low, high, away = tree.folded(values, bounds, squared=squares, workers=workers)
     for k in overflown(total, low, high):
         part = values[bounds[k] : bounds[k + 1]] * SMALLER
@@ -151,7 +150,7 @@ def _of_doubles(values: Floats, bounds: Ints, *, squares: bool, workers: int) ->
     )
 
 
-def overflown(total: Floats, low: Floats, high: Floats) -> Ints:
+def overflown(total: Float64, low: Float64, high: Float64) -> Int64:
     """Series of finite values whose sum went beyond the doubles: on the way, or in the end.
 
     Only the end counts, so they are added again, `SMALLER` times each.
@@ -159,7 +158,7 @@ def overflown(total: Floats, low: Floats, high: Floats) -> Ints:
     return np.flatnonzero(~np.isfinite(total) & np.isfinite(low) & np.isfinite(high))
 
 
-def _of_integers(values: Ints, bounds: Ints, *, squares: bool) -> Aggregates:
+def _of_integers(values: Int64, bounds: Int64, *, squares: bool) -> Aggregates:
     """Sums in two words of 32 bits each, whose own sums cannot overflow."""
     count = np.diff(bounds)
     some = np.flatnonzero(count)
@@ -190,8 +189,8 @@ def _of_integers(values: Ints, bounds: Ints, *, squares: bool) -> Aggregates:
 
 
 def _quantiles(
-    values: Values, bounds: Ints, count: Ints, wanted: Sequence[float]
-) -> dict[float, Floats]:
+    values: Values, bounds: Int64, count: Int64, wanted: Sequence[float]
+) -> dict[float, Float64]:
     if not wanted:
         return {}
     ranked = values.astype(np.float64)

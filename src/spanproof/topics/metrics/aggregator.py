@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Float64
 from spanproof.errors import UsageError
 from spanproof.topics.metrics.aggregates import SMALLER, Aggregates, aggregate, overflown
 from spanproof.vocabulary import aggregation as names
@@ -63,7 +64,7 @@ class SimdMetricAggregator:
     def _told(
         self,
         span_name: str,
-        compute: Callable[[npt.NDArray[np.float64], bool], Aggregates],
+        compute: Callable[[Float64, bool], Aggregates],
         values: npt.ArrayLike,
         function: str,
     ) -> float:
@@ -95,7 +96,7 @@ class SimdMetricAggregator:
         return result
 
 
-def one_by_one(values: npt.NDArray[np.float64], squared: bool = True) -> Aggregates:
+def one_by_one(values: Float64, squared: bool = True) -> Aggregates:
     """What `aggregate` says of values that are one series, by scalar instructions."""
     from spanproof.kernels import metric_scalar
 
@@ -114,7 +115,7 @@ def one_by_one(values: npt.NDArray[np.float64], squared: bool = True) -> Aggrega
     )  # fmt: skip
 
 
-def _simd(values: npt.NDArray[np.float64], squared: bool) -> Aggregates:
+def _simd(values: Float64, squared: bool) -> Aggregates:
     return aggregate(values, squares=squared)
 
 

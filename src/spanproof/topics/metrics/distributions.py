@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int64, Mask
 from spanproof.table import views
 from spanproof.table.metrics import Metrics
 from spanproof.table.series import interned, numbered
@@ -23,7 +24,6 @@ from spanproof.topics.metrics.explicit import Explicit, known
 from spanproof.topics.metrics.exponential import SCALE_MAX, SCALE_MIN, Exponential
 
 Histogram: TypeAlias = Explicit | Exponential
-Ints: TypeAlias = npt.NDArray[np.int64]
 BUCKETS_MAX: Final = 2**20  # of one histogram, on the scale it came with
 _WORD: Final = np.uint64(2**32 - 1)
 _HALF: Final = np.uint64(32)
@@ -33,14 +33,14 @@ _INDEX_BITS: Final = 34  # of an offset of 32 bits and as many buckets as may be
 class _Buckets(NamedTuple):
     """Counts of one kind, side by side: those of row i are held[edges[i]:edges[i + 1]]."""
 
-    edges: Ints
+    edges: Int64
     held: npt.NDArray[np.uint64]
 
     @property
-    def sizes(self) -> Ints:
+    def sizes(self) -> Int64:
         return np.diff(self.edges)
 
-    def of(self, rows: Ints) -> tuple[Ints, Ints, npt.NDArray[np.uint64]]:
+    def of(self, rows: Int64) -> tuple[Int64, Int64, npt.NDArray[np.uint64]]:
         """(which of `rows`, place within it, count) of each bucket of these rows."""
         sizes = self.sizes[rows]
         owner = np.repeat(np.arange(rows.size), sizes)
@@ -68,7 +68,7 @@ class Histograms:
             self._within_bounds() if self._explicit else self._within_scales()
         )
 
-    def merged(self, rows: Ints, group: Ints, n: int) -> Iterator[Histogram | None]:
+    def merged(self, rows: Int64, group: Int64, n: int) -> Iterator[Histogram | None]:
         """Those of each group in one, `group[i]` being that of rows[i]; None of none.
 
         Only sound ones take part. Exponential ones are in canonical form.
@@ -97,7 +97,7 @@ class Histograms:
     def _numbers(self, column: str) -> npt.NDArray[Any]:
         return self._metrics.numbers(self._batch, column)
 
-    def _counted(self) -> npt.NDArray[np.bool_]:
+    def _counted(self) -> Mask:
         """Whether buckets make up the count: in two words, since hostile ones could wrap."""
         count = self._counts
         words = [np.zeros(count.size, np.uint64), np.zeros(count.size, np.uint64)]
@@ -113,10 +113,10 @@ class Histograms:
             words[1] += zeros & _WORD
         words[0] += words[1] >> _HALF
         words[1] &= _WORD
-        right: npt.NDArray[np.bool_] = (words[0] == count >> _HALF) & (words[1] == count & _WORD)
+        right: Mask = (words[0] == count >> _HALF) & (words[1] == count & _WORD)
         return right | (self._parts[0].sizes == 0) if self._explicit else right
 
-    def _within_bounds(self) -> npt.NDArray[np.bool_]:
+    def _within_bounds(self) -> Mask:
         """One bucket more than bounds, or neither; and bounds that ascend."""
         edges = self._metrics.edges("explicit_bounds")
         bounds = self._metrics.numbers("explicit_bounds", "bound")
@@ -128,7 +128,7 @@ class Histograms:
         right[owner[1:][falls]] = False
         return right
 
-    def _within_scales(self) -> npt.NDArray[np.bool_]:
+    def _within_scales(self) -> Mask:
         scale, threshold = self._numbers("scale"), self._numbers("zero_threshold")
         right = (scale >= SCALE_MIN) & (scale <= SCALE_MAX)
         right &= (threshold >= 0) & np.isfinite(threshold)
@@ -138,7 +138,7 @@ class Histograms:
 
     # -- what is added
 
-    def _told(self, rows: Ints) -> dict[str, Any]:
+    def _told(self, rows: Int64) -> dict[str, Any]:
         """Sum, min and max of all; unknown if one is, and empty histograms have no say."""
         some = rows[self._counts[rows] > 0]
         found: dict[str, Any] = {}
@@ -148,7 +148,7 @@ class Histograms:
             found[column] = known(held, together)
         return found
 
-    def _by_bounds(self, rows: Ints, group: Ints) -> Iterator[tuple[int, Explicit]]:
+    def _by_bounds(self, rows: Int64, group: Int64) -> Iterator[tuple[int, Explicit]]:
         """(group, histogram) for each group and each row of bounds in it."""
         edges = self._metrics.edges("explicit_bounds")
         bounds = self._metrics.numbers("explicit_bounds", "bound")
@@ -171,7 +171,7 @@ class Histograms:
                 ),
             )
 
-    def _by_scale(self, rows: Ints, group: Ints) -> Iterator[tuple[int, Exponential]]:
+    def _by_scale(self, rows: Int64, group: Int64) -> Iterator[tuple[int, Exponential]]:
         """(group, histogram) for each group, on the coarsest scale in it."""
         names, first, number = np.unique(group, return_index=True, return_inverse=True)
         scale = self._numbers("scale")[rows].astype(np.int64)
@@ -208,7 +208,7 @@ class Histograms:
             )
 
 
-def _added(count: npt.NDArray[np.uint64], cell: Ints, n: int) -> list[int]:
+def _added(count: npt.NDArray[np.uint64], cell: Int64, n: int) -> list[int]:
     """The sum of each cell's counts, whatever its size."""
     upper, lower = (
         aggregate(word.astype(np.int64), cell, n_series=n, squares=False).sum.tolist()

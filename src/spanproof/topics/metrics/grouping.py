@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.topics.metrics.labels import Labels
 from spanproof.topics.metrics.streams import Stream
 
@@ -24,8 +24,8 @@ class Groups(NamedTuple):
     """Every group of a stream, and the number of each point's."""
 
     names: list[Group]
-    of_point: npt.NDArray[np.int64]  # in the timeline's order
-    n_series: npt.NDArray[np.int64]  # of each group
+    of_point: Int64  # in the timeline's order
+    n_series: Int64  # of each group
 
 
 def grouped(labels: Labels, stream: Stream, by: Sequence[str] | None) -> Groups:

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-import numpy as np
-import numpy.typing as npt
-
+from spanproof.arrays import Int64
 from spanproof.table.metrics import POINTS, Metrics
 from spanproof.table.values import python_value
 from spanproof.vocabulary.attributes import SERVICE_NAME
@@ -24,7 +22,7 @@ class Labels:
         codes, texts = metrics.codes("metrics", "unit")
         self._units = codes, texts.to_pylist()
         self._columns: dict[tuple[str, str], list[Any]] = {}
-        self._edges: dict[str, npt.NDArray[np.int64]] = {}
+        self._edges: dict[str, Int64] = {}
         scope = metrics.numbers("metrics", "scope")
         self._resource_of = metrics.numbers("scopes", "resource")[scope]
         self._metric_of = {batch: metrics.numbers(batch, "parent_id") for batch in POINTS}

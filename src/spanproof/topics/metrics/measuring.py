@@ -12,32 +12,30 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Float64, Int64, Mask
 from spanproof.topics.metrics.aggregates import Aggregates, aggregate
 from spanproof.topics.metrics.streams import Stream
 from spanproof.topics.metrics.temporality import DELTA, to_delta
 from spanproof.vocabulary.metrics import Data
-
-Ints = npt.NDArray[np.int64]
-Floats = npt.NDArray[np.float64]
 
 
 class Growth(NamedTuple):
     """What was counted in each stretch between two points."""
 
     value: npt.NDArray[Any]
-    seconds: Floats
-    known: npt.NDArray[np.bool_]
+    seconds: Float64
+    known: Mask
 
 
 def in_order(
-    values: npt.NDArray[Any], group: Ints, n: int, quantiles: Sequence[float] = ()
+    values: npt.NDArray[Any], group: Int64, n: int, quantiles: Sequence[float] = ()
 ) -> Aggregates:
     """Aggregates of each group, whatever order the points have."""
     order = np.lexsort((values, group))
     return aggregate(values[order], group[order], n_series=n, quantiles=quantiles)
 
 
-def totals(stream: Stream, group: Ints, n: int) -> npt.NDArray[Any]:
+def totals(stream: Stream, group: Int64, n: int) -> npt.NDArray[Any]:
     """What each group counted, from the first start on; or where its up-down counters stand."""
     points = stream.points
     if stream.temporality == DELTA:
@@ -68,7 +66,7 @@ def growth(stream: Stream) -> Growth | None:
     return Growth(value, seconds, known & (seconds > 0))
 
 
-def rates(stream: Stream, group: Ints, n: int) -> Floats:
+def rates(stream: Stream, group: Int64, n: int) -> Float64:
     """Growth a second: of each series over the time it was seen, then added up. NaN: unknown."""
     found = growth(stream)
     if found is None or not stream.points.first.any():
@@ -115,7 +113,7 @@ def period(every: Sequence[Stream], steps_max: int) -> Period:
     return Period(min(first, begin), end, min(steps, steps_max))
 
 
-def courses(stream: Stream, group: Ints, n: int, over: Period) -> Floats:
+def courses(stream: Stream, group: Int64, n: int, over: Period) -> Float64:
     """float64[n, steps]: the mean value in each step of a period, or what was counted in it.
 
     What was counted between two points is spread evenly over the time between them. NaN where
@@ -150,6 +148,6 @@ def courses(stream: Stream, group: Ints, n: int, over: Period) -> Floats:
     return course
 
 
-def _share(moment: float, since: Floats, taken: Floats) -> Floats:
+def _share(moment: float, since: Float64, taken: Float64) -> Float64:
     """The part of each stretch that is over at a moment; less than a billionth is rounding."""
     return np.asarray(np.round(np.clip((moment - since) / taken, 0.0, 1.0), 9), np.float64)

@@ -13,14 +13,13 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64
 from spanproof.table import views
 from spanproof.table.contents import contents_of
 from spanproof.table.metrics import POINTS, Metrics
 from spanproof.table.series import numbered, series_of
 from spanproof.topics.metrics.temporality import Timeline, timeline
 from spanproof.vocabulary.metrics import NO_RECORDED_VALUE, Data
-
-Ints = npt.NDArray[np.int64]
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -31,11 +30,11 @@ class Stream:
     data: Data
     temporality: int
     monotonic: bool
-    rows: Ints  # of the batch
+    rows: Int64  # of the batch
     points: Timeline
 
     @property
-    def ordered(self) -> Ints:
+    def ordered(self) -> Int64:
         """The batch's row of each point of the timeline."""
         return self.rows[self.points.order]
 
@@ -88,7 +87,7 @@ def _values(metrics: Metrics, batch: str) -> npt.NDArray[Any]:
     return metrics.values()
 
 
-def _kinds(metrics: Metrics) -> tuple[Ints, npt.NDArray[np.int32]]:
+def _kinds(metrics: Metrics) -> tuple[Int64, Int32]:
     """Rows of (data, temporality, monotonic, whole), and the row of each metric.
 
     Whole: every number that a metric of that name has is an integer, and is kept as one.

@@ -14,6 +14,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.table.metrics import Metrics
 from spanproof.topics.metrics import exact, measuring
 from spanproof.topics.metrics.distributions import Histogram, Histograms
@@ -39,7 +40,6 @@ TEMPORALITIES: Final[dict[int, str]] = {
     Temporality.DELTA: "delta",
     Temporality.CUMULATIVE: "cumulative",
 }
-Ints = npt.NDArray[np.int64]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -132,7 +132,7 @@ def _rows(
 
 
 def _of_numbers(
-    stream: Stream, group: Ints, n: int, quantiles: Sequence[float], total: npt.NDArray[Any]
+    stream: Stream, group: Int64, n: int, quantiles: Sequence[float], total: npt.NDArray[Any]
 ) -> Iterator[dict[str, Any]]:
     found = measuring.in_order(stream.points.value, group, n, quantiles)
     mean, variance = found.mean, found.variance  # of all at once
@@ -159,7 +159,7 @@ def _of_numbers(
 def _of_histograms(
     metrics: Metrics,
     stream: Stream,
-    group: Ints,
+    group: Int64,
     n: int,
     quantiles: Sequence[float],
     total: npt.NDArray[Any],

@@ -9,15 +9,13 @@ and Gaps, Overlap. Refuses to know what the values are: a number, or a histogram
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int64, Mask
 from spanproof.errors import UsageError
-
-Ints: TypeAlias = npt.NDArray[np.int64]
-Mask: TypeAlias = npt.NDArray[np.bool_]
 
 UNSPECIFIED: Final = 0
 DELTA: Final = 1
@@ -31,12 +29,12 @@ class Timeline:
     The masks say something of a point and the one before it in its series.
     """
 
-    order: Ints  # the points' rows as they were given, those delivered twice once
-    series: Ints
-    start: Ints  # 0: not told
-    time: Ints
+    order: Int64  # the points' rows as they were given, those delivered twice once
+    series: Int64
+    start: Int64  # 0: not told
+    time: Int64
     value: npt.NDArray[Any]
-    repeated: Ints  # rows left out, since an equal point is in `order`
+    repeated: Int64  # rows left out, since an equal point is in `order`
     first: Mask  # of its series
     overlap: Mask  # begins before the last one ended; of cumulative ones, and it counts less
     conflict: Mask  # the same stretch told twice, with different values
@@ -120,7 +118,7 @@ def timeline(
     )
 
 
-def _equal(order: Ints, *columns: npt.NDArray[Any]) -> Mask:
+def _equal(order: Int64, *columns: npt.NDArray[Any]) -> Mask:
     """Which rows are equal to their predecessor in every column."""
     same = np.zeros(order.size, np.bool_)
     same[1:] = True
@@ -137,7 +135,7 @@ def _roomy(values: npt.NDArray[Any], n: int) -> npt.NDArray[Any]:
     return values.copy()
 
 
-def to_cumulative(points: Timeline) -> tuple[Ints, npt.NDArray[Any]]:
+def to_cumulative(points: Timeline) -> tuple[Int64, npt.NDArray[Any]]:
     """(start, value) of each delta point as a cumulative one: running sums since a gap.
 
     Integers are exact. Raises UsageError where something was counted twice.
@@ -156,7 +154,7 @@ def to_cumulative(points: Timeline) -> tuple[Ints, npt.NDArray[Any]]:
     return np.repeat(points.start[begins], lengths), value
 
 
-def to_delta(points: Timeline) -> tuple[Ints, npt.NDArray[Any], Mask]:
+def to_delta(points: Timeline) -> tuple[Int64, npt.NDArray[Any], Mask]:
     """(start, value, known) of each cumulative point as a delta: what came since the last one.
 
     The first of a sequence counts from its start; it is not known where none was told.

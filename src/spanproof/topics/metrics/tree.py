@@ -11,17 +11,16 @@ from math import copysign
 from typing import Any, Final, NamedTuple, TypeAlias
 
 import numpy as np
-import numpy.typing as npt
 
-Floats: TypeAlias = npt.NDArray[np.float64]
-Ints: TypeAlias = npt.NDArray[np.int64]
-Folded: TypeAlias = tuple[Ints, Floats, Floats, Floats, Floats]
+from spanproof.arrays import Float64, Int64
+
+Folded: TypeAlias = tuple[Int64, Float64, Float64, Float64, Float64]
 """Of each segment: how many numbers, their sum, the least, the greatest, squared distances."""
 
 CHUNK: Final = 2**20
 
 
-def folded(values: Floats, bounds: Ints, *, squared: bool, workers: int = 1) -> Folded:
+def folded(values: Float64, bounds: Int64, *, squared: bool, workers: int = 1) -> Folded:
     """What `kernels.metric_lanes.fold` says of each segment, computed by that many threads."""
     if workers <= 1 or values.size <= CHUNK:
         return _fold(values, bounds, squared)
@@ -46,7 +45,7 @@ def folded(values: Floats, bounds: Ints, *, squared: bool, workers: int = 1) -> 
     return found
 
 
-def _fold(values: Floats, bounds: Ints, squared: bool) -> Folded:
+def _fold(values: Float64, bounds: Int64, squared: bool) -> Folded:
     from spanproof.kernels import metric_lanes
 
     count = np.zeros(bounds.size - 1, np.int64)

@@ -9,7 +9,7 @@ from collections.abc import Collection
 from difflib import get_close_matches
 from typing import Any, Final, Unpack
 
-from spanproof.errors import UsageError
+from spanproof.errors import UsageError, suggestion
 from spanproof.formats.how import How
 from spanproof.history import NEVER, History, Transactions
 from spanproof.recording import Options, Recording, Source
@@ -96,8 +96,7 @@ def _nothing(ids: list[str], passed: list[str]) -> tuple[str, str]:
 def _expect_known(kind: str) -> None:
     """Raise UsageError for a misspelt object."""
     if kind not in OBJECTS and ":" not in kind:
-        near = get_close_matches(kind, OBJECTS, n=1)
-        hint = f"did you mean {near[0]}?" if near else f"objects: {', '.join(OBJECTS)}"
+        hint = suggestion(kind, OBJECTS, f"objects: {', '.join(OBJECTS)}")
         raise UsageError(f"{kind!r} is no object", f"{hint} A Spec of yours is module:attribute")
 
 

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from spanproof.arrays import Int64
 from spanproof.findings import Verdict
-from spanproof.history.operations import Rows
 
 
 class Budget(NamedTuple):
@@ -38,14 +38,14 @@ class Answer:
     verdict: Verdict
     algorithm: str
     reason: str = ""
-    order: Rows | None = None
-    views: Mapping[int, Rows] = field(default_factory=dict)
+    order: Int64 | None = None
+    views: Mapping[int, Int64] = field(default_factory=dict)
     rows: tuple[int, ...] = ()
     anomaly: str = ""
     evidence: Mapping[str, Any] = field(default_factory=dict)
 
 
-def holds(level: str, algorithm: str, order: Rows | None = None, **more: Any) -> Answer:
+def holds(level: str, algorithm: str, order: Int64 | None = None, **more: Any) -> Answer:
     """The level holds, as `order` (or `views`) shows."""
     return Answer(level=level, verdict=Verdict.HOLDS, algorithm=algorithm, order=order, **more)
 

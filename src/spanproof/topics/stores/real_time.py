@@ -15,12 +15,11 @@ from dataclasses import dataclass, field, replace
 from typing import Final, TypeVar
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.findings import Verdict
 from spanproof.findings.durations import duration
 from spanproof.history import NEVER, History, Transactions
-from spanproof.history.operations import Codes, Rows
 from spanproof.history.transaction_building import transaction, transactions_of
 from spanproof.topics.stores.decision import Answer, Budget, unknown
 from spanproof.topics.stores.lattice import settled
@@ -54,12 +53,12 @@ class Clocks:
     late_ns   int64[n], or 0: how much later than recorded each may have ended, since clocks tick
     """
 
-    of: Codes
+    of: Int32
     names: tuple[str, ...] = ("",)
-    estimate: Rows = field(default_factory=lambda: np.zeros(1, np.int64))
+    estimate: Int64 = field(default_factory=lambda: np.zeros(1, np.int64))
     between: Callable[[int, int], Interval | None] = lambda _a, _b: (None, None)
     widen_ns: int = 0
-    late_ns: Rows | int = 0
+    late_ns: Int64 | int = 0
 
 
 def decide_timed(
@@ -140,10 +139,10 @@ def _widened(history: H, clocks: Clocks, reference_clock: int = -1) -> H:
 
 def _shifted(
     history: H,
-    before: Rows,
-    after: Rows,
-    unbegun: npt.NDArray[np.bool_] | None = None,
-    unended: npt.NDArray[np.bool_] | None = None,
+    before: Int64,
+    after: Int64,
+    unbegun: Mask | None = None,
+    unended: Mask | None = None,
 ) -> H:
     """With `before` added to each beginning and `after` to each end; some have neither."""
     begin, end = _times(history)
@@ -161,7 +160,7 @@ def _shifted(
     return replace(history, begin=begin, commit=end)
 
 
-def _times(history: History | Transactions) -> tuple[Rows, Rows]:
+def _times(history: History | Transactions) -> tuple[Int64, Int64]:
     if isinstance(history, History):
         return history.invoke, history.returned
     return history.begin, history.commit
@@ -200,7 +199,7 @@ def _interval(clocks: Clocks, a: int, b: int) -> list[int | None]:
     return list(clocks.between(a, b) or (None, None))
 
 
-def _slack(history: History | Transactions, of: Codes, level: str) -> int:
+def _slack(history: History | Transactions, of: Int32, level: str) -> int:
     """The largest error of clocks with which these operations still violate the level."""
     begin, end = _times(history)
     known = end[end != NEVER]
@@ -216,7 +215,7 @@ def _slack(history: History | Transactions, of: Codes, level: str) -> int:
     return low
 
 
-def _part(history: History | Transactions, rows: Rows) -> History | Transactions:
+def _part(history: History | Transactions, rows: Int64) -> History | Transactions:
     """These operations alone."""
     if isinstance(history, History):
         return history.keep(rows)

@@ -13,10 +13,10 @@ from functools import cached_property
 import numpy as np
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64
 from spanproof.errors import LimitError
 from spanproof.findings import Verdict
 from spanproof.history import History, Transactions
-from spanproof.history.operations import Codes, Rows
 from spanproof.history.recorded import Recorded
 from spanproof.order.clocks import clock_domains
 from spanproof.order.skew import Skew, solve
@@ -60,7 +60,7 @@ class Timing:
         )
 
     @cached_property
-    def _domains(self) -> tuple[Codes, list[str]]:
+    def _domains(self) -> tuple[Int32, list[str]]:
         return clock_domains(self._identity, self._vouched.same_clock)
 
     @cached_property
@@ -92,7 +92,7 @@ def decide_recorded(
 
 def decide_read(
     history: History | Transactions,
-    overlaps: Rows,
+    overlaps: Int64,
     levels: Collection[str] = (),
     budget: Budget | None = None,
 ) -> dict[str, Answer]:
@@ -102,7 +102,7 @@ def decide_read(
 
 def _apart(
     history: History | Transactions,
-    overlaps: Rows,
+    overlaps: Int64,
     lacking: Sequence[str],
     answers_for: Callable[[History | Transactions], dict[str, Answer]],
 ) -> dict[str, Answer]:
@@ -121,7 +121,7 @@ def _apart(
     }
 
 
-def _at_once(history: Transactions, overlaps: Rows) -> str:
+def _at_once(history: Transactions, overlaps: Int64) -> str:
     name = history.sessions[int(history.session[overlaps[0, 0]])].as_py()
     more = f", and {len(overlaps) - 1:,} more such pairs were found" if len(overlaps) > 1 else ""
     return f"session {name!r} did two things at once{more}: is it one client?"

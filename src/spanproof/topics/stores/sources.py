@@ -14,12 +14,12 @@ from typing import Any, NamedTuple, Unpack
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.errors import NotATraceError, UsageError
 from spanproof.findings.durations import plural
 from spanproof.formats.histories import read_histories
 from spanproof.formats.source import pipes_kept
 from spanproof.history import NEVER, History, Transactions
-from spanproof.history.operations import Rows
 from spanproof.history.recorded import Mapping, Recorded, histories
 from spanproof.history.recorded.sessions import overlaps
 from spanproof.order.names import Names
@@ -48,7 +48,7 @@ class Found(NamedTuple):
     id: str | None
     history: History | Transactions
     decide: Decide
-    overlaps: Rows | None = None
+    overlaps: Int64 | None = None
     recorded: Recorded | None = None
     name: Names | None = None
 
@@ -203,7 +203,7 @@ def told(recorded: Recorded) -> Iterator[str]:
     yield from _at_once(recorded.overlaps)
 
 
-def _at_once(pairs: Rows | None) -> Iterator[str]:
+def _at_once(pairs: Int64 | None) -> Iterator[str]:
     if pairs is not None and len(pairs):
         times = "once" if len(pairs) == 1 else f"{len(pairs):,} times"
         yield f"{times} a session did two things at once: it is none, and is not judged"

@@ -10,18 +10,15 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Mask
 from spanproof.execution import Execution, Op
-from spanproof.execution.events import Ints
 
 __all__ = ["Holdings", "Holds", "holdings_of", "holds_of"]
 
-Flags = npt.NDArray[np.bool_]
 
-
-def _table(*ops: Op) -> Flags:
+def _table(*ops: Op) -> Mask:
     """By an operation's number: is it one of these?"""
     found = np.zeros(256, np.bool_)
     found[list(ops)] = True
@@ -48,13 +45,13 @@ class Holds:
     give signals. Nobody is then known to owe its release.
     """
 
-    thread: Ints
-    lock: Ints
-    shared: Flags
-    asked: Ints
-    acquired: Ints
-    ended: Ints
-    handed: Flags
+    thread: Int32
+    lock: Int32
+    shared: Mask
+    asked: Int32
+    acquired: Int32
+    ended: Int32
+    handed: Mask
 
     def __len__(self) -> int:
         return int(self.thread.size)
@@ -67,11 +64,11 @@ class Holdings:
     `target` is each event's operand, of WAIT and WAKE the lock instead of the condition.
     """
 
-    of_event: Ints
-    target: Ints
-    thread: Ints
-    lock: Ints
-    shared: Flags
+    of_event: Int32
+    target: Int32
+    thread: Int32
+    lock: Int32
+    shared: Mask
 
 
 def holdings_of(execution: Execution) -> Holdings:

@@ -8,13 +8,14 @@ from typing import Final, Unpack
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.errors import UsageError
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.order import Order, build
 from spanproof.order.comparison import PAIRS_MAX, Change, Comparison, compare
 from spanproof.order.names import Names
-from spanproof.order.order import CAUSAL, EVERY, Rows
+from spanproof.order.order import CAUSAL, EVERY
 from spanproof.order.tree import reading_order
 from spanproof.recording import Options, Recording, Source
 from spanproof.table.identity import MISSING, Identity
@@ -226,7 +227,7 @@ class _Differences:
             compared=found.compared,
         )
 
-    def _first(self, rows: Rows) -> list[int]:
+    def _first(self, rows: Int32) -> list[int]:
         """Rows of A by start, as many as are listed."""
         return rows[np.lexsort((rows, self._found.a.start[rows]))][: self._limit].tolist()
 
@@ -255,7 +256,7 @@ class _Differences:
             parent=names(parent) if parent >= 0 else above,
         )
 
-    def _lone(self, order: Order, side: int, rows: Rows) -> tuple[Lone, ...]:
+    def _lone(self, order: Order, side: int, rows: Int32) -> tuple[Lone, ...]:
         """The topmost of the spans that one trace alone has, in reading order."""
         alone = np.zeros(len(order.table), np.bool_)
         alone[rows] = True

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64, Mask, Nanoseconds
 from spanproof.order import Order
 from spanproof.table.batches import Batches
 from spanproof.table.identity import Identity
@@ -20,9 +20,6 @@ from spanproof.table.logs import Logs
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.views import valid
 from spanproof.vocabulary.attributes import CLOCK_DOMAIN, SERVICE_NAME
-
-Rows = npt.NDArray[np.int64]
-Nanoseconds = npt.NDArray[np.int64]
 
 # How coarse a record's time may be. Python's loggers take it as seconds in a double, which has a
 # quarter of a microsecond left since 2004; others count milliseconds, or whole seconds.
@@ -36,7 +33,7 @@ class Same(NamedTuple):
     """
 
     pairs: int
-    unordered: Rows
+    unordered: Int64
 
 
 @dataclass(frozen=True)
@@ -52,12 +49,12 @@ class Records:
 
     order: Order
     time_ns: Nanoseconds
-    batch: Rows
-    span: Rows
+    batch: Int64
+    span: Int64
     early_ns: Nanoseconds
     n_absent: int
 
-    def out_of_order(self) -> Rows:
+    def out_of_order(self) -> Int64:
         """Records timed before one that stands earlier in their batch. O(records)."""
         rows = np.flatnonzero(self.time_ns > 0)
         batch, time = self.batch[rows], self.time_ns[rows]
@@ -98,7 +95,7 @@ def records_of(order: Order, logs: Logs) -> Records:
     return Records(order, time, batch, span, early, int((named & (span == -1)).sum()))
 
 
-def _spans(identity: Identity, logs: Logs) -> tuple[Rows, npt.NDArray[np.bool_]]:
+def _spans(identity: Identity, logs: Logs) -> tuple[Int64, Mask]:
     """(row of the span that each record names; whether it names any).
 
     −1 where it is absent, −2 where several spans have its id.
@@ -130,7 +127,7 @@ def _spans(identity: Identity, logs: Logs) -> tuple[Rows, npt.NDArray[np.bool_]]
     return found, named
 
 
-def _one_clock(identity: Identity, logs: Logs, rows: Rows, spans: Rows) -> npt.NDArray[np.bool_]:
+def _one_clock(identity: Identity, logs: Logs, rows: Int64, spans: Int64) -> Mask:
     """bool[rows]: whether the resources of record and span name the same clock."""
     resource = logs.numbers("scopes", "resource")[logs.numbers("logs", "scope")[rows]]
     numbers: dict[tuple[str, ...], int] = {}

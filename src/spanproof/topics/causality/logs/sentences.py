@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.findings import Finding
 from spanproof.findings.durations import duration, plural
 from spanproof.order import Order
@@ -15,8 +15,6 @@ from spanproof.table.logs import Logs
 from spanproof.topics.causality.logs.codes import CODES
 from spanproof.topics.causality.logs.records import Records
 from spanproof.vocabulary.attributes import SERVICE_NAME
-
-Rows = npt.NDArray[np.int64]
 
 SHOWN: Final = 5
 TEXT_MAX: Final = 80
@@ -39,7 +37,7 @@ class LogFindings:
         evidence = {"early_ns": early_ns, "record": self._record(row)}
         return self._finding("log.before_span", message, (span,), evidence)
 
-    def out_of_order(self, rows: Rows) -> Finding:
+    def out_of_order(self, rows: Int64) -> Finding:
         """The records of one batch that are timed before earlier ones."""
         time, batch = self._records.time_ns, self._records.batch
         begin, end = np.searchsorted(batch, batch[rows[0]] + np.arange(2)).tolist()
@@ -52,18 +50,18 @@ class LogFindings:
         evidence = {"back_ns": back_ns, "records": [self._record(row) for row in rows[:SHOWN]]}
         return self._finding("log.out_of_order", message, self._spans(rows), evidence)
 
-    def same_time(self, rows: Rows) -> Finding:
+    def same_time(self, rows: Int64) -> Finding:
         """The records of one batch that share their time with the one before."""
         n = int(rows.size)
         message = f"{plural(n, 'record')} of {self._source(rows)} at the time of another"
         evidence = {"records": [self._record(row) for row in rows[:SHOWN]]}
         return self._finding("log.same_time", message, self._spans(rows), evidence)
 
-    def _spans(self, rows: Rows) -> tuple[int, ...]:
+    def _spans(self, rows: Int64) -> tuple[int, ...]:
         spans = self._records.span[rows[:SHOWN]].tolist()
         return tuple(dict.fromkeys(span for span in spans if span >= 0))
 
-    def _source(self, rows: Rows) -> str:
+    def _source(self, rows: Int64) -> str:
         resource = self._logs.numbers("scopes", "resource")[self._records.batch[rows[0]]]
         return str(self._services[resource] or "a service without a name")
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from spanproof.arrays import Integers
 from spanproof.findings import Finding, Judgement
 from spanproof.order import Order
 from spanproof.order.names import Names, covered
@@ -48,7 +49,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     )
 
 
-def _every(order: Order, names: Names) -> Iterator[tuple[str, shapes.Rows, shapes.Tell]]:
+def _every(order: Order, names: Names) -> Iterator[tuple[str, Integers, shapes.Tell]]:
     for code, shape in shapes.SHAPES.items():
         rows, tell = shape(order, names)
         yield f"structure.{code}", rows, tell

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Integers
 from spanproof.findings.durations import duration, plural
 from spanproof.order import Order
 from spanproof.order.names import Names
@@ -15,12 +15,11 @@ from spanproof.table.facts import parent_cycles
 from spanproof.table.identity import MISSING
 from spanproof.table.views import valid
 
-Rows = npt.NDArray[np.integer]
 Tell = Callable[[int], tuple[str, tuple[int, ...], dict[str, object]]]
-Shape = Callable[[Order, Names], tuple[Rows, Tell]]
+Shape = Callable[[Order, Names], tuple[Integers, Tell]]
 
 
-def self_parent(order: Order, names: Names) -> tuple[Rows, Tell]:
+def self_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
     parent = order.identity.parent
 
     def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
@@ -29,7 +28,7 @@ def self_parent(order: Order, names: Names) -> tuple[Rows, Tell]:
     return np.flatnonzero(parent == np.arange(parent.size)), tell
 
 
-def parent_cycle(order: Order, names: Names) -> tuple[Rows, Tell]:
+def parent_cycle(order: Order, names: Names) -> tuple[Integers, Tell]:
     """One row, the first, for each cycle of two spans or more."""
     parent = order.identity.parent
     cycle, _n = parent_cycles(parent)
@@ -49,7 +48,7 @@ def parent_cycle(order: Order, names: Names) -> tuple[Rows, Tell]:
     return np.sort(on[first]), tell
 
 
-def missing_parent(order: Order, names: Names) -> tuple[Rows, Tell]:
+def missing_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
     identity = order.identity
 
     def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
@@ -62,7 +61,7 @@ def missing_parent(order: Order, names: Names) -> tuple[Rows, Tell]:
     return np.flatnonzero(identity.parent == MISSING), tell
 
 
-def duplicate_span_id(order: Order, names: Names) -> tuple[Rows, Tell]:
+def duplicate_span_id(order: Order, names: Names) -> tuple[Integers, Tell]:
     """One row, the first, for each id that several spans carry."""
     identity = order.identity
     named = np.flatnonzero(identity.key >= 0)
@@ -85,7 +84,7 @@ def duplicate_span_id(order: Order, names: Names) -> tuple[Rows, Tell]:
     return np.sort(np.array(list(group), np.int64)), tell
 
 
-def end_before_start(order: Order, names: Names) -> tuple[Rows, Tell]:
+def end_before_start(order: Order, names: Names) -> tuple[Integers, Tell]:
     """Spans with both times, the end first; an end of 0 is a span that never ended."""
     start = order.start
     end = order.table.numbers("spans", "end_time_unix_nano")
@@ -99,7 +98,7 @@ def end_before_start(order: Order, names: Names) -> tuple[Rows, Tell]:
     return wrong[np.argsort((end - start)[wrong], kind="stable")], tell
 
 
-def invalid_id(order: Order, names: Names) -> tuple[Rows, Tell]:
+def invalid_id(order: Order, names: Names) -> tuple[Integers, Tell]:
     table, identity = order.table, order.identity
     nobody = {"trace id": identity.trace < 0, "span id": identity.span < 0}
     odd = {

@@ -13,9 +13,8 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-Floats = npt.NDArray[np.float64]
+from spanproof.arrays import Float64
 
 LENGTHS_MIN: Final = 6
 FACTOR_MIN: Final = 4  # from the least to the greatest length
@@ -23,7 +22,7 @@ _TIE: Final = 2.0
 _EXACT: Final = 1e-9  # as good as no error, of numbers that were computed in doubles
 _ROUNDS: Final = 60
 
-CLASSES: Final[dict[str, Callable[[Floats], Floats]]] = {
+CLASSES: Final[dict[str, Callable[[Float64], Float64]]] = {
     "1": np.zeros_like,
     "log n": np.log,
     "n": lambda n: n,
@@ -94,7 +93,7 @@ def growth(lengths: Sequence[int], values: Sequence[int]) -> Growth:
     return Growth(tuple(sorted(filter(None, fits), key=lambda fit: fit.aicc)))
 
 
-def _fit(name: str, f: Floats, y: Floats) -> Fit | None:
+def _fit(name: str, f: Float64, y: Float64) -> Fit | None:
     """By Gauss and Newton; None where the class would have to fall, or to be negative."""
     one = not f.any()
     scale = 1.0 if one else float(f.max())
@@ -123,7 +122,7 @@ def _fit(name: str, f: Floats, y: Floats) -> Fit | None:
     return Fit(name, float(c), float(d), error, aicc)
 
 
-def _error(weights: Floats, columns: Floats, y: Floats) -> float:
+def _error(weights: Float64, columns: Float64, y: Float64) -> float:
     model = weights @ columns
     if (model <= 0).any():
         return math.inf

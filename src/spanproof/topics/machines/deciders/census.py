@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes
 from spanproof.errors import UsageError
 from spanproof.topics.machines.deciders.certificates import Cycle, TranslatedCycle
 from spanproof.topics.machines.deciders.search import BLANK, Effort, find
@@ -97,7 +97,7 @@ def take(
     )
 
 
-def _cycles(some: Leaves) -> npt.NDArray[np.uint8]:
+def _cycles(some: Leaves) -> Bytes:
     """1: the machine cycles, 2: it does so along the tape, 0: it does not soon, or halts."""
     from spanproof.kernels.turing_cycles import cycles_of_many
 

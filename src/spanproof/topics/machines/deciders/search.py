@@ -12,8 +12,8 @@ from itertools import islice
 from typing import Final, NamedTuple, TypeAlias
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes
 from spanproof.topics.machines.deciders.certificates import (
     BackwardReasoning,
     Certificate,
@@ -58,7 +58,7 @@ _WAYS_MAX: Final = 1_000_000  # back from a halt: the checker goes them again
 _INPUT_MAX: Final = 10_000  # symbols whose neighbourhoods are all looked at
 _VIEWS_MAX: Final = 1 << 24  # a byte each
 _PLACES_MAX: Final = 62  # classes · states: bits of a word
-_Cells: TypeAlias = npt.NDArray[np.uint8]
+_Cells: TypeAlias = Bytes
 
 
 def cycles(arrays: Arrays, begin: Configuration, effort: Effort) -> Certificate | None:

@@ -16,6 +16,7 @@ from typing import Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.topics.machines.turing.machine import UNDEFINED, Arrays
 
 _STEPS_AT_ONCE: Final = 100_000_000  # of machines together: half a second
@@ -37,12 +38,12 @@ class Leaves(NamedTuple):
     nonzeros  symbols that it leaves if it halts
     """
 
-    next: npt.NDArray[np.int32]
-    write: npt.NDArray[np.uint8]
+    next: Int32
+    write: Bytes
     move: npt.NDArray[np.int8]
     n_symbols: int
-    steps: npt.NDArray[np.int64]
-    nonzeros: npt.NDArray[np.int64]
+    steps: Int64
+    nonzeros: Int64
 
     def arrays(self, row: int) -> Arrays:
         return Arrays(self.next[row], self.write[row], self.move[row], self.n_symbols)

@@ -102,7 +102,7 @@ def answer(
     if found.result is Result.TIMEOUT:
         proof = _non_termination(machine, begin)
         if proof is None and max_steps > _FIRST_STEPS:
-            found = resume(machine.arrays, begin, max_steps, progress=reached)
+            found = resume(machine.arrays, begin, max_steps, progress=progress)
     return Answer(name, machine, word, found, proof)
 
 

@@ -13,8 +13,8 @@ from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.errors import UsageError
 from spanproof.topics.machines.turing.configuration import Configuration, initial, trimmed
 from spanproof.topics.machines.turing.machine import (
@@ -31,7 +31,7 @@ _AT_ONCE: Final = 1 << 27  # steps between two looks at the world outside: half 
 _MARGIN: Final = 256  # cells; a tape of a few steps stays small
 _ENDED, _LEFT, _RIGHT, _UNDEFINED = -1, 0, 1, 2  # what the kernel returns
 
-Tape = npt.NDArray[np.uint8]
+Tape = Bytes
 
 
 class Result(StrEnum):
@@ -142,7 +142,7 @@ def resume(
     return _ended(arrays, at, tape, first, max_steps - left)
 
 
-def packed(arrays: Arrays) -> npt.NDArray[np.int32]:
+def packed(arrays: Arrays) -> Int32:
     """The table as the kernel reads it: each row twice, for cells left before and fresh ones."""
     to = np.where(arrays.next >= 0, arrays.next * (2 * arrays.n_symbols), arrays.next)
     code = to * 512 + arrays.write.astype(np.int32) * 2 + (arrays.move > 0)
@@ -157,9 +157,7 @@ def _laid_out(begin: Configuration, n_symbols: int) -> tuple[Tape, int]:
     return np.frombuffer(begin.window(first, end), np.uint8) + np.uint8(n_symbols), first
 
 
-def _grown(
-    tape: Tape, first: int, at: npt.NDArray[np.int64], n_symbols: int, *, left: bool
-) -> tuple[Tape, int]:
+def _grown(tape: Tape, first: int, at: Int64, n_symbols: int, *, left: bool) -> tuple[Tape, int]:
     """Twice the tape, the new half on the side that ran out; the head's index moves along."""
     fresh = np.full(tape.size, n_symbols, np.uint8)
     if not left:
@@ -168,7 +166,7 @@ def _grown(
     return np.concatenate([fresh, tape]), first - fresh.size
 
 
-def _ended(arrays: Arrays, at: npt.NDArray[np.int64], tape: Tape, first: int, steps: int) -> Run:
+def _ended(arrays: Arrays, at: Int64, tape: Tape, first: int, steps: int) -> Run:
     """What the kernel left. Where δ has no entry the machine has halted, with no step to spare."""
     row, head = int(at[0]), int(at[1])
     tape[head] %= arrays.n_symbols  # the head is there: the cell is used

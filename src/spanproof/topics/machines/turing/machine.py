@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32
 from spanproof.errors import TraceError
 
 ACCEPT: Final = -1
@@ -43,8 +44,8 @@ class Arrays(NamedTuple):
     n_symbols  |Γ|
     """
 
-    next: npt.NDArray[np.int32]
-    write: npt.NDArray[np.uint8]
+    next: Int32
+    write: Bytes
     move: npt.NDArray[np.int8]
     n_symbols: int
 

@@ -17,6 +17,7 @@ import numpy.typing as npt
 import pyarrow as pa
 import pyarrow.compute
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import LimitError
 from spanproof.formats.histories.spans_writer import ORIGIN_NS
 from spanproof.table import Table
@@ -30,9 +31,6 @@ STEP_NS: Final = 1000
 REACH: Final = 16
 SPANS_MAX: Final = 4_000_000
 
-Longs = npt.NDArray[np.int64]
-Codes = npt.NDArray[np.int32]
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Sampling:
@@ -45,7 +43,7 @@ class Sampling:
     every: int = 1
     ends: int = 100
 
-    def steps(self, last: int) -> Longs:
+    def steps(self, last: int) -> Int64:
         """The steps that are told, of 0 to `last`."""
         if last // self.every + 2 * self.ends > SPANS_MAX:
             raise LimitError(
@@ -129,7 +127,7 @@ class _Seen:
     transitions  int64[≤ n]      entries of δ that the next step takes; none after the last step
     """
 
-    def __init__(self, answer: Answer, steps: Longs, reach: int) -> None:
+    def __init__(self, answer: Answer, steps: Int64, reach: int) -> None:
         from spanproof.kernels.turing import record
 
         self.machine: Machine = answer.machine
@@ -224,7 +222,7 @@ class _Texts:
         self.code = np.array([known[text] for text in texts], np.int32)
         self.texts = pa.array(list(known), pa.string())
 
-    def more(self, texts: pa.Array) -> Codes:
+    def more(self, texts: pa.Array) -> Int32:
         """Take these in as well: their codes."""
         found = texts.dictionary_encode()
         place = pa.compute.index_in(found.dictionary, value_set=self.texts)
@@ -233,9 +231,7 @@ class _Texts:
         self.texts = pa.concat_arrays([self.texts, found.dictionary])
         return code[found.indices.to_numpy()]
 
-    def column(
-        self, codes: npt.NDArray[Any], mask: npt.NDArray[np.bool_] | None = None
-    ) -> pa.Array:
+    def column(self, codes: npt.NDArray[Any], mask: Mask | None = None) -> pa.Array:
         """A column; null where the mask is True."""
         indices = pa.array(self.code[codes] if mask is None else codes, pa.int32(), mask=mask)
         return pa.DictionaryArray.from_arrays(indices, self.texts)
@@ -259,7 +255,7 @@ def _attributes(
     every_type = np.concatenate([np.array(kinds, np.uint8), np.tile(types, n)])
     keys = np.tile(np.arange(len(first), len(first) + width, dtype=np.int32), n)
 
-    def chosen(kind: ValueType, dtype: Any) -> tuple[npt.NDArray[Any], npt.NDArray[np.bool_]]:
+    def chosen(kind: ValueType, dtype: Any) -> tuple[npt.NDArray[Any], Mask]:
         values = np.zeros(every_type.size, dtype)
         for i, (own, value) in enumerate(zip(kinds, first.values(), strict=True)):
             if own == kind:

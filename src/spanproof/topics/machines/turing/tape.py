@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int64
 from spanproof.drawing.png import png
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import escaped, printable
@@ -37,8 +37,8 @@ text{fill:currentColor}.head{font-weight:600;font-size:14px}.dim{opacity:.68}
 class _Picture(NamedTuple):
     """`steps` are the rows', `group` cells share a pixel."""
 
-    pixels: npt.NDArray[np.uint8]
-    steps: npt.NDArray[np.int64]
+    pixels: Bytes
+    steps: Int64
     group: int
     scale: int
 
@@ -77,7 +77,7 @@ def svg(answer: Answer) -> str:
     return "\n".join([*lines, "</svg>\n"])
 
 
-def _cells(pixels: npt.NDArray[np.uint8]) -> Iterator[str]:
+def _cells(pixels: Bytes) -> Iterator[str]:
     """A path for each colour, of a rectangle for each of its runs; a PNG where these are many."""
     height, width, _colours = pixels.shape
     codes = pixels.astype(np.int64) @ np.array([1 << 16, 1 << 8, 1])

@@ -18,10 +18,9 @@ state, and 1 that of a symbol. Nothing is constructed from tags. Refuses to know
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from difflib import get_close_matches
 from typing import Any, Final, NamedTuple
 
-from spanproof.errors import LimitError, TraceError
+from spanproof.errors import LimitError, TraceError, suggestion
 from spanproof.topics.machines.turing.machine import Machine, Transition
 
 CHARACTERS_MAX: Final = 2**21  # some seconds of parsing
@@ -43,11 +42,10 @@ def parse(text: str) -> Machine:
     fields = dict(_pairs(_nodes(text), "the table"))
     for name, node in fields.items():
         if name not in (*_LISTS, *_NAMES, "delta"):
-            near = get_close_matches(name, (*_LISTS, *_NAMES, "delta"), n=1)
             raise TraceError(
                 f"there is no field {name!r}",
                 f"line {node.line}",
-                f"did you mean {near[0]}?" if near else _HINT,
+                suggestion(name, (*_LISTS, *_NAMES, "delta"), _HINT),
             )
     for name in _NEEDED:
         if name not in fields:

@@ -13,9 +13,10 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.findings.durations import duration
 from spanproof.order import Order
-from spanproof.topics.messages.actor.columns import NONE, Longs
+from spanproof.topics.messages.actor.columns import NONE
 from spanproof.topics.messages.actor.recorded import NEVER_NS, Recorded
 from spanproof.topics.messages.shape import Fault
 from spanproof.vocabulary import concurrency as names
@@ -114,11 +115,11 @@ class _Waits:
             wait -= 1
 
 
-def _either(first: Longs, second: Longs) -> Longs:
+def _either(first: Int64, second: Int64) -> Int64:
     return np.where(first >= 0, first, second)
 
 
-def _linked(order: Order) -> Longs:
+def _linked(order: Order) -> Int64:
     """int64[spans]: the row that a span links to, the last of several; −1 for none."""
     found = np.full(len(order.table), NONE, np.int64)
     found[order.table.numbers("links", "parent_id")] = order.identity.target

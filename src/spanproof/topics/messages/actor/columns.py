@@ -8,10 +8,8 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.table import Table, views
-
-Ints = npt.NDArray[np.int32]
-Longs = npt.NDArray[np.int64]
 
 NONE: Final = -1
 
@@ -19,7 +17,7 @@ NONE: Final = -1
 class Columns:
     """Of n spans, given by row. O(attributes) for each key that is asked for, once."""
 
-    def __init__(self, table: Table, rows: Longs) -> None:
+    def __init__(self, table: Table, rows: Int64) -> None:
         position = np.full(len(table), NONE, np.int32)
         position[rows] = np.arange(rows.size, dtype=np.int32)
         owner = position[table.numbers("span_attributes", "parent_id")]
@@ -33,7 +31,7 @@ class Columns:
         self._read: dict[tuple[str, type], npt.NDArray[Any]] = {}
         self.n = rows.size
 
-    def codes(self, key: str) -> Ints:
+    def codes(self, key: str) -> Int32:
         """int32[n]: number of the text, for `text`; −1 where there is none."""
         if (key, str) not in self._read:
             found = np.full(self.n, NONE, np.int32)
@@ -51,7 +49,7 @@ class Columns:
         code = views.code_of(self._texts, text)
         return code if code >= 0 else NONE - 1
 
-    def numbers(self, key: str) -> Longs:
+    def numbers(self, key: str) -> Int64:
         """int64[n]: the integer, or the one that a text of digits tells (Zipkin); else −1."""
         if (key, int) not in self._read:
             found = np.full(self.n, NONE, np.int64)
@@ -66,11 +64,11 @@ class Columns:
         return self._read[key, int]
 
     @cached_property
-    def _numbers(self) -> tuple[npt.NDArray[np.bool_], Longs]:
+    def _numbers(self) -> tuple[Mask, Int64]:
         """Of each attribute: whether it is an integer, and which."""
         return views.valid(self._column)[self._mine], views.values(self._column)[self._mine]
 
-    def _with(self, key: str) -> Longs:
+    def _with(self, key: str) -> Int64:
         code = views.code_of(self._keys, key)
         return np.flatnonzero(self._key == code) if code >= 0 else np.zeros(0, np.int64)
 

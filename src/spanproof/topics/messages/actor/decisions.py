@@ -7,11 +7,11 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.errors import TraceError
 from spanproof.table import Table
 from spanproof.table.table import offsets
 from spanproof.table.values import python_value
-from spanproof.topics.messages.actor.columns import Longs
 from spanproof.topics.messages.actor.recorded import Recorded
 from spanproof.topics.messages.actor.rules import Child, Decision
 from spanproof.vocabulary import concurrency as names
@@ -50,7 +50,7 @@ class Decisions:
         self.of = _read(table, recorded, rows)
 
 
-def _read(table: Table, recorded: Recorded, places: Longs) -> dict[int, Decision]:
+def _read(table: Table, recorded: Recorded, places: Int64) -> dict[int, Decision]:
     if not places.size:
         return {}
     columns = recorded.columns

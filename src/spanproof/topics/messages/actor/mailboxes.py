@@ -13,8 +13,9 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.findings.durations import duration, plural
-from spanproof.topics.messages.actor.columns import NONE, Longs
+from spanproof.topics.messages.actor.columns import NONE
 from spanproof.topics.messages.actor.recorded import Recorded
 from spanproof.topics.messages.shape import Fault
 from spanproof.topics.messages.trend import growth
@@ -86,7 +87,7 @@ def starving(recorded: Recorded) -> Iterator[Fault]:
         yield _starved(recorded, late[own], since_ns[own], culprit[own])
 
 
-def _starved(recorded: Recorded, late: Longs, since_ns: Longs, culprit: Longs) -> Fault:
+def _starved(recorded: Recorded, late: Int64, since_ns: Int64, culprit: Int64) -> Fault:
     """What one actor did to others: the messages that waited for it, and since when."""
     waited_ns = recorded.start[late] - since_ns
     worst = int(np.argmax(waited_ns))
@@ -111,7 +112,7 @@ def _starved(recorded: Recorded, late: Longs, since_ns: Longs, culprit: Longs) -
     )
 
 
-def _late(recorded: Recorded) -> tuple[Longs, Longs]:
+def _late(recorded: Recorded) -> tuple[Int64, Int64]:
     """(messages that were taken late, since when each one's actor could have taken it)."""
     rows = recorded.handles
     waited_ns = recorded.columns.numbers(names.WAIT_TIME_US)[rows] * _US_NS
@@ -124,7 +125,7 @@ def _late(recorded: Recorded) -> tuple[Longs, Longs]:
     return rows[late + 1], could[late]
 
 
-def _culprits(recorded: Recorded, late: Longs, since_ns: Longs) -> Longs:
+def _culprits(recorded: Recorded, late: Int64, since_ns: Int64) -> Int64:
     """For each, the shortest handling in the same process that took at least half of that time.
 
     Others may span it as well, while they wait for something. −1 where there is none: then it

@@ -10,14 +10,12 @@ from functools import cached_property
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.order import Order
 from spanproof.table.resources import same_resource
-from spanproof.topics.messages.actor.columns import NONE, Columns, Ints, Longs
+from spanproof.topics.messages.actor.columns import NONE, Columns
 from spanproof.vocabulary import concurrency as names
-
-Mask = npt.NDArray[np.bool_]
 
 _NAMES: Final = (names.ACTOR_HANDLE, names.ACTOR_ASK, names.ACTOR_SUPERVISION, names.TASK_RUN)
 NEVER_NS: Final = np.iinfo(np.int64).max
@@ -49,7 +47,7 @@ class Recorded:
         """How many spans."""
         return int(self.rows.size)
 
-    def named(self, name: str) -> Longs:
+    def named(self, name: str) -> Int64:
         """The spans of that name: their places among the n."""
         code = self._names.index(name) if name in self._names else NONE - 1
         return np.flatnonzero(self._name == code)
@@ -63,7 +61,7 @@ class Recorded:
         return "an actor without a name" if actor < 0 else self.columns.text(actor & 0xFFFFFFFF)
 
     @cached_property
-    def handles(self) -> Longs:
+    def handles(self) -> Int64:
         """Messages that an actor handled, by actor, each one's in the order of their starts."""
         rows = self.named(names.ACTOR_HANDLE)
         unhandled = self.has(names.RESULT, names.DEAD_LETTER) | self.has(
@@ -73,13 +71,13 @@ class Recorded:
         seq = self.columns.numbers(names.SEQ)
         return rows[np.lexsort((seq[rows], self.start[rows], self.actor[rows]))]
 
-    def by_actor(self, rows: Longs) -> list[Longs]:
+    def by_actor(self, rows: Int64) -> list[Int64]:
         """Rows that lie by actor, in a part for each."""
         if not rows.size:
             return []
         return np.split(rows, np.flatnonzero(np.diff(self.actor[rows])) + 1)
 
-    def actor_of_task(self, key: str) -> Longs:
+    def actor_of_task(self, key: str) -> Int64:
         """int64[n]: the actor that runs as the task which the attribute names; −1 for none."""
         task, named = (self.key(self.columns.codes(k)) for k in (names.PROC, key))
         known = np.flatnonzero((task >= 0) & (self.actor >= 0))
@@ -89,7 +87,7 @@ class Recorded:
         place = np.minimum(np.searchsorted(tasks, named), tasks.size - 1)
         return np.where(tasks[place] == named, self.actor[known[first]][place], NONE)
 
-    def actor_at(self, row: Longs) -> Longs:
+    def actor_at(self, row: Int64) -> Int64:
         """The actor whose handling of a message is that row of the table; −1 for none."""
         handles = self.named(names.ACTOR_HANDLE)
         if not handles.size:
@@ -97,6 +95,6 @@ class Recorded:
         place = np.minimum(np.searchsorted(self.rows[handles], row), handles.size - 1)
         return np.where(self.rows[handles[place]] == row, self.actor[handles[place]], NONE)
 
-    def key(self, code: Ints) -> Longs:
+    def key(self, code: Int32) -> Int64:
         """int64[n]: one number for process and text, as `actor` has it; −1 for no text."""
         return np.where(code >= 0, (self._process << 32) | code, NONE)

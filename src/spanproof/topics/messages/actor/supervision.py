@@ -15,8 +15,8 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.findings.durations import duration, plural
-from spanproof.topics.messages.actor.columns import Longs
 from spanproof.topics.messages.actor.decisions import Decisions
 from spanproof.topics.messages.actor.recorded import NEVER_NS, Recorded
 from spanproof.topics.messages.actor.rules import Decision, wrong
@@ -106,7 +106,7 @@ def _storm(found: list[Decision]) -> str:
     return ""
 
 
-def _within(at: Longs, begin: Longs, period_ns: int) -> Longs:
+def _within(at: Int64, begin: Int64, period_ns: int) -> Int64:
     """How many moments lie in the period that begins at each of these."""
     return np.searchsorted(at, begin + period_ns) - np.searchsorted(at, begin)
 

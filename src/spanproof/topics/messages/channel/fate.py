@@ -12,9 +12,9 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.execution.attributes import Longs
+from spanproof.arrays import Int64, Mask
 from spanproof.execution.losses import incomplete
-from spanproof.topics.messages.channel.traffic import Mask, Traffic
+from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.shape import Fault, Shape
 from spanproof.vocabulary import concurrency as names
 
@@ -66,7 +66,7 @@ def ended(traffic: Traffic) -> Mask:
     return found
 
 
-def _seen_until(traffic: Traffic, gone: Mask) -> Longs:
+def _seen_until(traffic: Traffic, gone: Mask) -> Int64:
     """int64[tasks]: until when everything that each has done is known."""
     until = np.zeros(traffic.n_tasks, np.int64)
     np.maximum.at(until, traffic.task, np.maximum(traffic.start, traffic.end))
@@ -74,7 +74,7 @@ def _seen_until(traffic: Traffic, gone: Mask) -> Longs:
     return until
 
 
-def _next_received(traffic: Traffic, sends: Longs) -> Longs:
+def _next_received(traffic: Traffic, sends: Int64) -> Int64:
     """int64[sends]: when the next message of the same channel that was received was; or never."""
     numbered = traffic.received[traffic.number[traffic.received] >= 0]
     received = numbered[np.argsort(traffic.message[numbered], kind="stable")]

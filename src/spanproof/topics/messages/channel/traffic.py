@@ -10,10 +10,10 @@ from functools import cached_property
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
-from spanproof.execution.attributes import NONE, Ints, Longs
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.execution.attributes import NONE
 from spanproof.execution.numbering import distinct
 from spanproof.execution.records import Records
 from spanproof.execution.steps import Maker, Space
@@ -21,8 +21,6 @@ from spanproof.order import Order
 from spanproof.table import Table, views
 from spanproof.table.values import python_value
 from spanproof.vocabulary import concurrency as names
-
-Mask = npt.NDArray[np.bool_]
 
 _NUMBER_BITS: Final = 40
 NUMBER_MAX: Final = 2 ** (_NUMBER_BITS - 1) - 1
@@ -77,12 +75,12 @@ class Traffic:
         return int(self._tasks.size)
 
     @cached_property
-    def number(self) -> Longs:
+    def number(self) -> Int64:
         """int64[n]: the message's number in its channel; −1 for none."""
         return self.records.numbers(names.MESSAGE_SEQ)
 
     @cached_property
-    def message(self) -> Longs:
+    def message(self) -> Int64:
         """int64[n]: one key for channel and message, by its number, else its id; −1 for none.
 
         Of one channel, keys ascend with the numbers.
@@ -93,24 +91,24 @@ class Traffic:
         return np.where(key >= 0, (self.channel << _NUMBER_BITS) | key, NONE)
 
     @cached_property
-    def reader(self) -> Longs:
+    def reader(self) -> Int64:
         """int64[n]: of a broadcast, the subscription that received, else the task; −1 elsewhere."""
         subscription = self._texts_of(names.CHANNEL_SUBSCRIBER)
         who = np.where(subscription >= 0, subscription + self.n_tasks, self.task)
         return np.where(self.broadcast, who, NONE)
 
     @cached_property
-    def depth(self) -> Longs:
+    def depth(self) -> Int64:
         """int64[n]: how many messages waited after the operation; −1 unknown."""
         return self.records.numbers(names.CHANNEL_DEPTH)
 
     @cached_property
-    def sender_seq(self) -> Longs:
+    def sender_seq(self) -> Int64:
         """int64[n]: how many messages its sender had put on the channel; −1 unknown."""
         return self.records.numbers(names.MESSAGE_SENDER_SEQ)
 
     @cached_property
-    def origin(self) -> Longs:
+    def origin(self) -> Int64:
         """int64[received]: the send that each receive answers; −1 where it was not recorded."""
         sends = self.sent[np.argsort(self.message[self.sent], kind="stable")]
         keys, wanted = self.message[sends], self.message[self.received]
@@ -128,12 +126,12 @@ class Traffic:
         """The operations' spans: rows of the table. Those that are −1 are left out."""
         return tuple(int(self.records.span[i]) for i in operations if i >= 0)
 
-    def tasks_of(self, keys: Longs) -> Longs:
+    def tasks_of(self, keys: Int64) -> Int64:
         """The numbers of tasks with these keys; −1 for those that did nothing."""
         at = np.minimum(np.searchsorted(self._tasks, keys), self.n_tasks - 1)
         return np.where((self._tasks[at] == keys) & (keys >= 0), at, NONE)
 
-    def lists_of(self, key: str) -> tuple[Longs, list[list[Any]]]:
+    def lists_of(self, key: str) -> tuple[Int64, list[list[Any]]]:
         """(int64[n]: which list the attribute is, −1 for none; the different lists).
 
         Equal lists are decoded once.
@@ -171,7 +169,7 @@ class Traffic:
         _space, _process, text = self.make.objects.told(np.array([key]))
         return str(self.records.texts[int(text[0])].as_py())
 
-    def _texts_of(self, key: str) -> Longs:
+    def _texts_of(self, key: str) -> Int64:
         """int64[n]: equal where the attribute's text is; −1 where there is none."""
         found = np.full(len(self.table), NONE, np.int64)
         rows, spans = _with(self.table, key)
@@ -179,7 +177,7 @@ class Traffic:
         return found[self.records.span]
 
 
-def _with(table: Table, key: str) -> tuple[Longs, Ints]:
+def _with(table: Table, key: str) -> tuple[Int64, Int32]:
     """(attributes of spans with that key, their spans)."""
     keys, texts = table.codes("span_attributes", "key")
     code = views.code_of(texts, key)

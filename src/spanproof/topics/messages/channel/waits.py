@@ -17,7 +17,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from spanproof.topics.messages.channel.traffic import Mask, Traffic
+from spanproof.arrays import Mask
+from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.shape import Fault, Shape
 
 __all__ = ["Waits", "abandoned", "stalled"]

@@ -13,12 +13,9 @@ from functools import cached_property
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64
 from spanproof.errors import LimitError, UsageError
-from spanproof.table.identity import Rows
-
-Amounts = npt.NDArray[np.int64]
 
 WIDTH_MAX: Final = 10_000  # activities whose width is computed: it needs all ordered pairs
 WORK_MAX: Final = 2**62
@@ -67,17 +64,17 @@ class ActivityGraph:
         return self.work / self.span if self.span else 1.0
 
     @cached_property
-    def earliest_start(self) -> Amounts:
+    def earliest_start(self) -> Int64:
         """int64[n]: the longest path to each activity. O(n + m)."""
         return self._longest(self._after, self._order)
 
     @cached_property
-    def slack(self) -> Amounts:
+    def slack(self) -> Int64:
         """int64[n]: by how much each may end later without a later end of all. O(n + m)."""
         return self.span - self.earliest_start - self._tail
 
     @cached_property
-    def drag(self) -> Amounts:
+    def drag(self) -> Int64:
         """int64[n]: by how much all would end earlier if the activity took no time.
 
         A way around an activity lies before it in topological order, behind it, or has an
@@ -139,20 +136,20 @@ class ActivityGraph:
         return n - _matching(later)
 
     @property
-    def _duration(self) -> Amounts:
+    def _duration(self) -> Int64:
         return np.array(self.durations, np.int64)
 
     @cached_property
-    def _pairs(self) -> tuple[Rows, Rows]:
+    def _pairs(self) -> tuple[Int32, Int32]:
         pairs = np.array(self.edges, np.int32).reshape(-1, 2)
         return np.ascontiguousarray(pairs[:, 0]), np.ascontiguousarray(pairs[:, 1])
 
     @cached_property
-    def _after(self) -> tuple[Rows, Rows]:
+    def _after(self) -> tuple[Int32, Int32]:
         return _adjacency(len(self.durations), *self._pairs)
 
     @cached_property
-    def _order(self) -> Rows:
+    def _order(self) -> Int32:
         from spanproof.kernels.closure import topological_order
 
         n = len(self.durations)
@@ -160,13 +157,13 @@ class ActivityGraph:
         return order[: topological_order(*self._after, order, np.zeros(n, np.int32))]
 
     @cached_property
-    def _tail(self) -> Amounts:
+    def _tail(self) -> Int64:
         """int64[n]: the longest path from each activity's start to the end of all."""
         a, b = self._pairs
         before = _adjacency(len(self.durations), b, a)
         return self._longest(before, np.ascontiguousarray(self._order[::-1])) + self._duration
 
-    def _longest(self, after: tuple[Rows, Rows], order: Rows) -> Amounts:
+    def _longest(self, after: tuple[Int32, Int32], order: Int32) -> Int64:
         from spanproof.kernels.activities import longest
 
         begin = np.zeros(len(self.durations), np.int64)
@@ -174,14 +171,14 @@ class ActivityGraph:
         return begin
 
 
-def _adjacency(n: int, source: Rows, target: Rows) -> tuple[Rows, Rows]:
+def _adjacency(n: int, source: Int32, target: Int32) -> tuple[Int32, Int32]:
     by = np.argsort(source, kind="stable")
     indptr = np.zeros(n + 1, np.int32)
     np.cumsum(np.bincount(source, minlength=n), out=indptr[1:])
     return indptr, target[by]
 
 
-def _range_maxima(n: int, low: Amounts, high: Amounts, value: Amounts) -> Amounts:
+def _range_maxima(n: int, low: Int64, high: Int64, value: Int64) -> Int64:
     """int64[n]: at each place the largest value whose range [low, high) covers it, or 0.
 
     Each range is two of a power of two; those are handed down by halves.

@@ -5,20 +5,20 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from difflib import get_close_matches
 from typing import Final, Unpack
 
 import numpy as np
 
-from spanproof.errors import LimitError, UsageError
+from spanproof.arrays import Int32, Mask, Nanoseconds
+from spanproof.errors import LimitError, UsageError, suggestion
 from spanproof.order.names import Names
 from spanproof.order.skew import solve
 from spanproof.order.vouched import NOTHING
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.correction import without_skew
 from spanproof.recording.selection import alone
-from spanproof.table.identity import Identity, Mask, Rows, identify
-from spanproof.topics.speed.critical.calls import Nanoseconds, calls_of
+from spanproof.table.identity import Identity, identify
+from spanproof.topics.speed.critical.calls import calls_of
 from spanproof.topics.speed.critical.paths import Paths, Until, critical_paths
 from spanproof.topics.speed.critical.report import (
     ContextShare,
@@ -169,7 +169,7 @@ def _traces(
     return sorted(found, key=lambda t: (-t.critical_path_ns, t.id))
 
 
-def _by_trace(trace: Rows, amount: Nanoseconds, n: int) -> list[int]:
+def _by_trace(trace: Int32, amount: Nanoseconds, n: int) -> list[int]:
     from spanproof.kernels.critical_path import sums
 
     high, low = np.zeros(n, np.int64), np.zeros(n, np.int64)
@@ -254,10 +254,14 @@ def _asked(text: str, totals: Totals) -> tuple[Mask, int]:
     if wanted in spelt:
         chosen = [spelt[wanted]]
     if not chosen:
-        near = get_close_matches(wanted, [*spelt, *(o.name for o in totals.operations)], n=1)
         raise UsageError(
             f"there is no operation {wanted!r}",
-            f"did you mean {near[0]!r}?" if near else "the table names those on the paths",
+            suggestion(
+                wanted,
+                [*spelt, *(o.name for o in totals.operations)],
+                "the table names those on the paths",
+                quoted=True,
+            ),
         )
     stays = WHOLE - round(float(match["percent"]) * WHOLE / 100)
     return np.isin(totals.label, chosen), stays

@@ -14,15 +14,13 @@ from functools import cached_property
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64, Mask, Nanoseconds
 from spanproof.table.facts import parent_cycles, started
-from spanproof.table.identity import MISSING, Identity, Mask, Rows
+from spanproof.table.identity import MISSING, Identity
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import SpanKind
-
-Nanoseconds = npt.NDArray[np.int64]
 
 # Which of a trace's roots its path is about: the lower, the better.
 TRUE_ROOT: Final = 0  # names no parent
@@ -43,9 +41,9 @@ class Calls:
 
     identity: Identity
     usable: Mask
-    above: Rows
-    parent: Rows
-    rank: npt.NDArray[np.int64]
+    above: Int32
+    parent: Int32
+    rank: Int64
 
     @cached_property
     def start(self) -> Nanoseconds:
@@ -56,12 +54,12 @@ class Calls:
         return np.ascontiguousarray(self.identity.table.numbers("spans", "end_time_unix_nano"))
 
     @cached_property
-    def children(self) -> tuple[Rows, Rows]:
+    def children(self) -> tuple[Int32, Int32]:
         """(indptr int32[n+1], child int32[m]): the calls of each row, in row order."""
         return children_of(self.parent)
 
     @cached_property
-    def roots(self) -> Rows:
+    def roots(self) -> Int32:
         """int32[traces]: the root that each trace's path is about; −1 where none is usable.
 
         A span that names no parent before one whose parent is missing, and that before one
@@ -70,14 +68,14 @@ class Calls:
         return self.least(self.usable & (self.rank >= 0), self.rank, self.start - self.end)
 
     @cached_property
-    def n_roots(self) -> Rows:
+    def n_roots(self) -> Int32:
         """int32[traces]: usable spans without a usable parent."""
         mask = self.usable & (self.rank >= 0)
         trace = self.identity.trace[mask]
         return np.bincount(trace, minlength=self.n_traces)[: self.n_traces].astype(np.int32)
 
     @cached_property
-    def last(self) -> Rows:
+    def last(self) -> Int32:
         """int32[traces]: the span that ends last; of several, the longest, then the first."""
         return self.least(self.usable, -self.end, self.start)
 
@@ -105,7 +103,7 @@ class Calls:
         """Usable spans whose parent is usable and did not wait for them."""
         return int((self.usable & (self.rank < 0) & (self.parent < 0)).sum())
 
-    def least(self, chosen: Mask, first: Nanoseconds, second: Nanoseconds) -> Rows:
+    def least(self, chosen: Mask, first: Nanoseconds, second: Nanoseconds) -> Int32:
         """int32[traces]: of each trace, the chosen row least by two keys, then by start, row."""
         from spanproof.kernels.critical_path import least_of_each
 
@@ -114,7 +112,7 @@ class Calls:
         return best
 
 
-def children_of(parent: Rows) -> tuple[Rows, Rows]:
+def children_of(parent: Int32) -> tuple[Int32, Int32]:
     """(indptr int32[n+1], child int32[m]) of a parent function. O(n)."""
     from spanproof.kernels.critical_path import children
 

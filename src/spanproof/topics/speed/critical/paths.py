@@ -14,11 +14,11 @@ from functools import cached_property
 from typing import Final, Literal, NamedTuple, get_args
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Mask, Nanoseconds
 from spanproof.errors import LimitError, UsageError
-from spanproof.table.identity import Identity, Mask, Rows
-from spanproof.topics.speed.critical.calls import Calls, Nanoseconds, calls_of
+from spanproof.table.identity import Identity
+from spanproof.topics.speed.critical.calls import Calls, calls_of
 from spanproof.vocabulary.otlp import SpanKind
 
 Until = Literal["root", "last"]
@@ -49,17 +49,17 @@ class Paths:
 
     calls: Calls
     until: Until
-    row: Rows
+    row: Int32
     low: Nanoseconds
     high: Nanoseconds
-    waits: npt.NDArray[np.uint8]
-    bounds: Rows
-    begin: Rows
-    top: Rows
+    waits: Bytes
+    bounds: Int32
+    begin: Int32
+    top: Int32
     across: bool = False
 
     @property
-    def traces(self) -> Rows:
+    def traces(self) -> Int32:
         """int32: numbers of the traces that have a path."""
         return np.flatnonzero(self.begin >= 0).astype(np.int32)
 
@@ -120,7 +120,7 @@ def critical_rows(
     return _walked(calls, only, until, across).of(trace)
 
 
-def _walked(calls: Calls, begin: Rows, until: Until, across: bool) -> Paths:
+def _walked(calls: Calls, begin: Int32, until: Until, across: bool) -> Paths:
     from spanproof.kernels.critical_path import paths
 
     n = calls.parent.size
@@ -155,7 +155,7 @@ def _walked(calls: Calls, begin: Rows, until: Until, across: bool) -> Paths:
     )  # fmt: skip
 
 
-def causes(calls: Calls, *, across: bool) -> tuple[Rows, npt.NDArray[np.uint8]]:
+def causes(calls: Calls, *, across: bool) -> tuple[Int32, Bytes]:
     """(int32[n]: the row that set each one off, or −1; uint8[n]: FORK or MESSAGE).
 
     A parent that was running then is a FORK: it came to the point where it began the child.

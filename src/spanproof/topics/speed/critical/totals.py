@@ -12,9 +12,8 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.table.identity import Rows
+from spanproof.arrays import Int32, Int64
 from spanproof.topics.speed.critical.paths import Paths
 from spanproof.vocabulary.attributes import SERVICE_NAME
 
@@ -53,11 +52,11 @@ class Totals:
     """
 
     paths: Paths
-    label: Rows
+    label: Int32
     operations: tuple[Operation, ...]
 
     @cached_property
-    def charged(self) -> Rows:
+    def charged(self) -> Int32:
         """int32[s]: the operation that each segment is charged to; −1 in flight."""
         return np.where(self.paths.waits == 0, self.label[self.paths.row], -1).astype(np.int32)
 
@@ -111,7 +110,7 @@ class Totals:
         found.sort(key=lambda t: (-t.exclusive_ns, t.context))
         return found, len(rank) - len(found)
 
-    def tree(self) -> tuple[Rows, Rows, list[int]]:
+    def tree(self) -> tuple[Int32, Int32, list[int]]:
         """(int32[c]: the context around each context, or −1; its operation; its own time).
 
         Callers have lower numbers than what they call. What a flame graph is made from.
@@ -120,7 +119,7 @@ class Totals:
         return caller, called, self._sums(context, caller.size)
 
     @cached_property
-    def _contexts(self) -> tuple[Rows, Rows, Rows]:
+    def _contexts(self) -> tuple[Int32, Int32, Int32]:
         """(int32[s]: context of each segment, −1 in flight; its caller; its operation)."""
         from spanproof.kernels.critical_path import contexts
 
@@ -139,14 +138,14 @@ class Totals:
         of_segment = np.where(self.paths.waits == 0, context[self.paths.row], -1)
         return of_segment.astype(np.int32), caller[:count].copy(), called[:count].copy()
 
-    def _sums(self, group: Rows, n_groups: int) -> list[int]:
+    def _sums(self, group: Int32, n_groups: int) -> list[int]:
         from spanproof.kernels.critical_path import sums
 
         high, low = np.zeros(n_groups, np.int64), np.zeros(n_groups, np.int64)
         sums(group, self.paths.low, self.paths.high, high, low)
         return whole_numbers(high, low)
 
-    def _met(self, group: Rows, n_groups: int) -> list[int]:
+    def _met(self, group: Int32, n_groups: int) -> list[int]:
         from spanproof.kernels.critical_path import groups_met
 
         last, count = np.full(n_groups, -1, np.int32), np.zeros(n_groups, np.int32)
@@ -194,7 +193,7 @@ def totals_of(paths: Paths) -> Totals:
     return Totals(paths, label, operations)
 
 
-def _dense(number: npt.NDArray[np.int64], n_numbers: int) -> tuple[Rows, npt.NDArray[np.int64]]:
+def _dense(number: Int64, n_numbers: int) -> tuple[Int32, Int64]:
     """(int32[n]: dense numbers; what each stands for, ascending)."""
     if n_numbers > max(_DENSE_MAX, 4 * number.size):
         found, label = np.unique(number, return_inverse=True)
@@ -207,12 +206,12 @@ def _dense(number: npt.NDArray[np.int64], n_numbers: int) -> tuple[Rows, npt.NDA
     return dense[number], found
 
 
-def whole_numbers(high: npt.NDArray[np.int64], low: npt.NDArray[np.int64]) -> list[int]:
+def whole_numbers(high: Int64, low: Int64) -> list[int]:
     """Sums of two words as the integers that they are."""
     return [(h << 32) + w for h, w in zip(high.tolist(), low.tolist(), strict=True)]
 
 
-def depths(caller: Rows) -> Rows:
+def depths(caller: Int32) -> Int32:
     """int32[c]: how many contexts stand around each one; callers stand before calls. O(c)."""
     depth: list[int] = []
     for around in caller.tolist():  # contexts, not spans: few unless a trace is hostile

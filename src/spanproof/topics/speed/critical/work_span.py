@@ -16,9 +16,10 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int32, Mask, Nanoseconds
 from spanproof.errors import UsageError
-from spanproof.table.identity import Identity, Mask, Rows
-from spanproof.topics.speed.critical.calls import Calls, Nanoseconds, calls_of
+from spanproof.table.identity import Identity
+from spanproof.topics.speed.critical.calls import Calls, calls_of
 
 WHOLE: Final = 1_000_000
 UNREACHED: Final = -1
@@ -38,12 +39,12 @@ class WorkSpan:
     """
 
     calls: Calls
-    order: Rows
+    order: Int32
     low: Nanoseconds
     high: Nanoseconds
-    within: Rows
-    bounds: Rows
-    event: Rows
+    within: Int32
+    bounds: Int32
+    event: Int32
     own_ns: Nanoseconds
 
     @property

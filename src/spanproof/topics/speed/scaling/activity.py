@@ -13,12 +13,11 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.table.identity import Mask, Rows
-from spanproof.topics.speed.critical.calls import Calls, Nanoseconds
-from spanproof.topics.speed.scaling.laws import Floats
+from spanproof.arrays import Float64, Int32, Mask, Nanoseconds
+from spanproof.topics.speed.critical.calls import Calls
 
 
-def owners(above: Rows, heads: Mask) -> Rows:
+def owners(above: Int32, heads: Mask) -> Int32:
     """int32[n]: the nearest head above each row, itself included; −1 where there is none.
 
     O(n log depth). `above` has no circles.
@@ -30,7 +29,7 @@ def owners(above: Rows, heads: Mask) -> Rows:
     return np.where(up[:n] == n, -1, up[:n]).astype(np.int32)
 
 
-def outermost(above: Rows, heads: Mask) -> Mask:
+def outermost(above: Int32, heads: Mask) -> Mask:
     """bool[n]: the heads that no other one is above."""
     up = np.where(above < 0, 0, above)
     return heads & ((above < 0) | (owners(above, heads)[up] < 0))
@@ -46,12 +45,12 @@ class Activity:
     level   int32[s]       spans at work
     """
 
-    bounds: Rows
+    bounds: Int32
     begin: Nanoseconds
     length: Nanoseconds
-    level: Rows
+    level: Int32
 
-    def profile(self, run: int, parts: int) -> Floats:
+    def profile(self, run: int, parts: int) -> Float64:
         """The mean number at work in each of so many equal parts of a run."""
         part = slice(int(self.bounds[run]), int(self.bounds[run + 1]))
         begin, length, level = self.begin[part], self.length[part], self.level[part]
@@ -68,7 +67,7 @@ class Activity:
         return np.bincount(run, of * self.length, self.bounds.size - 1)
 
 
-def activity(calls: Calls, heads: Rows) -> Activity:
+def activity(calls: Calls, heads: Int32) -> Activity:
     """The activity of the runs that these rows head, none of them within another. O(n log n)."""
     from spanproof.kernels.at_work import levels
 

@@ -12,9 +12,9 @@ from itertools import combinations
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.topics.speed.scaling.laws import Floats, Law
+from spanproof.arrays import Float64, Mask
+from spanproof.topics.speed.scaling.laws import Law
 
 _STEPS_MAX: Final = 60
 _NEAR: Final = 1e-12  # who gains less than that part of the sum of squares is done
@@ -22,7 +22,7 @@ _NOTHING: Final = 1e-20  # of the data's own squares: a law that explains it all
 _STRIDE_MIN: Final = 1e-3  # so is who gains nothing by that part of a step
 
 
-def fitted(law: Law, n: Floats, x: Floats, precision: Floats) -> tuple[Floats, Floats]:
+def fitted(law: Law, n: Float64, x: Float64, precision: Float64) -> tuple[Float64, Float64]:
     """(weights float64[sets, terms], weighted sum of squares float64[sets]).
 
     n          float64[data]        workers
@@ -44,14 +44,14 @@ def fitted(law: Law, n: Floats, x: Floats, precision: Floats) -> tuple[Floats, F
     return weights, squares
 
 
-def _allowed(weights: Floats, squares: Floats) -> npt.NDArray[np.bool_]:
-    allowed: npt.NDArray[np.bool_] = np.isfinite(squares) & (weights >= 0).all(axis=1)
+def _allowed(weights: Float64, squares: Float64) -> Mask:
+    allowed: Mask = np.isfinite(squares) & (weights >= 0).all(axis=1)
     return allowed
 
 
 def _free(
-    law: Law, n: Floats, terms: Floats, x: Floats, precision: Floats, some: tuple[int, ...]
-) -> tuple[Floats, Floats]:
+    law: Law, n: Float64, terms: Float64, x: Float64, precision: Float64, some: tuple[int, ...]
+) -> tuple[Float64, Float64]:
     """The best weights of some of the terms, whatever their sign; the others are 0."""
     used = terms[list(some)]
     # Where the law is a reciprocal, the best fit of N / X is near the best of X.
@@ -65,14 +65,20 @@ def _free(
     return weights, least
 
 
-def _squares(law: Law, told: Floats, n: Floats, x: Floats, precision: Floats) -> Floats:
+def _squares(law: Law, told: Float64, n: Float64, x: Float64, precision: Float64) -> Float64:
     if law.reciprocal:
         told = np.divide(n, told, out=np.full(told.shape, np.inf), where=told > 0)
     return (precision * (x - told) ** 2).sum(axis=1)
 
 
 def _improve(
-    law: Law, terms: Floats, n: Floats, x: Floats, precision: Floats, best: Floats, least: Floats
+    law: Law,
+    terms: Float64,
+    n: Float64,
+    x: Float64,
+    precision: Float64,
+    best: Float64,
+    least: Float64,
 ) -> None:
     """Gauss–Newton in place, each set until it gains no more."""
     going, stride = np.flatnonzero(np.isfinite(least)), np.ones(len(x))
@@ -94,12 +100,12 @@ def _improve(
         ]
 
 
-def _solved(terms: Floats, precision: Floats, told: Floats) -> Floats:
+def _solved(terms: Float64, precision: Float64, told: Float64) -> Float64:
     """Weights by which the terms come nearest to what is told: linear least squares."""
     size = np.abs(terms).max(axis=1)
     scaled, k = terms / size[:, None], len(terms)
     products = (scaled[:, None] * scaled).reshape(k * k, -1)
     square = (precision @ products.T).reshape(-1, k, k)
     side = (precision * told) @ scaled.T
-    weights: Floats = np.einsum("sij,sj->si", np.linalg.pinv(square, hermitian=True), side)
+    weights: Float64 = np.einsum("sij,sj->si", np.linalg.pinv(square, hermitian=True), side)
     return weights / size

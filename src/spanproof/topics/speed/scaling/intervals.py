@@ -14,15 +14,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from math import sqrt
 from random import Random
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Float64, Numbers
 from spanproof.topics.speed.scaling.fitting import fitted
-from spanproof.topics.speed.scaling.laws import LAWS, Floats, Law
-
-Ints = npt.NDArray[Any]
+from spanproof.topics.speed.scaling.laws import LAWS, Law
 
 DRAWS: Final = 1000
 _NORMAL: Final = 1.96
@@ -62,8 +60,8 @@ class Fit:
     """A law with its parameters. `drawn` has a row of weights for each bootstrap sample."""
 
     name: str
-    weights: Floats
-    drawn: Floats
+    weights: Float64
+    drawn: Float64
     parameters: dict[str, Estimate]
     misfit: float  # the largest part by which a mean value is off the curve
     aicc: float | None  # None where there are too few runs for it
@@ -72,7 +70,7 @@ class Fit:
     def law(self) -> Law:
         return LAWS[self.name]
 
-    def at(self, n: Floats) -> list[Estimate]:
+    def at(self, n: Float64) -> list[Estimate]:
         """What the law says for so many workers."""
         said = self.law.value(self.weights[None], n)[0]
         if not len(self.drawn):
@@ -109,7 +107,7 @@ def fit(name: str, workers: Sequence[int], values: Sequence[float]) -> Fit:
     )
 
 
-def _parameters(law: Law, weights: Floats, drawn: Floats) -> dict[str, Estimate]:
+def _parameters(law: Law, weights: Float64, drawn: Float64) -> dict[str, Estimate]:
     values = law.parameters(weights)[0].tolist()
     if not len(drawn):
         return {name: Estimate(value) for name, value in zip(law.names, values, strict=True)}
@@ -118,14 +116,14 @@ def _parameters(law: Law, weights: Floats, drawn: Floats) -> dict[str, Estimate]
     return {name: Estimate(*row) for name, *row in rows}
 
 
-def _interval(drawn: Floats) -> Floats:
-    interval: Floats = np.quantile(drawn, [0.025, 0.975], axis=0, method="closest_observation")
+def _interval(drawn: Float64) -> Float64:
+    interval: Float64 = np.quantile(drawn, [0.025, 0.975], axis=0, method="closest_observation")
     return interval
 
 
 def _deviations(
-    law: Law, x: Floats, mean: Floats, said: Floats, place: Ints, repeats: Ints
-) -> Floats | None:
+    law: Law, x: Float64, mean: Float64, said: Float64, place: Numbers, repeats: Numbers
+) -> Float64 | None:
     """How far each run is off, as a part of its value; None where nothing tells."""
     n_weights, n_counts = len(law.names) + 1, repeats.size
     unexplained = x.size - n_weights
@@ -146,7 +144,7 @@ def _deviations(
     return apart
 
 
-def _drawn(deviation: Floats, place: Ints, repeats: Ints) -> Floats:
+def _drawn(deviation: Float64, place: Numbers, repeats: Numbers) -> Float64:
     """float64[draws, runs]: deviations drawn again, those of the run's own worker count where it
     was repeated often enough."""
     random = Random(0).random  # noqa: S311 - to be repeated

@@ -17,9 +17,8 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-Floats = npt.NDArray[np.float64]
+from spanproof.arrays import Float64
 
 
 class Law(NamedTuple):
@@ -27,14 +26,14 @@ class Law(NamedTuple):
 
     title: str
     formula: str
-    terms: Callable[[Floats], Floats]  # of N; a row each
+    terms: Callable[[Float64], Float64]  # of N; a row each
     reciprocal: bool
     names: tuple[str, ...]
-    parameters: Callable[[Floats], Floats]
+    parameters: Callable[[Float64], Float64]
     counts_min: int  # of different N without which nothing can be said
     source: str
 
-    def value(self, weights: Floats, n: Floats) -> Floats:
+    def value(self, weights: Float64, n: Float64) -> Float64:
         """X on each of n workers, a row for each row of weights."""
         told = weights @ self.terms(n)
         if not self.reciprocal:
@@ -42,12 +41,12 @@ class Law(NamedTuple):
         return np.divide(n, told, out=np.full(told.shape, np.inf), where=told > 0)
 
 
-def _usl(w: Floats) -> Floats:
+def _usl(w: Float64) -> Float64:
     whole = w[:, 0] + w[:, 1]
     return np.stack([w[:, 1] / whole, w[:, 2] / whole], axis=1)
 
 
-def _share(w: Floats) -> Floats:
+def _share(w: Float64) -> Float64:
     return (w[:, 1] / (w[:, 0] + w[:, 1]))[:, None]
 
 

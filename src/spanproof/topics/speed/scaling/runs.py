@@ -8,22 +8,19 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from difflib import get_close_matches
 from math import isfinite
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.errors import UsageError
+from spanproof.arrays import Numbers
+from spanproof.errors import UsageError, suggestion
 from spanproof.table.table import Table
 from spanproof.topics.speed.critical.calls import Calls
 from spanproof.topics.speed.scaling.activity import Activity, activity, outermost
 from spanproof.vocabulary import parallel as names
 from spanproof.vocabulary.attributes import SERVICE_NAME, THREAD_ID
 from spanproof.vocabulary.otlp import StatusCode
-
-Numbers = npt.NDArray[Any]
 
 WORKERS_MAX: Final = 10**6
 
@@ -96,8 +93,7 @@ def _heads(calls: Calls, run: str) -> Any:
         if mask.any():
             return mask
     if run:
-        near = get_close_matches(run, there, n=1)
-        raise UsageError(f"no span is called {run!r}", f"did you mean {near[0]!r}?" if near else "")
+        raise UsageError(f"no span is called {run!r}", suggestion(run, there, "", quoted=True))
     mask = np.zeros(codes.size, np.bool_)
     mask[calls.roots[calls.roots >= 0]] = True
     return mask

@@ -13,10 +13,11 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
 from spanproof.history import History, operation
-from spanproof.history.operations import NEVER, NOTHING, Outcome, Rows
+from spanproof.history.operations import NEVER, NOTHING, Outcome
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown, violated
 from spanproof.topics.stores.sessions.accesses import Accesses
 from spanproof.topics.stores.sessions.causal import CIRCLE, causal
@@ -34,7 +35,7 @@ class Late(NamedTuple):
     settled   how long after the last write of its key a read still saw something else, at most
     """
 
-    rows: Rows
+    rows: Int64
     diverged: tuple[int, ...]
     missing: list[str]
     settled: int
@@ -104,7 +105,7 @@ def _told(history: History, diverged: tuple[int, ...]) -> str:
     )
 
 
-def _replaced(a: Accesses, final: Rows, budget: Budget) -> tuple[int, ...]:
+def _replaced(a: Accesses, final: Int64, budget: Budget) -> tuple[int, ...]:
     """A last read, what it saw, and a write of its key that had known of that.
 
     One more session, which hears of the last write of every other and then reads each key: a

@@ -11,8 +11,9 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.history.operations import NOTHING, History, Rows
-from spanproof.topics.stores.sessions.reads_writes import Codes, ReadsWrites, sources
+from spanproof.arrays import Int32, Int64
+from spanproof.history.operations import NOTHING, History
+from spanproof.topics.stores.sessions.reads_writes import ReadsWrites, sources
 
 QUANTILES: Final = (0.5, 0.9, 0.99, 1.0)
 
@@ -54,7 +55,7 @@ def staleness(history: History, told: ReadsWrites) -> dict[str, Any]:
     }
 
 
-def _by_key(one: Codes, other: Codes) -> list[tuple[Rows, Rows]]:
+def _by_key(one: Int32, other: Int32) -> list[tuple[Int64, Int64]]:
     """Places in either column, for each key that both have."""
     parts = []
     for column in (one, other):

@@ -7,12 +7,12 @@ from typing import Any
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.history import NEVER, NOTHING, History, Outcome
 from spanproof.history.building import value_of
-from spanproof.history.operations import Rows
 
 
-def rows_of(history: History, function: str, *outcomes: Outcome) -> Rows:
+def rows_of(history: History, function: str, *outcomes: Outcome) -> Int64:
     """Rows of a function that ended so, by the time of their return."""
     if function not in history.functions:
         return np.zeros(0, np.int64)

@@ -13,8 +13,8 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.history import NIL, History
-from spanproof.history.operations import Rows
 from spanproof.kernels.linear_search import CLOSED, READS, TABLE
 from spanproof.topics.stores.linearizable.effects import Effects
 from spanproof.topics.stores.linearizable.transitions import Table
@@ -30,8 +30,8 @@ class Grown(NamedTuple):
 
     effects: Effects
     table: Table
-    keys: Rows
-    initial: Rows
+    keys: Int64
+    initial: Int64
 
 
 def grown(history: History, told: Effects) -> Grown | None:
@@ -60,7 +60,7 @@ def grown(history: History, told: Effects) -> Grown | None:
         return None
     texts = {key: Texts(held) for key, held in seen.items()}
 
-    def numbers(pairs: Iterable[tuple[int, int]]) -> Rows:
+    def numbers(pairs: Iterable[tuple[int, int]]) -> Int64:
         return np.array(
             [NIL if c == NIL else texts[key].number(text[c]) for key, c in pairs], np.int64
         )
@@ -79,7 +79,7 @@ def grown(history: History, told: Effects) -> Grown | None:
     )
 
 
-def _distinct(keys: Rows, codes: Rows) -> tuple[list[tuple[int, int]], Rows]:
+def _distinct(keys: Int64, codes: Int64) -> tuple[list[tuple[int, int]], Int64]:
     """Each (key, code) once, and where each entry is among them."""
     found, which = np.unique(keys << 32 | codes - NIL, return_inverse=True)
     pairs = zip((found >> 32).tolist(), ((found & 2**32 - 1) + NIL).tolist(), strict=True)

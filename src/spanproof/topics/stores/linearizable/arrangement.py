@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.history.operations import Rows
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.kernels.linear_entries import arrange
 
 
@@ -20,15 +20,15 @@ class Asked(NamedTuple):
     concerns, `place`: which word of that object's state, `certain`: it took effect before it
     returned. The rest as in the kernel."""
 
-    group: Rows
-    place: npt.NDArray[np.int32]
-    invoke: Rows
-    returned: Rows
-    low: Rows
-    high: Rows
-    how: npt.NDArray[np.uint8]
-    value: Rows
-    certain: npt.NDArray[np.bool_]
+    group: Int64
+    place: Int32
+    invoke: Int64
+    returned: Int64
+    low: Int64
+    high: Int64
+    how: Bytes
+    value: Int64
+    certain: Mask
 
     def keep(self, which: npt.NDArray[Any]) -> Asked:
         """These entries alone."""
@@ -38,7 +38,7 @@ class Asked(NamedTuple):
 class Arranged(NamedTuple):
     """`entry`: of `Asked`, for each operation of the kernel. `columns`: its first arguments."""
 
-    entry: Rows
+    entry: Int64
     columns: tuple[npt.NDArray[Any], ...]
 
 

@@ -11,11 +11,10 @@ from collections.abc import Sequence
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64, Mask
 from spanproof.errors import UsageError
 from spanproof.history import History, Outcome
-from spanproof.history.operations import Rows
 from spanproof.kernels.linear_search import ADDS, ANY, OUTSIDE, READS, TABLE
 from spanproof.topics.stores.cores import minimal
 from spanproof.topics.stores.decision import Budget
@@ -32,7 +31,7 @@ _STEPWISE: Final = 200_000  # … to a specification, which takes its time
 _NAMED: Final = 4  # operations of a sentence, beside the accused
 
 
-def core(question: Question, found: Found) -> tuple[Rows, bool]:
+def core(question: Question, found: Found) -> tuple[Int64, bool]:
     """Entries that violate on their own, the accused first; whether none of them can be spared."""
     asked, end = question.asked, question.asked.returned[found.stuck]
     near = np.flatnonzero((asked.group == asked.group[found.stuck]) & (asked.invoke <= end))
@@ -62,16 +61,14 @@ def core(question: Question, found: Found) -> tuple[Rows, bool]:
     return np.concatenate(([found.stuck], found.reached[::-1])), False
 
 
-def _cuts(returned: Rows, *, whole: bool) -> list[int]:
+def _cuts(returned: Int64, *, whole: bool) -> list[int]:
     """Times since when the search looks, in whatever state it was then; at last all of it."""
     ends = np.sort(returned)
     sizes = [] if whole else [16 * 4**i for i in range(16) if 16 * 4**i < ends.size]
     return [*(int(ends[-size]) for size in sizes), int(np.iinfo(np.int64).min)]
 
 
-def _least(
-    search: Search, asked: Asked, must: npt.NDArray[np.bool_], work: int
-) -> tuple[Rows, bool]:
+def _least(search: Search, asked: Asked, must: Mask, work: int) -> tuple[Int64, bool]:
     """What cannot be spared, the last to return first; what only reads is left out first.
 
     `work`: steps and operations after which no more is asked. Nothing, if all of it can be.
@@ -100,7 +97,7 @@ def _least(
     return found[np.argsort(-asked.returned[found], kind="stable")], least and sure
 
 
-def _from_nowhere(asked: Asked, kept: Rows, first: Rows) -> Rows:
+def _from_nowhere(asked: Asked, kept: Int64, first: Int64) -> Int64:
     """Those of them that saw what no operation put there, nor was there at first."""
     if (asked.how & (ADDS | READS) == ADDS).any() or (asked.how & TABLE).any():
         return kept[:0]
@@ -108,11 +105,11 @@ def _from_nowhere(asked: Asked, kept: Rows, first: Rows) -> Rows:
         return kept[:0]
     put = np.isin(asked.low[kept], asked.value[asked.how & ADDS == 0])
     exact = (asked.low[kept] == asked.high[kept]) & (asked.how[kept] & OUTSIDE == 0)
-    found: Rows = kept[exact & ~put & (asked.low[kept] != first[asked.place[kept]])]
+    found: Int64 = kept[exact & ~put & (asked.low[kept] != first[asked.place[kept]])]
     return found
 
 
-def _origins(asked: Asked, kept: Rows) -> list[int]:
+def _origins(asked: Asked, kept: Int64) -> list[int]:
     """Of each value that was seen and that none of these operations set: who did, the last time."""
     sets = asked.how & (ADDS | TABLE) == 0
     exact = (asked.low == asked.high) & (asked.how & (OUTSIDE | TABLE) == 0)

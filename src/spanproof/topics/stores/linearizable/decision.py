@@ -11,10 +11,10 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
 from spanproof.history import History
-from spanproof.history.operations import Rows
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown, violated
 from spanproof.topics.stores.linearizable.blame import core, reason, with_additions
 from spanproof.topics.stores.linearizable.objects import STEPS
@@ -81,7 +81,7 @@ def _judged(history: History, budget: Budget) -> Answer:
     return holds(LEVEL, f"{ruled.algorithm}, {rest.algorithm}", woven(history, both))
 
 
-def _at(rows: Rows, answer: Answer) -> Answer:
+def _at(rows: Int64, answer: Answer) -> Answer:
     """The answer for a part of a history, told with the rows of the whole."""
     order = None if answer.order is None else rows[answer.order]
     return replace(answer, order=order, rows=tuple(rows[list(answer.rows)].tolist()))
@@ -103,7 +103,7 @@ def _searched(history: History, budget: Budget) -> Answer:
     return holds(LEVEL, "search", order)
 
 
-def _stopped(history: History, rows: Rows, found: Found) -> Answer:
+def _stopped(history: History, rows: Int64, found: Found) -> Answer:
     """What was explained up to where the search stopped, and what would help."""
     stuck = int(rows[found.stuck])
     open_now = (history.invoke <= history.returned[stuck]) & (

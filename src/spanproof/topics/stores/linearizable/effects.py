@@ -10,11 +10,10 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int64, Mask
 from spanproof.history import NIL, History
 from spanproof.history.building import value_of
-from spanproof.history.operations import Rows
 from spanproof.kernels import linear_entries as kernel
 from spanproof.kernels.linear_entries import ARG, GONE, LEAST, LESS, MOST, NEW, ONE, RET, ZERO
 from spanproof.kernels.linear_search import ADDS, OPTIONAL, OUTSIDE, READS, TABLE
@@ -103,12 +102,12 @@ NUMBERS: Final = frozenset({"counter", "fetch-add", "semaphore"})  # their state
 class Effects(NamedTuple):
     """One entry for each row that says something; columns are those of `kernels.linear_search`."""
 
-    rows: Rows
-    low: Rows
-    high: Rows
-    how: npt.NDArray[np.uint8]
-    value: Rows
-    certain: npt.NDArray[np.bool_]  # it took effect before it returned
+    rows: Int64
+    low: Int64
+    high: Int64
+    how: Bytes
+    value: Int64
+    certain: Mask  # it took effect before it returned
     initial: int
 
 
@@ -141,7 +140,7 @@ def effects(history: History) -> Effects | None:
     )
 
 
-def _table(kind: str) -> npt.NDArray[np.int64]:
+def _table(kind: str) -> Int64:
     """A row for each function and answer, the answers being true, false, empty, nil, none that is
     known, and a value; −1 where an operation tells nothing."""
     rows = []

@@ -10,10 +10,9 @@ from dataclasses import replace
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64, Mask
 from spanproof.history import FALSE, NOTHING, TRUE, History, Outcome
-from spanproof.history.operations import Rows
 
 _READS: Final = ("read", "get", "deq", "pop", "poll", "pop_front", "pop_back")
 _PEEKS: Final = ("peek", "peek_front", "peek_back")
@@ -21,7 +20,7 @@ PUTS: Final = ("write", "put", "enq", "push", "insert", "push_front", "push_back
 _TAKE: Final = (*PUTS, "cas", "append", "add", "fetch_add", "remove", "contains")
 
 
-def woven(history: History, rows: Rows) -> Rows:
+def woven(history: History, rows: Int64) -> Int64:
     """One order of all keys, from rows in which those of each key are in an order that fits.
 
     Each takes effect as early as it may: when it and all before it on its key have been invoked.
@@ -32,7 +31,7 @@ def woven(history: History, rows: Rows) -> Rows:
     moments = np.unique(invoke)
     line = key * moments.size + np.searchsorted(moments, invoke)
     point = np.maximum.accumulate(line) - key * moments.size if rows.size else line
-    woven: Rows = rows[np.argsort(point, kind="stable")]
+    woven: Int64 = rows[np.argsort(point, kind="stable")]
     return woven
 
 
@@ -55,7 +54,7 @@ def tied(groups: Sequence[Sequence[Hashable]]) -> list[Hashable]:
     return [top(name) for name in told]
 
 
-def untold(history: History) -> npt.NDArray[np.bool_]:
+def untold(history: History) -> Mask:
     """Operations with an argument that nobody knows, where it matters which it is.
 
     Of a register it does not: a write of something fits whatever is read next.

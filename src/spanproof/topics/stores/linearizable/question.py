@@ -11,10 +11,10 @@ from typing import Any
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.errors import UsageError
 from spanproof.history import NOTHING, History, Outcome
 from spanproof.history.building import frozen, value_of
-from spanproof.history.operations import Rows
 from spanproof.kernels import linear_search as kernel
 from spanproof.topics.stores.linearizable.appends import grown
 from spanproof.topics.stores.linearizable.arrangement import Asked
@@ -28,7 +28,7 @@ from spanproof.topics.stores.linearizable.transitions import UNKNOWN, Column, St
 
 def question(
     history: History, *, split: bool = True, spec: Spec | None = None
-) -> tuple[Question, Rows]:
+) -> tuple[Question, Int64]:
     """What the search is to explain, and the row of each entry.
 
     `split=False`: all keys at once, which only a benchmark wants. `spec`: what the object does, if
@@ -66,11 +66,11 @@ def _spec(history: History) -> Spec:
     return spec_of(history.object)
 
 
-def _dense(numbers: Rows) -> Rows:
+def _dense(numbers: Int64) -> Int64:
     return np.unique(numbers, return_inverse=True)[1].astype(np.int64)
 
 
-def _stepwise(history: History, spec: Spec) -> tuple[Question, Rows]:
+def _stepwise(history: History, spec: Spec) -> tuple[Question, Int64]:
     """Operations that cannot be told apart are one column of a table of steps."""
     known, outcome = history.object in STEPS, history.outcome
     kept = outcome != Outcome.FAIL
@@ -111,7 +111,7 @@ def _column(history: History, unknown: bool, f: int, arg: int, new: int, ret: in
     return Column(history.functions[f], asked, answer)
 
 
-def _objects(columns: list[Column], spec: Spec) -> Rows:
+def _objects(columns: list[Column], spec: Spec) -> Int64:
     """The number of the object that each column is about, of several that know nothing of each
     other: what the specification calls them, or registers that no operation ties together."""
     if spec.key is not None:

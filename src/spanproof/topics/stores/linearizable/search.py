@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.history.operations import Rows
+from spanproof.arrays import Int64, Mask
 from spanproof.kernels import linear_search as kernel
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.linearizable.arrangement import Asked, arranged
@@ -26,7 +26,7 @@ class Question(NamedTuple):
     numbers do not say."""
 
     asked: Asked
-    initial: Rows
+    initial: Int64
     table: Table | None
 
 
@@ -44,9 +44,9 @@ class Found(NamedTuple):
 
     violated: bool
     lacking: str
-    order: Rows
-    point: Rows
-    reached: Rows
+    order: Int64
+    point: Int64
+    reached: Int64
     stuck: int
     steps: int
 
@@ -72,7 +72,7 @@ class Search:
         self._path = np.empty(n, np.int32), np.empty(n, np.int64), *np.empty((2, n), np.int32)
         self._mask = np.empty(m // kernel.BITS + 1, np.int64)
 
-    def run(self, optional: npt.NDArray[np.bool_] | None = None) -> Found:
+    def run(self, optional: Mask | None = None) -> Found:
         """An order for each group, up to the first that has none.
 
         `optional`: entries that may also have done nothing. The same question takes the same

@@ -12,9 +12,9 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.errors import UsageError
 from spanproof.history.building import frozen
-from spanproof.history.operations import Rows
 from spanproof.kernels import linear_search as kernel
 from spanproof.topics.stores.linearizable.specification import Spec
 
@@ -30,7 +30,7 @@ class Table:
     def __init__(self) -> None:
         self.keys, self.nexts, self._known = np.full(1, -1), np.zeros(1, np.int64), 0
 
-    def learn(self, states: Rows, columns: Rows, after: Rows) -> None:
+    def learn(self, states: Int64, columns: Int64, after: Int64) -> None:
         """Adds steps. O(steps), and now and then the whole table."""
         if 2 * (self._known + states.size) > self.keys.size:
             old, nexts = self.keys, self.nexts
@@ -69,7 +69,7 @@ class Steps(Table):
             return -1
         return self._numbered(met)
 
-    def ask(self, states: Rows, columns: Rows) -> None:
+    def ask(self, states: Int64, columns: Int64) -> None:
         """Learns what the specification says of these."""
         pairs = zip(states.tolist(), columns.tolist(), strict=True)
         self.learn(states, columns, np.array([self._after(*pair) for pair in pairs], np.int64))

@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Float64, Int64
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
 from spanproof.history import NEVER, History, Outcome, Transactions
@@ -114,7 +114,7 @@ def _noun(history: History | Transactions) -> str:
     return "more transaction" if isinstance(history, Transactions) else "more operation"
 
 
-_Times = tuple[npt.NDArray[np.int64], npt.NDArray[np.int64]]
+_Times = tuple[Int64, Int64]
 
 
 def _times(history: History | Transactions, answer: Answer) -> _Times:
@@ -154,7 +154,7 @@ def _beside(
     return [int(row) for row in rows[nearest[:n_most]]]
 
 
-def _apart(times: npt.NDArray[np.int64], at: int) -> npt.NDArray[np.float64]:
+def _apart(times: Int64, at: int) -> Float64:
     """As floats: times may be further apart than 63 bits can say."""
     return np.abs(times.astype(np.float64) - float(at))
 
@@ -163,7 +163,7 @@ def _first(times: _Times) -> list[int]:
     return [int(row) for row in np.argsort(times[0], kind="stable")[:OPERATIONS_MAX]]
 
 
-def _last(times: _Times, rows: npt.NDArray[np.int64]) -> list[int]:
+def _last(times: _Times, rows: Int64) -> list[int]:
     """Those near the place where a search gave up."""
     return [int(r) for r in rows[np.argsort(times[0][rows], kind="stable")[-OPERATIONS_MAX:]]]
 

@@ -12,24 +12,22 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.history.operations import Rows
-from spanproof.topics.stores.sessions.reads_writes import Codes, Mask
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 
 NO_READ: Final = -2
 INITIAL: Final = -1
 NO_EDGES: Final = np.zeros(0, np.int32)
-Flags = npt.NDArray[np.uint8]
 
 
 class Groups(NamedTuple):
     """Writes by key and column: groups of key x are key_first[x]:key_first[x + 1], and those of
     group g are written[group_first[g]:group_first[g + 1]]; `of` has the group of each access."""
 
-    key_first: Codes
-    group_first: Codes
-    column: Codes
-    written: Codes
-    of: Codes
+    key_first: Int32
+    group_first: Int32
+    column: Int32
+    written: Int32
+    of: Int32
 
 
 class Accesses:
@@ -49,17 +47,17 @@ class Accesses:
 
     def __init__(
         self,
-        row: Rows,
-        thread: Codes,
-        session: Codes,
-        key: Codes,
-        source: Codes,
-        writes: Flags,
+        row: Int64,
+        thread: Int32,
+        session: Int32,
+        key: Int32,
+        source: Int32,
+        writes: Bytes,
         open_: Mask,
-        invoke: Rows,
+        invoke: Int64,
         *,
         apart: bool = False,
-        origin: Rows | None = None,
+        origin: Int64 | None = None,
     ) -> None:
         self.row, self.session, self.key = row, session, key
         self.source, self.writes, self.open = source, writes, open_
@@ -76,7 +74,7 @@ class Accesses:
         """How many keys there may be."""
         return int(self.key.max(initial=-1)) + 1
 
-    def last(self, mask: Mask) -> Codes:
+    def last(self, mask: Mask) -> Int32:
         """For each access the last one before it in its thread that `mask` has; −1."""
         at = np.arange(len(self), dtype=np.int32)
         found = np.full(len(self), -1, np.int32)
@@ -85,17 +83,17 @@ class Accesses:
         return found
 
     @cached_property
-    def before(self) -> Codes:
+    def before(self) -> Int32:
         """What each access follows in its thread; −1: nothing."""
         return self.last(~self.open)
 
     @cached_property
-    def reads_from(self) -> Codes:
+    def reads_from(self) -> Int32:
         """The write that each access must follow because it read it; −1: none."""
         return np.maximum(self.source, -1)
 
     @cached_property
-    def _place(self) -> Codes:
+    def _place(self) -> Int32:
         """The thread's number among those of its key, or among all."""
         if not self.apart:
             return self.thread
@@ -108,7 +106,7 @@ class Accesses:
         return int(self._place.max(initial=-1)) + 1
 
     @cached_property
-    def column(self) -> Codes:
+    def column(self) -> Int32:
         """Where clocks count each access. What is open is ordered after nothing but its causes,
         and has a column of its own."""
         found = self._place.copy()
@@ -140,7 +138,7 @@ class Accesses:
             of=of,
         )
 
-    def near(self, access: int) -> Rows:
+    def near(self, access: int) -> Int64:
         """All accesses: those first that were asked for at about the same time, or that are the
         nearest ones to the same key."""
         time = self.invoke[self.row]

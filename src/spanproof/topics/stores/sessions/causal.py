@@ -13,11 +13,10 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.findings import Verdict
-from spanproof.history.operations import Rows
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import NO_EDGES, Accesses
-from spanproof.topics.stores.sessions.reads_writes import Codes, Mask
 from spanproof.topics.stores.sessions.result import Shown, accuse, lacking
 
 CIRCLE: Final = "circle of causes"
@@ -62,15 +61,15 @@ def _causal(a: Accesses, budget: Budget, *, converge: bool) -> Shown:
     return Shown(Verdict.HOLDS, CLOCKS, order=order)
 
 
-def topological(a: Accesses, start: Codes = NO_EDGES, to: Codes = NO_EDGES) -> tuple[Codes, Codes]:
+def topological(a: Accesses, start: Int32 = NO_EDGES, to: Int32 = NO_EDGES) -> tuple[Int32, Int32]:
     """Accesses after their causes, and after what further edges say; and what each still waits
     for. Those on a circle, or behind one, are not in the order."""
     return ordered(a.before, a.reads_from, start, to)
 
 
 def ordered(
-    first: Codes, second: Codes, start: Codes = NO_EDGES, to: Codes = NO_EDGES
-) -> tuple[Codes, Codes]:
+    first: Int32, second: Int32, start: Int32 = NO_EDGES, to: Int32 = NO_EDGES
+) -> tuple[Int32, Int32]:
     """The same, each access after its `first` and `second`; −1: nothing."""
     from spanproof.kernels import causal_past
 
@@ -81,7 +80,7 @@ def ordered(
     return order[:placed], waits
 
 
-def _overwritten(a: Accesses, order: Codes, kept: Mask, room: int) -> tuple[Codes, Codes, Codes]:
+def _overwritten(a: Accesses, order: Int32, kept: Mask, room: int) -> tuple[Int32, Int32, Int32]:
     """Pairs of writes that must be in this order, with the read that says so; or, without any
     reader, one read and the write that it should not have missed."""
     from spanproof.kernels import causal_past
@@ -106,7 +105,7 @@ def _overwritten(a: Accesses, order: Codes, kept: Mask, room: int) -> tuple[Code
         room = found
 
 
-def _path(a: Accesses, first: int, last: int) -> Rows:
+def _path(a: Accesses, first: int, last: int) -> Int64:
     """Accesses through which `first` causes `last`; of each session only where it is entered and
     left."""
     from spanproof.kernels import causal_past
@@ -123,7 +122,7 @@ def _path(a: Accesses, first: int, last: int) -> Rows:
     return path[kept]
 
 
-def _circle(a: Accesses, left: Mask, start: Codes, to: Codes, reader: Codes) -> Rows:
+def _circle(a: Accesses, left: Mask, start: Int32, to: Int32, reader: Int32) -> Int64:
     """Accesses on a circle among those that are left, with what shows each of its edges."""
     via, edge = np.full(len(a), -1, np.int64), np.full(len(a), -1, np.int64)
     inside = np.flatnonzero(left[start] & left[to])

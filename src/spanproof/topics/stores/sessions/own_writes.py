@@ -13,8 +13,8 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.findings import Verdict
-from spanproof.history.operations import Rows
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import INITIAL, Accesses
 from spanproof.topics.stores.sessions.result import Shown, accuse
@@ -76,7 +76,7 @@ def _initial_after_own(a: Accesses) -> list[int] | None:
     return [int(write[found]), int(reads[found])] if missed.any() else None
 
 
-def _zones(a: Accesses) -> tuple[Rows, Rows, Rows]:
+def _zones(a: Accesses) -> tuple[Int64, Int64, Int64]:
     """Of each own write that a session reads: the write, its last read, and a number for session
     and key."""
     reads = np.flatnonzero(a.source >= 0)
@@ -89,7 +89,7 @@ def _zones(a: Accesses) -> tuple[Rows, Rows, Rows]:
     return writes, last[writes], np.unique(group, return_inverse=True)[1].astype(np.int64)
 
 
-class OwnViews(Mapping[int, Rows]):
+class OwnViews(Mapping[int, Int64]):
     """One view a session, worked out when it is asked for."""
 
     def __init__(self, a: Accesses) -> None:
@@ -104,7 +104,7 @@ class OwnViews(Mapping[int, Rows]):
     def __len__(self) -> int:
         return len(self._thread)
 
-    def __getitem__(self, session: int) -> Rows:
+    def __getitem__(self, session: int) -> Int64:
         """The writes of each key in an order that suits the session's reads; then all together."""
         from spanproof.kernels import causal_past
 
@@ -146,7 +146,7 @@ class OwnViews(Mapping[int, Rows]):
         shown[writes], shown[reads] = True, True
         return a.row[order[shown[order]]]
 
-    def _by_key(self, reads: Rows, mine: Rows) -> Rows:
+    def _by_key(self, reads: Int64, mine: Int64) -> Int64:
         """All writes by key, each before what the session reads after having written it.
 
         A point for each write: of an own one that is read later on, its last read; of another the

@@ -12,8 +12,9 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.findings import Verdict
-from spanproof.history.operations import NOTHING, Rows
+from spanproof.history.operations import NOTHING
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import INITIAL, NO_READ, Accesses
 from spanproof.topics.stores.sessions.budget import Purse
@@ -29,7 +30,7 @@ TWICE: Final = (
 COST: Final = 2_000  # of a judgement beside its accesses, in steps
 
 
-def accesses(told: ReadsWrites, source: Rows, invoke: Rows) -> Accesses:
+def accesses(told: ReadsWrites, source: Int64, invoke: Int64) -> Accesses:
     """With one write a read; unknown writes that nobody read had no effect."""
     if told.open.any():
         kept = ~told.open
@@ -55,7 +56,7 @@ def accesses(told: ReadsWrites, source: Rows, invoke: Rows) -> Accesses:
     )
 
 
-def choices(told: ReadsWrites, found: Sources, invoke: Rows) -> dict[int, list[int]]:
+def choices(told: ReadsWrites, found: Sources, invoke: Int64) -> dict[int, list[int]]:
     """Reads that may have seen several writes, with those, the likeliest first."""
     several = np.flatnonzero(found.many + found.initial > 1)
     time = invoke[told.row]
@@ -72,7 +73,7 @@ def choices(told: ReadsWrites, found: Sources, invoke: Rows) -> dict[int, list[i
     return chosen
 
 
-def only(found: Sources) -> Rows:
+def only(found: Sources) -> Int64:
     """The write that each read saw where there is but one; else NO_READ."""
     source = np.full(found.many.size, NO_READ, np.int64)
     one = (found.many == 1) & ~found.initial
@@ -87,7 +88,7 @@ class Case:
     `settled`: with the write that each read saw; None if that can only be tried.
     """
 
-    def __init__(self, told: ReadsWrites, invoke: Rows) -> None:
+    def __init__(self, told: ReadsWrites, invoke: Int64) -> None:
         self.told, self._invoke = told, invoke
         found = sources(told)
         self._source, self._options = only(found), choices(told, found, invoke)
@@ -130,7 +131,7 @@ class Case:
                 tried.append(0)
         return Shown(Verdict.VIOLATED, "search", accused=self.told.row)
 
-    def _accesses(self, source: Rows | None = None) -> Accesses:
+    def _accesses(self, source: Int64 | None = None) -> Accesses:
         return accesses(self.told, self._source if source is None else source, self._invoke)
 
 

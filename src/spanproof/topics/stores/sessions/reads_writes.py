@@ -10,12 +10,10 @@ from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import FALSE, NEVER, NIL, NOTHING, History, Outcome, Rows
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.history.operations import FALSE, NEVER, NIL, NOTHING, History, Outcome
 
-Codes = npt.NDArray[np.int32]
-Mask = npt.NDArray[np.bool_]
 READ, WRITE, CAS = 0, 1, 2  # places of functions, as in vocabulary.consistency.OBJECTS
 APPEND, DELETE = 2, 3
 
@@ -33,16 +31,16 @@ class ReadsWrites(NamedTuple):
     doubts   what was left out, so that "holds" cannot be said; empty if nothing was
     """
 
-    row: Rows
-    session: Codes
-    key: Codes
-    seen: Codes
-    put: Codes
+    row: Int64
+    session: Int32
+    key: Int32
+    seen: Int32
+    put: Int32
     open: Mask
     initial: int
     doubts: tuple[str, ...]
 
-    def keep(self, mask: Mask | Rows) -> ReadsWrites:
+    def keep(self, mask: Mask | Int64) -> ReadsWrites:
         """These alone, in that order."""
         row, session, key, seen, put, open_, initial, doubts = self
         return ReadsWrites(
@@ -148,9 +146,9 @@ class Sources(NamedTuple):
     initial bool[n]   it may be what was there at first
     """
 
-    first: Codes
-    many: Codes
-    writes: Rows
+    first: Int32
+    many: Int32
+    writes: Int64
     initial: Mask
 
 

@@ -6,12 +6,10 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64, Numbers
 from spanproof.findings import Verdict
-from spanproof.history.operations import Rows
 
-Numbers = npt.NDArray[Any]  # of accesses, or rows of the history: any integers
 NOBODY: Final = np.zeros(0, np.int64)
 
 
@@ -26,7 +24,7 @@ class Shown(NamedTuple):
     verdict: Verdict
     algorithm: str
     order: Numbers | None = None
-    views: Mapping[int, Rows] = {}
+    views: Mapping[int, Int64] = {}
     accused: Numbers = NOBODY
     lacking: str = ""
     evidence: Mapping[str, Any] = {}

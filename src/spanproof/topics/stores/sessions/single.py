@@ -15,13 +15,12 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64, Numbers
 from spanproof.findings import Verdict
-from spanproof.history.operations import Rows
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import INITIAL, NO_EDGES, Accesses
 from spanproof.topics.stores.sessions.budget import Purse
-from spanproof.topics.stores.sessions.reads_writes import Codes
-from spanproof.topics.stores.sessions.result import Numbers, Shown, accuse, lacking
+from spanproof.topics.stores.sessions.result import Shown, accuse, lacking
 
 REPLAY: Final = "replay in the order of time"
 SATURATION: Final = "saturation"
@@ -34,12 +33,12 @@ class Known(NamedTuple):
     """Edges that must be; for each access the last one of each column that comes before it, and the
     first that comes after it."""
 
-    start: Codes
-    to: Codes
-    past: Codes
-    future: Codes
+    start: Int32
+    to: Int32
+    past: Int32
+    future: Int32
 
-    def also(self, pairs: Codes, size: int | None = None) -> tuple[Codes, Codes]:
+    def also(self, pairs: Int32, size: int | None = None) -> tuple[Int32, Int32]:
         """The edges, or the first of them, with further ones."""
         return np.append(self.start[:size], pairs[:, 0]), np.append(self.to[:size], pairs[:, 1])
 
@@ -91,7 +90,7 @@ class _Search:
         known = self._follow(NO_EDGES, NO_EDGES)
         if known is not None and self.explains(known):
             return Shown(Verdict.HOLDS, SATURATION, order=self.order)
-        guesses: list[tuple[int, Codes]] = []
+        guesses: list[tuple[int, Int32]] = []
         algorithm = SATURATION
         while known is not None:
             if self._purse.empty:
@@ -104,7 +103,7 @@ class _Search:
             return lacking(algorithm, SPENT)
         return accuse(algorithm, self._a.near(self._wrong))
 
-    def _guess(self, known: Known, pairs: Codes, guesses: list[tuple[int, Codes]]) -> Known | None:
+    def _guess(self, known: Known, pairs: Int32, guesses: list[tuple[int, Int32]]) -> Known | None:
         """What is known with as many of these pairs as go together, or with the first reversed.
         None: whatever is guessed, something contradicts it (or the budget is spent).
 
@@ -130,7 +129,7 @@ class _Search:
             found = self._follow(*known.also(pairs, size))
         return found
 
-    def _follow(self, start: Codes, to: Codes) -> Known | None:
+    def _follow(self, start: Int32, to: Int32) -> Known | None:
         """Everything that follows from these edges; None if that is a contradiction."""
         from spanproof.kernels import causal_past, one_order
 
@@ -184,7 +183,7 @@ class _Search:
         self.order = order
         return stuck == 0
 
-    def _time(self, known: Known) -> Rows:
+    def _time(self, known: Known) -> Int64:
         """When each access is likely to have been: by the clocks, or once more is known, by how
         many come before it and how many after."""
         a = self._a
@@ -197,10 +196,10 @@ class _Search:
         place[by_column] = np.arange(1, n + 1) - first[a.column[by_column]]
         past, future = known.past.reshape(n, columns), known.future.reshape(n, columns)
         after = np.where(future == n, np.diff(first) + 1, place[future])
-        time: Rows = place[past].sum(1) + after.sum(1)
+        time: Int64 = place[past].sum(1) + after.sum(1)
         return time
 
-    def _undecided(self, known: Known) -> Codes:
+    def _undecided(self, known: Known) -> Int32:
         """Neighbours among the writes of each key, in the last order, that nothing puts in it."""
         a, order = self._a, self.order
         writes = order[a.writes[order] > 0]
@@ -214,7 +213,7 @@ class _Search:
         return pairs[np.argsort(place[pairs[:, 0]], kind="stable")]
 
 
-def _unexplained(a: Accesses, order: Codes) -> list[int]:
+def _unexplained(a: Accesses, order: Int32) -> list[int]:
     """Keys in which some read does not see the last write of this order, or is not in it."""
     absent = np.ones(len(a), bool)
     absent[order] = False
@@ -229,11 +228,11 @@ def _unexplained(a: Accesses, order: Codes) -> list[int]:
     return found
 
 
-class Keys(Mapping[int, Rows]):
+class Keys(Mapping[int, Int64]):
     """The order of each key, a row of the history's keys: the last of `orders` that has it."""
 
     def __init__(self, a: Accesses, orders: list[Numbers]) -> None:
-        self._place: dict[int, tuple[Rows, int, int]] = {}
+        self._place: dict[int, tuple[Int64, int, int]] = {}
         for order in orders:
             by_key = order[np.argsort(a.key[order], kind="stable")]
             rows, key = a.row[by_key], a.key[by_key]
@@ -249,6 +248,6 @@ class Keys(Mapping[int, Rows]):
     def __len__(self) -> int:
         return len(self._place)
 
-    def __getitem__(self, key: int) -> Rows:
+    def __getitem__(self, key: int) -> Int64:
         rows, begin, end = self._place[key]
         return rows[begin:end]

@@ -15,13 +15,12 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64
 from spanproof.findings import Verdict
-from spanproof.history.operations import Rows
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import INITIAL, Accesses
 from spanproof.topics.stores.sessions.budget import Purse
 from spanproof.topics.stores.sessions.causal import CIRCLE, ordered
-from spanproof.topics.stores.sessions.reads_writes import Codes
 from spanproof.topics.stores.sessions.result import Shown, accuse, lacking
 
 SETS: Final = "what each read must have seen"
@@ -35,16 +34,16 @@ class Kept(NamedTuple):
     `strict`: reads of the session are among what others follow.
     """
 
-    first: Codes
-    second: Codes
+    first: Int32
+    second: Int32
     strict: bool
 
 
-def _nothing(a: Accesses) -> Codes:
+def _nothing(a: Accesses) -> Int32:
     return np.full(len(a), -1, np.int32)
 
 
-def _writes(a: Accesses) -> Codes:
+def _writes(a: Accesses) -> Int32:
     """The write before each write of the session."""
     return np.where(a.writes > 0, a.last((a.writes > 0) & ~a.open), -1).astype(np.int32)
 
@@ -77,14 +76,14 @@ def viewed(level: str) -> Callable[[Accesses, Budget], Shown]:
     return judge
 
 
-class Views(Mapping[int, Rows]):
+class Views(Mapping[int, Int64]):
     """One view a session (a row of the history's processes), worked out when it is asked for:
     together they are as long as all writes times all sessions.
 
     `order`: all accesses, as `kept` wants them.
     """
 
-    def __init__(self, a: Accesses, kept: Kept, order: Codes) -> None:
+    def __init__(self, a: Accesses, kept: Kept, order: Int32) -> None:
         self._a, self._kept, self._order = a, kept, order
         self._reads = np.flatnonzero(a.source >= INITIAL).astype(np.int32)
         thread = a.thread[self._reads]
@@ -108,7 +107,7 @@ class Views(Mapping[int, Rows]):
     def __len__(self) -> int:
         return len(self._number)
 
-    def __getitem__(self, session: int) -> Rows:
+    def __getitem__(self, session: int) -> Int64:
         """What the session must have seen, then all other writes."""
         seen = self.seen(self._number[session], Purse(Budget(steps=NEVER)))
         assert not isinstance(seen, Shown), "judged before"
@@ -117,7 +116,7 @@ class Views(Mapping[int, Rows]):
         others[seen] = False
         return a.row[np.concatenate([seen, order[others[order]]])]
 
-    def seen(self, number: int, purse: Purse) -> Codes | Shown:
+    def seen(self, number: int, purse: Purse) -> Int32 | Shown:
         """What the n-th session must have seen, and its reads; or why there is no such order."""
         from spanproof.kernels import session_views
 

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.history.operations import Codes
+from spanproof.arrays import Int32
 from spanproof.kernels.closure import topological_order
 from spanproof.kernels.components import strong_components
 from spanproof.kernels.event_graph import by_cause
@@ -25,9 +25,9 @@ TRIED: Final = 8  # circles of which the plainest is told
 class Edges(NamedTuple):
     """Edges between events, and `why`: the read that says so, −1 two writers of a key, KNOWN."""
 
-    earlier: Codes
-    later: Codes
-    why: Codes
+    earlier: Int32
+    later: Int32
+    why: Int32
 
 
 @dataclass(slots=True, eq=False)
@@ -37,7 +37,7 @@ class Events:
     size: int
     rounds: list[Edges] = field(default_factory=list)
 
-    def add(self, earlier: Codes, later: Codes, why: Codes | int = KNOWN) -> None:
+    def add(self, earlier: Int32, later: Int32, why: Int32 | int = KNOWN) -> None:
         """One round more."""
         if isinstance(why, int):
             why = np.full(earlier.size, why, np.int32)
@@ -47,17 +47,17 @@ class Events:
         """All of them, in the order of their rounds."""
         return Edges(*map(np.concatenate, zip(*self.rounds, strict=True)))
 
-    def successors(self, edges: Edges) -> tuple[Codes, Codes]:
+    def successors(self, edges: Edges) -> tuple[Int32, Int32]:
         """Offsets, and what comes after each event."""
         return sorted_by(edges.earlier, edges.later, self.size)
 
-    def order(self, indptr: Codes, target: Codes) -> Codes:
+    def order(self, indptr: Int32, target: Int32) -> Int32:
         """Events so that every edge leads on; fewer than there are if that cannot be."""
         order = np.empty(self.size, np.int32)
         return order[: topological_order(indptr, target, order, np.zeros(self.size, np.int32))]
 
 
-def sorted_by(cause: Codes, effect: Codes, size: int) -> tuple[Codes, Codes]:
+def sorted_by(cause: Int32, effect: Int32, size: int) -> tuple[Int32, Int32]:
     """Effects by their causes, with offsets."""
     indptr, target = np.zeros(size + 2, np.int32), np.empty(cause.size, np.int32)
     by_cause(cause, effect, indptr, target)

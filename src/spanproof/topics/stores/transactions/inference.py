@@ -12,7 +12,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.history.operations import Codes, Rows
+from spanproof.arrays import Int32, Int64
 from spanproof.kernels import isolation_order
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.transactions.events import KNOWN, Edges, Events, Maze, sorted_by
@@ -44,15 +44,15 @@ class Following:
     rule: Rule
     budget: Budget
     events: Events
-    readers: Codes
-    order: Codes = field(init=False)
+    readers: Int32
+    order: Int32 = field(init=False)
     n_chains: int = field(init=False, default=0)
-    chain: Codes = field(init=False)
-    place: Codes = field(init=False)
-    groups: Codes = field(init=False)
-    start: Codes = field(init=False)
-    member: Codes = field(init=False)
-    clock: Codes = field(init=False)
+    chain: Int32 = field(init=False)
+    place: Int32 = field(init=False)
+    groups: Int32 = field(init=False)
+    start: Int32 = field(init=False)
+    member: Int32 = field(init=False)
+    clock: Int32 = field(init=False)
 
     def look(self) -> bool:
         """Set the clocks anew; whether there is an order at all. Raises ExhaustedError."""
@@ -107,7 +107,7 @@ class Following:
             )
         )  # fmt: skip
 
-    def clash(self) -> Rows:
+    def clash(self) -> Int64:
         """Nodes that leave no order: those of a circle, and of all that it follows from."""
         maze = Maze(self.events)
         return min((why(self, maze, circle) for circle in maze.circles()), key=len)
@@ -155,7 +155,7 @@ def follow(state: Following, until: float) -> Clash | None:
     return None
 
 
-def why(state: Following, maze: Maze, edges: list[int]) -> Rows:
+def why(state: Following, maze: Maze, edges: list[int]) -> Int64:
     """Nodes of these edges and, for each that followed from others, of those."""
     width, read_from = state.rule.width, state.observed.read_from
     nodes: set[int] = set()
@@ -180,6 +180,6 @@ def why(state: Following, maze: Maze, edges: list[int]) -> Rows:
     return distinct(np.array(sorted(nodes)))
 
 
-def distinct(nodes: npt.NDArray[Any]) -> Rows:
+def distinct(nodes: npt.NDArray[Any]) -> Int64:
     """Ascending, each once, without node 0."""
     return np.unique(nodes[nodes > 0]).astype(np.int64)

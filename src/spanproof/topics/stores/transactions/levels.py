@@ -17,7 +17,8 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.history.operations import NEVER, Codes, Rows
+from spanproof.arrays import Int32, Int64
+from spanproof.history.operations import NEVER
 from spanproof.kernels import isolation_order, isolation_rules
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.transactions.events import Events, Maze
@@ -54,7 +55,7 @@ CAUSAL: Final = Rule(hidden=False)
 class Ordered:
     """The level holds: `events` in order; of node t begin t·width, commit t·width + width − 1."""
 
-    events: Codes
+    events: Int32
     width: int
     how: str
 
@@ -63,7 +64,7 @@ class Ordered:
 class Clash:
     """The level does not hold, and these nodes (not 0, ascending) alone show it."""
 
-    nodes: Rows
+    nodes: Int64
     how: str
 
 
@@ -98,7 +99,7 @@ def known_events(observed: Observed, rule: Rule, budget: Budget) -> Events:
     return events
 
 
-def _real_time(observed: Observed, budget: Budget) -> tuple[Codes, Codes]:
+def _real_time(observed: Observed, budget: Budget) -> tuple[Int32, Int32]:
     """Pairs of which one had committed before the other began."""
     recorded = np.flatnonzero(observed.row >= 0)
     begin, commit = observed.begin, observed.commit
@@ -120,7 +121,7 @@ class ExhaustedError(Exception):
     """It would take more than the budget has; the message says what for."""
 
 
-def grown(fill: Callable[..., int], budget: Budget, room: int, columns: int = 3) -> list[Codes]:
+def grown(fill: Callable[..., int], budget: Budget, room: int, columns: int = 3) -> list[Int32]:
     """Columns that a kernel fills, which says how many entries there are.
 
     Raises ExhaustedError if they take more bytes than there are.
@@ -155,8 +156,8 @@ def _by_rule(
     observed: Observed,
     budget: Budget,
     rule: Callable[..., int],
-    more: tuple[Codes, ...],
-    scratch: list[Codes],
+    more: tuple[Int32, ...],
+    scratch: list[Int32],
 ) -> Decision:
     """Which writer came first, by a rule that asks for no order of other transactions."""
     columns = (
@@ -167,7 +168,7 @@ def _by_rule(
         observed.write_key,
     )
 
-    def fill(*out: Codes) -> int:
+    def fill(*out: Int32) -> int:
         for array in scratch:
             array[:] = -1
         return rule(*columns, *more, *scratch, *out)
@@ -184,7 +185,7 @@ def _by_rule(
     return Clash(_nodes(np.concatenate(nodes)), "rules")
 
 
-def _nodes(found: npt.NDArray[Any]) -> Rows:
+def _nodes(found: npt.NDArray[Any]) -> Int64:
     """Ascending, each once, without node 0 and the constants below zero."""
     distinct = np.unique(found).astype(np.int64)
     return distinct[distinct > 0]

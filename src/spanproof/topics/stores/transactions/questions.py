@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.history.operations import Codes, Rows
+from spanproof.arrays import Int32, Int64
 from spanproof.kernels import isolation_order
 from spanproof.topics.stores.transactions.inference import Following
 from spanproof.topics.stores.transactions.levels import ExhaustedError, grown
@@ -25,12 +25,12 @@ class Questions:
     """Did `one` come before `other`? Question v has the literals 2v, yes, and 2v + 1, no; literal
     l puts the events earlier[first[l]:first[l + 1]] before those of `later`."""
 
-    one: Codes
-    other: Codes
-    first: Codes
-    earlier: Codes
-    later: Codes
-    literal: Codes
+    one: Int32
+    other: Int32
+    first: Int32
+    earlier: Int32
+    later: Int32
+    literal: Int32
 
     def __len__(self) -> int:
         return int(self.one.size)
@@ -39,10 +39,10 @@ class Questions:
 class _Reads(NamedTuple):
     """Reads in the order of what they read, a writer and a key in one number."""
 
-    source: Rows
-    reader: Codes
+    source: Int64
+    reader: Int32
 
-    def of(self, writes: Rows) -> tuple[Rows, Rows]:
+    def of(self, writes: Int64) -> tuple[Int64, Int64]:
         """For each write the place of its first read, and how many there are."""
         low = np.searchsorted(self.source, writes)
         return low, np.searchsorted(self.source, writes, "right") - low

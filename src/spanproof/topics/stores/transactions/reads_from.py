@@ -18,8 +18,8 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.history import NEVER, Access, Outcome, Transactions
-from spanproof.history.operations import Codes, Rows
 from spanproof.kernels import isolation_reads as fates
 
 FLAWS: Final = (fates.NOBODY, fates.OWN_MISSED, fates.FUTURE, fates.ABORTED, fates.INTERMEDIATE)
@@ -43,31 +43,31 @@ class Observed:
     n_keys       how many keys there are
     """
 
-    row: Rows
-    session: Codes
-    certain: npt.NDArray[np.bool_]
-    begin: Rows
-    commit: Rows
-    read_first: Codes
-    read_key: Codes
-    read_from: Codes
-    read_at: Rows
-    write_first: Codes
-    write_key: Codes
+    row: Int64
+    session: Int32
+    certain: Mask
+    begin: Int64
+    commit: Int64
+    read_first: Int32
+    read_key: Int32
+    read_from: Int32
+    read_at: Int64
+    write_first: Int32
+    write_key: Int32
     n_keys: int
 
     def __len__(self) -> int:
         return int(self.row.size)
 
-    def readers(self) -> Codes:
+    def readers(self) -> Int32:
         """The node of each read."""
         return _owners(self.read_first)
 
-    def writers(self) -> Codes:
+    def writers(self) -> Int32:
         """The node of each write."""
         return _owners(self.write_first)
 
-    def before(self) -> Codes:
+    def before(self) -> Int32:
         """For each node the previous one of its session, of those that certainly committed; −1."""
         order = np.argsort(self.session, kind="stable")
         sure = self.certain[order] & (self.session[order] >= 0)
@@ -78,7 +78,7 @@ class Observed:
         before[order[follows]] = order[last[follows]]
         return before
 
-    def part(self, nodes: Rows) -> Observed:
+    def part(self, nodes: Int64) -> Observed:
         """These nodes alone (ascending, without node 0); reads from others are left out.
 
         Whatever explains all of them explains a part: what a part violates, all violate.
@@ -121,10 +121,10 @@ class Sources:
     """What became of each operation: `fate`, a constant of kernels.isolation_reads, and for a
     read the operation whose value it returned, −1 being what was there at first."""
 
-    fate: npt.NDArray[np.uint8]
-    source: Codes
+    fate: Bytes
+    source: Int32
 
-    def rows(self, *fate: int) -> Rows:
+    def rows(self, *fate: int) -> Int64:
         """Operations of this fate."""
         return np.flatnonzero(np.isin(self.fate, fate))
 
@@ -207,7 +207,7 @@ def observe(
     )
 
 
-def _values(history: Transactions, reads: Rows) -> tuple[Rows, npt.NDArray[Any]]:
+def _values(history: Transactions, reads: Int64) -> tuple[Int64, npt.NDArray[Any]]:
     """The first read of each value, and for each read which of them it is."""
     pair = history.key[reads].astype(np.int64) * 2**32 + history.value[reads]
     _distinct, first, which = np.unique(pair, return_index=True, return_inverse=True)
@@ -218,10 +218,10 @@ def _n_keys(history: Transactions) -> int:
     return int(history.key.max(initial=-1)) + 1
 
 
-def _owners(first: npt.NDArray[Any]) -> Codes:
+def _owners(first: npt.NDArray[Any]) -> Int32:
     return np.repeat(np.arange(first.size - 1, dtype=np.int32), np.diff(first))
 
 
-def _bounds(ascending: npt.NDArray[Any], n: int) -> Codes:
+def _bounds(ascending: npt.NDArray[Any], n: int) -> Int32:
     """Offsets of each node's entries, which stand in the order of nodes."""
     return np.concatenate([[0], np.cumsum(np.bincount(ascending, minlength=n))]).astype(np.int32)

@@ -13,9 +13,9 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.history import NOTHING, Operation, Outcome, Transactions, history_of, transaction
 from spanproof.history.building import value_of
-from spanproof.history.operations import Rows
 from spanproof.kernels import isolation_reads as fates
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.transactions.levels import Clash, Decision, Ordered, Spent
@@ -114,7 +114,7 @@ def _writers(history: Transactions, sources: Sources, read: int) -> list[int]:
 
 
 def _last_before(
-    history: Transactions, order: Rows, reads: list[int], writers: Sequence[Sequence[int]]
+    history: Transactions, order: Int64, reads: list[int], writers: Sequence[Sequence[int]]
 ) -> list[int]:
     """For each read the last of its writers that came before it, in this order."""
     place = np.full(len(history) + 1, order.size)  # the last one is of nobody

@@ -12,7 +12,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.history.operations import Codes, Rows
+from spanproof.arrays import Int32, Int64
 from spanproof.kernels.isolation_search import FOUND, HEAD, MOST, NONE, STEPS, USED, search
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.transactions.events import Events, Maze, sorted_by
@@ -98,7 +98,7 @@ class Search:
                 return Spent(f"the order of {n:,} pairs of writers is open; more bytes would do")
         return Spent(f"the order of {n:,} pairs of writers is open; more steps would do")
 
-    def _learn(self, value: Codes) -> Codes | None:
+    def _learn(self, value: Int32) -> Int32 | None:
         """Whoever is seen came before whom is read: tell where these answers are wrong.
 
         If they are not, the order of events that they give.
@@ -138,7 +138,7 @@ class Search:
             self._tally[USED] = end
         return None
 
-    def _clash(self) -> Rows:
+    def _clash(self) -> Int64:
         """Nodes that leave no answers: those of every circle and lesson, and of what led to it."""
         q, n_known, maze = self._questions, self._known.earlier.size, Maze(self._state.events)
         blamed = np.flatnonzero(self._blamed)

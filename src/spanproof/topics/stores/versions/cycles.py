@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.order.graph import knots_of, sorted_edges
 from spanproof.topics.stores.versions.dependencies import (
     DATA,
@@ -24,7 +25,7 @@ from spanproof.topics.stores.versions.dependencies import (
     Edges,
     Walk,
 )
-from spanproof.topics.stores.versions.observed import Ints, none
+from spanproof.topics.stores.versions.observed import none
 
 
 class Shape(NamedTuple):
@@ -86,7 +87,7 @@ def cycle_of(dependencies: Dependencies, kinds: int, *, snapshots: bool, budget:
     raise LookupError("no cycle")
 
 
-def _shortest(walk: Walk, edges: Edges, shape: Shape, budget: int) -> Ints:
+def _shortest(walk: Walk, edges: Edges, shape: Shape, budget: int) -> Int32:
     """Its edges, by their row in `walk`; none if there is no such cycle."""
     from spanproof.kernels.versions_cycles import shortest_cycle
 
@@ -108,7 +109,7 @@ def _shortest(walk: Walk, edges: Edges, shape: Shape, budget: int) -> Ints:
     return cycle[: max(length, 0)]
 
 
-def _steps(cycle: Ints, walk: Walk, edges: Edges, transactions: int) -> list[Step]:
+def _steps(cycle: Int32, walk: Walk, edges: Edges, transactions: int) -> list[Step]:
     """Edges that only go on with the one before are one step with it."""
     steps: list[Step] = []
     for row in walk.edge[cycle].tolist():

@@ -16,11 +16,11 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.history import NEVER, Access, Outcome, Transactions
 from spanproof.order.graph import sorted_edges, topological
-from spanproof.topics.stores.versions.observed import Bytes, Ints, Versions, none
+from spanproof.topics.stores.versions.observed import Versions, none
 
 WW: Final = 1  # wrote the version before
 WR: Final = 2  # wrote what the other read
@@ -35,11 +35,11 @@ class Edges(NamedTuple):
     many sources and many targets. `shown`, `by`: the operation of the source, and of the target."""
 
     nodes: int
-    source: Ints
-    target: Ints
+    source: Int32
+    target: Int32
     kind: Bytes
-    shown: Ints
-    by: Ints
+    shown: Int32
+    by: Int32
 
 
 class Walk(NamedTuple):
@@ -47,12 +47,12 @@ class Walk(NamedTuple):
     begin to its commit; `light`: whether it only goes on with the edge before."""
 
     nodes: int
-    source: Ints
-    target: Ints
-    edge: Ints
+    source: Int32
+    target: Int32
+    edge: Int32
     light: Bytes
 
-    def order(self) -> Ints | None:
+    def order(self) -> Int32 | None:
         """Nodes so that every edge goes forward; None if there is a cycle. O(edges)."""
         found = topological(*sorted_edges(self.nodes, self.source, self.target), forward=True)
         return found if found.size == self.nodes else None
@@ -177,14 +177,12 @@ class Dependencies:
         return _plain(n + rows.size, source, target, RT)
 
 
-def ended(history: Transactions) -> npt.NDArray[np.int64]:
+def ended(history: Transactions) -> Int64:
     """int64[t]: when each transaction was answered, never before it was asked for."""
     return np.maximum(history.begin, history.commit)
 
 
-def _plain(
-    nodes: int, source: npt.NDArray[np.int64], target: npt.NDArray[np.int64], kind: int
-) -> Edges:
+def _plain(nodes: int, source: Int64, target: Int64, kind: int) -> Edges:
     shown = none(source.size)
     kinds = np.full(source.size, kind, np.uint8)
     return Edges(nodes, source.astype(np.int32), target.astype(np.int32), kinds, shown, shown)

@@ -14,13 +14,10 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Bytes, Int32
 from spanproof.history import Outcome, Transactions
 from spanproof.order.graph import sorted_edges
-
-Ints = npt.NDArray[np.int32]
-Bytes = npt.NDArray[np.uint8]
 
 BELOW = 8  # as in the kernels
 
@@ -62,9 +59,9 @@ class Versions:
     """
 
     history: Transactions
-    owner: Ints
-    parent: Ints
-    seen: Ints
+    owner: Int32
+    parent: Int32
+    seen: Int32
     counted: Bytes
     total: bool
     keys: int
@@ -114,6 +111,6 @@ def versions_of(history: Transactions) -> Versions:
     return Versions(history, owner, parent, seen, counted, lists, keys, told)
 
 
-def none(size: int) -> Ints:
+def none(size: int) -> Int32:
     """So many times −1."""
     return np.full(size, -1, np.int32)

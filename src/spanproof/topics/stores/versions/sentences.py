@@ -10,12 +10,12 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64
 from spanproof.history import NOTHING, Access, Outcome
 from spanproof.history.building import value_of
-from spanproof.history.operations import Rows
 from spanproof.topics.stores.versions.cycles import Cycle, Step
 from spanproof.topics.stores.versions.dependencies import RT, RW, SO, WR, WW
-from spanproof.topics.stores.versions.observed import Fault, Ints, Versions
+from spanproof.topics.stores.versions.observed import Fault, Versions
 
 KINDS: Final = {WW: "ww", WR: "wr", RW: "rw", SO: "session", RT: "real time"}
 _SHOWN: Final = 6  # elements of a list
@@ -30,7 +30,7 @@ class Teller:
     def __init__(self, versions: Versions) -> None:
         self._versions = versions
         self._history = versions.history
-        self._reads: dict[int, tuple[Rows, Rows, Ints]] = {}
+        self._reads: dict[int, tuple[Int64, Int64, Int32]] = {}
 
     def name(self, row: int) -> str:
         """T3, or T3 (session 5)."""
@@ -128,7 +128,7 @@ class Teller:
                 return int(found[np.argmax(own)])
         return -1
 
-    def _reads_of(self, key: int) -> tuple[Rows, Rows, Ints]:
+    def _reads_of(self, key: int) -> tuple[Int64, Int64, Int32]:
         """Committed reads of a list by their length, their lengths, and what the longest shows."""
         if key not in self._reads:
             h = self._history

@@ -10,18 +10,18 @@ from typing import NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64
 from spanproof.history import Access, Outcome
-from spanproof.history.operations import Rows
 from spanproof.topics.stores.versions.dependencies import Dependencies
-from spanproof.topics.stores.versions.observed import Ints, Versions
+from spanproof.topics.stores.versions.observed import Versions
 
 
 class Explained(NamedTuple):
     """`order`: transactions as they commit. `seen`: how many of them had committed when each took
     its snapshot; None: all before it."""
 
-    order: Rows
-    seen: Rows | None = None
+    order: Int64
+    seen: Int64 | None = None
 
 
 def by_dependencies(dependencies: Dependencies, kinds: int) -> Explained | None:
@@ -42,7 +42,7 @@ def serial(dependencies: Dependencies, kinds: int) -> Explained | None:
     return found if replayed(dependencies.versions, events) < 0 else None
 
 
-def replayed(versions: Versions, events: Ints) -> int:
+def replayed(versions: Versions, events: Int32) -> int:
     """−1, or the operation that these events do not explain. O(operations + elements).
 
     Of histories that are not exact, only whether writers of a key overlap.
@@ -60,6 +60,6 @@ def replayed(versions: Versions, events: Ints) -> int:
     return replay(events, *told, *scratch)
 
 
-def _counted(versions: Versions, order: Ints) -> Ints:
+def _counted(versions: Versions, order: Int32) -> Int32:
     order = order[order < versions.counted.size]
     return order[versions.counted[order] != 0]

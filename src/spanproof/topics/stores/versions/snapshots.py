@@ -13,11 +13,11 @@ from time import monotonic
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64
 from spanproof.history import Access
-from spanproof.history.operations import Rows
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.versions.dependencies import RT, Dependencies
-from spanproof.topics.stores.versions.observed import Ints, Versions
+from spanproof.topics.stores.versions.observed import Versions
 from spanproof.topics.stores.versions.serial import Explained, replayed
 
 
@@ -57,7 +57,7 @@ def by_snapshots(
     return None if waiting else closed
 
 
-def _guessed(dependencies: Dependencies, kinds: int) -> tuple[Ints | None, int]:
+def _guessed(dependencies: Dependencies, kinds: int) -> tuple[Int32 | None, int]:
     """An attempt; if it fails, others with all unread appends as they stood in it, or by row."""
     events, write = _attempt(dependencies, kinds)
     if events is None or write < 0 or not dependencies.versions.total:
@@ -71,7 +71,7 @@ def _guessed(dependencies: Dependencies, kinds: int) -> tuple[Ints | None, int]:
     return events, write
 
 
-def _attempt(dependencies: Dependencies, kinds: int) -> tuple[Ints | None, int]:
+def _attempt(dependencies: Dependencies, kinds: int) -> tuple[Int32 | None, int]:
     """Begins and commits in order, None if there is a cycle; the write that they do not explain."""
     walk = dependencies.walk(dependencies.edges(kinds), snapshots=True)
     found, counted = walk.order(), dependencies.versions.counted
@@ -82,7 +82,7 @@ def _attempt(dependencies: Dependencies, kinds: int) -> tuple[Ints | None, int]:
     return events, replayed(dependencies.versions, events)
 
 
-def _either_way(case: Dependencies, events: Ints, write: int) -> Iterator[Dependencies]:
+def _either_way(case: Dependencies, events: Int32, write: int) -> Iterator[Dependencies]:
     """This write after, and before, the last one that another transaction committed meanwhile."""
     versions = case.versions
     place = _places(versions, events)
@@ -114,7 +114,7 @@ def _read_before(versions: Versions) -> list[tuple[int, int]]:
     return [(first[p], w) for p, w in pairs if p in first and first[p] != w]
 
 
-def _in_order(versions: Versions, place: Rows) -> list[tuple[int, int]]:
+def _in_order(versions: Versions, place: Int64) -> list[tuple[int, int]]:
     """Writes that came after the same version, by the place of their transactions."""
     writes = np.flatnonzero(versions.parent >= 0)
     parent = versions.parent[writes]
@@ -124,19 +124,19 @@ def _in_order(versions: Versions, place: Rows) -> list[tuple[int, int]]:
     return list(zip(writes[:-1][together].tolist(), writes[1:][together].tolist(), strict=True))
 
 
-def _places(versions: Versions, events: Ints) -> Rows:
+def _places(versions: Versions, events: Int32) -> Int64:
     """int64[2t]: where each begin and commit stands; −1 where it does not."""
     place = np.full(2 * versions.counted.size, -1, np.int64)
     place[events] = np.arange(events.size)
     return place
 
 
-def _writes(versions: Versions, key: int) -> Rows:
+def _writes(versions: Versions, key: int) -> Int64:
     h = versions.history
     return np.flatnonzero((h.key == key) & ((h.f == Access.WRITE) | (h.f == Access.APPEND)))
 
 
-def _explained(versions: Versions, events: Ints) -> Explained | None:
+def _explained(versions: Versions, events: Int32) -> Explained | None:
     if not versions.exact:
         return None
     commits = (events & 1) == 1

@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.execution.events import Ints
+from spanproof.arrays import Int32
 from spanproof.topics.threads.deadlock.lock_graph import Requests
 
 _CLOCKS_MOST: Final = 1 << 26  # entries kept at once: 256 MB
@@ -21,7 +21,7 @@ class Apart:
     """Vector clocks at every time that some requests were made. O(events + causes · threads)."""
 
     def __init__(
-        self, thread: Ints, cause: Ints, forked: Ints, requests: Requests, wanted: Iterable[int]
+        self, thread: Int32, cause: Int32, forked: Int32, requests: Requests, wanted: Iterable[int]
     ) -> None:
         from spanproof.kernels.deadlock_clocks import clocks_before
 

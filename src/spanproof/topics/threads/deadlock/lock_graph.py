@@ -13,11 +13,10 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 from pyarrow import compute as pc
 
-from spanproof.execution.events import Flags, Ints
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.topics.threads.holds import Holds
 
 LENGTH_MOST: Final = 8  # members of a circle
@@ -38,12 +37,12 @@ class Requests:
     whole         False if a thread had more locks at once than are looked at
     """
 
-    thread: Ints
-    code: Ints
-    begin: Ints
-    held: Ints
-    event: Ints
-    times: Ints
+    thread: Int32
+    code: Int32
+    begin: Int32
+    held: Int32
+    event: Int32
+    times: Int32
     whole: bool
 
     def in_hand(self, request: int) -> list[int]:
@@ -69,7 +68,7 @@ class Circles(NamedTuple):
     searched: int
 
 
-def requests_of(holds: Holds, n_threads: int, limited: Flags) -> Requests:
+def requests_of(holds: Holds, n_threads: int, limited: Mask) -> Requests:
     """`limited` is the execution's: who would not have waited for ever asks for nothing here, but
     has the lock in hand as others do. O(holds · locks in hand at once)."""
     from spanproof.kernels.deadlock_requests import DEPTH, distinct_requests
@@ -164,7 +163,7 @@ def circles_of(requests: Requests, n_locks: int) -> Circles:
     return Circles([c for c in found if not (c.guarded and c.asks in open_)], searched)
 
 
-def _joined(requests: Requests, circles: Ints, *, guarded: bool) -> list[Circle]:
+def _joined(requests: Requests, circles: Int32, *, guarded: bool) -> list[Circle]:
     """One for all circles in which the same threads ask for the same locks."""
     groups: dict[tuple[tuple[int, int], ...], list[tuple[int, ...]]] = {}
     threads, locks = requests.thread[circles].tolist(), (requests.code[circles] >> 1).tolist()
@@ -174,7 +173,7 @@ def _joined(requests: Requests, circles: Ints, *, guarded: bool) -> list[Circle]
     return [Circle(asks, tuple(members), guarded) for asks, members in groups.items()]
 
 
-def _components(source: Ints, target: Ints, n: int) -> Ints:
+def _components(source: Int32, target: Int32, n: int) -> Int32:
     """Strongly connected components of locks; `source` in order within equal targets."""
     from spanproof.kernels.components import strong_components
 
@@ -184,11 +183,11 @@ def _components(source: Ints, target: Ints, n: int) -> Ints:
     return member
 
 
-def _distinct(keys: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
+def _distinct(keys: Int64) -> Int64:
     """Each once, ascending. Hashing first: there are far fewer than were given."""
     return np.sort(pc.unique(pa.array(keys)).to_numpy())
 
 
-def _offsets(sorted_rows: npt.NDArray[np.integer], n: int) -> Ints:
+def _offsets(sorted_rows: Integers, n: int) -> Int32:
     """Where each of n rows begins among the sorted ones, and the end of the last."""
     return np.searchsorted(sorted_rows, np.arange(n + 1)).astype(np.int32)

@@ -15,8 +15,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.execution import Execution, Op
-from spanproof.execution.events import Ints
 from spanproof.topics.threads.deadlock.apart import Apart
 from spanproof.topics.threads.deadlock.lock_graph import Circle, Requests
 from spanproof.topics.threads.holds import Holds, holdings_of
@@ -38,7 +38,7 @@ class Meeting(NamedTuple):
     requests  the circle, and `events`, one for each member: the request that it stands before
     """
 
-    until: Ints
+    until: Int32
     requests: tuple[int, ...]
     events: tuple[int, ...]
 
@@ -183,7 +183,7 @@ class Replay:
             for request, other in zip(circle, (*circle[1:], circle[0]), strict=True)
         )
 
-    def _in_the_way(self, depth: Ints, request: int, other: int) -> bool:
+    def _in_the_way(self, depth: Int32, request: int, other: int) -> bool:
         """Has the other's thread the lock that is asked for, in a conflicting mode?"""
         thread, code = int(self._requests.thread[other]), int(self._requests.code[request])
         modes = (False,) if code & 1 else (False, True)

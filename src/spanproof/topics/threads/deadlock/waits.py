@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64
 from spanproof.execution import Execution, Op
 from spanproof.topics.threads.holds import Holds
 
@@ -34,7 +34,6 @@ _KINDS: Final = {
 # Stands for whoever runs, or would run once it had a lock: it may give a signal that nobody ever
 # gave. A thread of its own keeps the graph as small as the recording.
 ANYONE: Final = -1
-Rows = npt.NDArray[np.int64]
 Threads = tuple[int, ...]
 
 
@@ -251,7 +250,7 @@ def _current_holds(
     return {lock: tuple(rows) for lock, rows in current.items()}
 
 
-def _by_signal(execution: Execution, blocked: Rows, ops: tuple[Op, ...]) -> dict[int, Threads]:
+def _by_signal(execution: Execution, blocked: Int64, ops: tuple[Op, ...]) -> dict[int, Threads]:
     """By signal that blocked threads ever waited for: the threads that ever did one of `ops`."""
     op, signal, thread = execution.op, execution.object, execution.thread
     awaits = np.isin(op, [int(Op.WAIT), int(Op.AWAIT)]) & np.isin(thread, blocked)

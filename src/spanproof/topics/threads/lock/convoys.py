@@ -14,7 +14,8 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.topics.threads.lock.times import Spans, Times
+from spanproof.arrays import Int64
+from spanproof.topics.threads.lock.times import Times
 
 THREADS_LEAST: Final = 3
 PASSES_LEAST: Final = 3  # of each thread, on average
@@ -25,7 +26,7 @@ class Convoy:
     """The longest convoy behind one lock, as rows of the holds in order; and how many it had."""
 
     lock: int
-    holds: Spans
+    holds: Int64
     n_threads: int
     median_wait_ns: int
     median_hold_ns: int

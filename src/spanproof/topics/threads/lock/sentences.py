@@ -6,11 +6,12 @@ from typing import Any
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.findings import Finding
 from spanproof.findings.durations import duration, plural
 from spanproof.topics.threads.lock.codes import CODES
 from spanproof.topics.threads.lock.convoys import Convoy
-from spanproof.topics.threads.lock.times import Contention, Spans, Times, blockers
+from spanproof.topics.threads.lock.times import Contention, Times, blockers
 
 _ROWS_MOST = 10  # spans that a finding points to
 
@@ -85,7 +86,7 @@ def convoy(times: Times, found: Convoy) -> Finding:
     )
 
 
-def _spread(ns: Spans) -> dict[str, int]:
+def _spread(ns: Int64) -> dict[str, int]:
     """A distribution in a few numbers; the quantiles are lengths that occurred."""
     if not ns.size:
         return {"n": 0}
@@ -100,7 +101,7 @@ def _spread(ns: Spans) -> dict[str, int]:
 
 
 def _finding(
-    times: Times, code: str, message: str, holds: Spans, evidence: dict[str, Any]
+    times: Times, code: str, message: str, holds: Int64, evidence: dict[str, Any]
 ) -> Finding:
     row = times.execution.row
     events = times.holds.asked[holds[:_ROWS_MOST]]

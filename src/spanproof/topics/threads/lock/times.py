@@ -10,13 +10,10 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.execution import Execution
-from spanproof.execution.events import Ints
-from spanproof.topics.threads.holds import Flags, Holds
-
-Spans = npt.NDArray[np.int64]
+from spanproof.topics.threads.holds import Holds
 
 # A lock is contended if this share of its threads' time went by in waiting for it, in so many
 # waits: below, a lock that is asked for twice in a short program would be a finding.
@@ -33,15 +30,15 @@ class Times:
         time = execution.time_ns
         had = holds.acquired >= 0
         got = np.where(had, holds.acquired, holds.ended)  # or gave up
-        self.wait_ns: Spans = np.where(got >= 0, np.maximum(time[got] - time[holds.asked], 0), 0)
+        self.wait_ns: Int64 = np.where(got >= 0, np.maximum(time[got] - time[holds.asked], 0), 0)
         over = had & (holds.ended >= 0)
-        self.hold_ns: Spans = np.where(
+        self.hold_ns: Int64 = np.where(
             over, np.maximum(time[holds.ended] - time[holds.acquired], 0), -1
         )
         rows = np.flatnonzero(had)
-        self.order: Spans = rows[np.argsort(holds.lock[rows], kind="stable")]
+        self.order: Int64 = rows[np.argsort(holds.lock[rows], kind="stable")]
 
-    def in_the_way(self, waits: Spans) -> Ints:
+    def in_the_way(self, waits: Int64) -> Int32:
         """For each of these holds the one that had the lock when it was asked for; −1: none."""
         holds, n = self.holds, len(self.execution) + 1
         key = holds.lock[self.order].astype(np.int64) * n + holds.acquired[self.order]
@@ -61,7 +58,7 @@ class Contention:
     """
 
     lock: int
-    waits: Spans
+    waits: Int64
     total_wait_ns: int
     share: float
 
@@ -113,7 +110,7 @@ def blockers(times: Times, lock: Contention) -> list[tuple[int, int, int, int]]:
     ]
 
 
-def _lived_ns(times: Times, asked_for: Flags) -> Spans:
+def _lived_ns(times: Times, asked_for: Mask) -> Int64:
     """By lock: how long the threads that asked for it were seen, taken together."""
     execution, holds = times.execution, times.holds
     n_threads = len(execution.threads)

@@ -8,14 +8,11 @@ from __future__ import annotations
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 import pyarrow as pa
 
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.execution import Execution, Op
 from spanproof.topics.threads.holds import Holds, holds_of
-
-Rows = npt.NDArray[np.int64]
-Flags = npt.NDArray[np.bool_]
 
 
 class Sections(NamedTuple):
@@ -25,14 +22,14 @@ class Sections(NamedTuple):
     From event `start` to event `end`, which is the number of all events where it never ended.
     """
 
-    lock: Rows
-    thread: Rows
-    start: Rows
-    end: Rows
-    shared: Flags
-    waits: Flags
+    lock: Int64
+    thread: Int64
+    start: Int64
+    end: Int64
+    shared: Mask
+    waits: Mask
 
-    def where(self, chosen: Flags | Rows) -> Sections:
+    def where(self, chosen: Mask | Int64) -> Sections:
         return Sections(
             lock=self.lock[chosen],
             thread=self.thread[chosen],
@@ -66,13 +63,11 @@ def sections(execution: Execution) -> Sections:
     return Sections(*(np.concatenate(columns) for columns in zip(*parts, strict=True)))
 
 
-def _or_open(ended: npt.NDArray[np.int32], n_events: int) -> Rows:
+def _or_open(ended: Int32, n_events: int) -> Int64:
     return np.where(ended >= 0, ended, n_events).astype(np.int64)
 
 
-def _part(
-    holds: Holds, chosen: Flags, start: npt.NDArray[np.int32], end: Rows, *, waits: bool
-) -> Sections:
+def _part(holds: Holds, chosen: Mask, start: Int32, end: Int64, *, waits: bool) -> Sections:
     return Sections(
         lock=holds.lock[chosen].astype(np.int64),
         thread=holds.thread[chosen].astype(np.int64),

@@ -12,12 +12,13 @@ from typing import Final, Literal, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int64, Mask
 from spanproof.drawing.spacetime.axis import axis
 from spanproof.drawing.spacetime.model import Fold, folds
 from spanproof.execution import Execution
 from spanproof.findings.durations import plural
 from spanproof.topics.threads.pictures.model import MANY, Lane, Stretch, Timeline
-from spanproof.topics.threads.pictures.sections import Flags, Rows, Sections, names_of
+from spanproof.topics.threads.pictures.sections import Sections, names_of
 
 LANES_MAX: Final = 16
 STRETCHES_MAX: Final = 300  # of a lane; the shortest are left out and counted
@@ -34,7 +35,7 @@ By = Literal["lock", "thread"]
 class _Axis(NamedTuple):
     """Where events lie: `at` has an entry an event and one for the end of the recording."""
 
-    at: Rows
+    at: Int64
     first: int  # event
     length: int
     folds: tuple[Fold, ...]
@@ -85,14 +86,14 @@ def timeline(
     )
 
 
-def _stuck(execution: Execution, found: Sections, members: list[int]) -> Flags:
+def _stuck(execution: Execution, found: Sections, members: list[int]) -> Mask:
     """What members wait for at the end, and that they hold it."""
     mine = np.isin(found.thread, members) & (found.end == len(execution))
     wanted = np.isin(found.lock, found.lock[mine & found.waits])
     return mine & wanted
 
 
-def _axis(execution: Execution, found: Sections, stuck: Flags) -> _Axis:
+def _axis(execution: Execution, found: Sections, stuck: Mask) -> _Axis:
     """The whole recording; of one that ends in a deadlock, the time in which it came about."""
     n, first = len(execution), 0
     if stuck.any():
@@ -114,7 +115,7 @@ def _axis(execution: Execution, found: Sections, stuck: Flags) -> _Axis:
     return _Axis(at, first, length, folds(sorted(kept)))
 
 
-def _shown(lanes: Rows, found: Sections, stuck: Flags, line: _Axis) -> tuple[list[int], int]:
+def _shown(lanes: Int64, found: Sections, stuck: Mask, line: _Axis) -> tuple[list[int], int]:
     """(the lanes to be drawn, how many there are).
 
     Those of the deadlock in the order in which it came about, then those with the longest waits.
@@ -132,7 +133,7 @@ def _shown(lanes: Rows, found: Sections, stuck: Flags, line: _Axis) -> tuple[lis
     return rows[:LANES_MAX].tolist(), int(rows.size)
 
 
-def _first_seen(*columns: Rows) -> list[int]:
+def _first_seen(*columns: Int64) -> list[int]:
     """Each row once, in the order in which the columns have them."""
     whole = np.concatenate(columns)
     first = np.full(int(whole.max(initial=-1)) + 1, whole.size)
@@ -142,7 +143,7 @@ def _first_seen(*columns: Rows) -> list[int]:
 
 
 def _stretches(
-    mine: Sections, stuck: Flags, others: Rows, line: _Axis, names: list[int]
+    mine: Sections, stuck: Mask, others: Int64, line: _Axis, names: list[int]
 ) -> Iterator[Stretch]:
     """Holds and waits of one lane; neighbours too short to be told apart are one for each bin."""
     number = {row: i for i, row in enumerate(names)}

@@ -12,8 +12,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.execution import Execution, Op
-from spanproof.execution.events import Ints
 from spanproof.topics.threads.race.happens_before import Pairs
 from spanproof.topics.threads.race.lines import Lines
 
@@ -43,7 +43,7 @@ class Exhausted(NamedTuple):
 
 
 def exhausted(
-    execution: Execution, laid: Lines, bare: Ints, size: int, known: Collection[int]
+    execution: Execution, laid: Lines, bare: Int32, size: int, known: Collection[int]
 ) -> Exhausted:
     """Windows of `size` events; none for 0. `bare`: −1 for locations that cannot have a race;
     `known`: events that need no search.
@@ -74,7 +74,7 @@ class _Window:
         self,
         execution: Execution,
         laid: Lines,
-        bare: Ints,
+        bare: Int32,
         begin: int,
         end: int,
         done: set[int],
@@ -172,7 +172,7 @@ class _Window:
             for op, x, number in zip(self._op, self._object, numbers, strict=True)
         ]
 
-    def _rivals(self) -> tuple[Ints, np.ndarray]:
+    def _rivals(self) -> tuple[Int32, np.ndarray]:
         """For each event that begins a section the others' that exclude it."""
         span = slice(self._begin, self._begin + self._size)
         opens, closes = self._laid.opens[span].tolist(), self._laid.closes[span].tolist()

@@ -10,28 +10,26 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Integers
 from spanproof.execution import Execution, Op
-from spanproof.execution.events import Ints
 
-Rows = npt.NDArray[np.integer]
 BYTES_MAX: Final = 2**30  # of clocks
 
 
 class Pairs(NamedTuple):
     """Racy events in ascending order, and for each an earlier one that it races with."""
 
-    event: Rows
-    earlier: Rows
+    event: Integers
+    earlier: Integers
 
 
 class Room(NamedTuple):
     """Where the clocks of threads, locks and signals stand: kernels/race_slots.py."""
 
-    slot: Ints
-    of_lock: Ints
-    of_token: Ints
+    slot: Int32
+    of_lock: Int32
+    of_token: Int32
     width: int
     n_rows: int
 
@@ -68,11 +66,11 @@ class Clocks:
     def __init__(self, execution: Execution, where: Room) -> None:
         self._execution, self._where = execution, where
 
-    def happens_before(self, locations: Rows) -> Pairs:
+    def happens_before(self, locations: Integers) -> Pairs:
         """Complete for the order recorded; what follows its first race may be the fruit of it."""
         return self._in_parts(self._where, locations)
 
-    def without_locks(self, locations: Rows) -> Pairs:
+    def without_locks(self, locations: Integers) -> Pairs:
         """Those that only the order of locks keeps apart, if anything does."""
         of_lock = np.full_like(self._where.of_lock, -1)
         return self._in_parts(self._where._replace(of_lock=of_lock), locations)
@@ -96,14 +94,14 @@ class Clocks:
         """Locations whose clocks fit, with all their threads reading and writing at once."""
         return max(BYTES_MAX // (20 * self._where.width), 1)
 
-    def _in_parts(self, where: Room, locations: Rows) -> Pairs:
+    def _in_parts(self, where: Room, locations: Integers) -> Pairs:
         starts = range(0, locations.size, self._at_once)
         parts = [self._among(where, locations[at : at + self._at_once]) for at in starts]
         event, earlier = (np.concatenate(columns) for columns in zip(*parts, strict=True))
         order = np.argsort(event, kind="stable")
         return Pairs(event[order], earlier[order])
 
-    def _among(self, where: Room, locations: Rows, writer: Ints | None = None) -> Pairs:
+    def _among(self, where: Room, locations: Integers, writer: Int32 | None = None) -> Pairs:
         asked = np.zeros(len(self._execution.variables) + 1, bool)
         asked[locations] = True
         access = self._execution.op <= Op.WRITE
@@ -112,7 +110,7 @@ class Clocks:
         return Pairs(rows[event], rows[earlier])
 
 
-def unordered(execution: Execution, where: Room, writer: Ints | None = None) -> Pairs:
+def unordered(execution: Execution, where: Room, writer: Int32 | None = None) -> Pairs:
     """Accesses with a conflicting one that is not before them, and the latest such one.
 
     `writer`: of each location a row of clocks for its last write, −1 for none; None for plain
@@ -156,7 +154,7 @@ def unordered(execution: Execution, where: Room, writer: Ints | None = None) -> 
     return Pairs(event, earlier)
 
 
-def picked(execution: Execution, events: slice | Rows) -> Execution:
+def picked(execution: Execution, events: slice | Integers) -> Execution:
     """Some events of an execution, with the same names."""
     names = ("thread", "op", "object", "lock", "token", "place", "row", "time_ns")
     columns = {name: getattr(execution, name) for name in names}

@@ -15,9 +15,9 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.errors import UsageError
 from spanproof.execution import Execution, Op
-from spanproof.execution.events import Ints
 from spanproof.execution.sections import matched
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
@@ -90,7 +90,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
     )
 
 
-def _covered(execution: Execution, bare: Ints) -> dict[str, int]:
+def _covered(execution: Execution, bare: Int32) -> dict[str, int]:
     return {
         "spans": int(np.count_nonzero(np.bincount(execution.row))) if execution.row.size else 0,
         "events": len(execution),

@@ -10,9 +10,9 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int32
 from spanproof.errors import LimitError
 from spanproof.execution import Execution, Op
-from spanproof.execution.events import Ints
 from spanproof.topics.threads.race.happens_before import Room
 
 CELLS_MAX: Final = 2**24  # of what lines remember to have known
@@ -28,19 +28,19 @@ class Lines:
     closes  int32[n]  the one that it ends, −1 for none
     """
 
-    at: Ints
-    opens: Ints
-    closes: Ints
-    entry: Ints
-    step: Ints
-    first: Ints
-    section: Ints
-    users: Ints
-    acquired: Ints
-    held: Ints
+    at: Int32
+    opens: Int32
+    closes: Int32
+    entry: Int32
+    step: Int32
+    first: Int32
+    section: Int32
+    users: Int32
+    acquired: Int32
+    held: Int32
 
     @property
-    def arrays(self) -> tuple[Ints, ...]:
+    def arrays(self) -> tuple[Int32, ...]:
         return (
             self.entry,
             self.step,
@@ -52,7 +52,7 @@ class Lines:
         )
 
 
-def lines(execution: Execution, where: Room, ends: Ints) -> Lines:
+def lines(execution: Execution, where: Room, ends: Int32) -> Lines:
     """`ends`: the release of each acquisition (execution/sections.py).
 
     O(events), and a sort of the acquisitions. Raises LimitError for tens of thousands of locks held
@@ -130,7 +130,7 @@ def lines(execution: Execution, where: Room, ends: Ints) -> Lines:
     )
 
 
-def _reduce(at: Ints, bounds: Ints, entry: Ints) -> None:
+def _reduce(at: Int32, bounds: Int32, entry: Int32) -> None:
     """Leave out causes that follow from others."""
     from spanproof.kernels.race_lines import reduce
 
@@ -142,7 +142,7 @@ def _reduce(at: Ints, bounds: Ints, entry: Ints) -> None:
     reduce(at, first, grid, first.copy(), knows, memory, entry)
 
 
-def _users(key: Ints, width: int) -> tuple[Ints, Ints, Ints]:
+def _users(key: Int32, width: int) -> tuple[Int32, Int32, Int32]:
     """(a slot's range of sections for each lock and mode; the sections; the modes)."""
     acquired = np.argsort(key, kind="stable").astype(np.int32)
     groups, begin = np.unique(key[acquired], return_index=True)

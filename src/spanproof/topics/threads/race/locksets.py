@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import numpy as np
 
+from spanproof.arrays import Int32, Integers, Mask
 from spanproof.execution import Execution
-from spanproof.execution.events import Flags, Ints
-from spanproof.topics.threads.race.happens_before import Room, Rows
+from spanproof.topics.threads.race.happens_before import Room
 
 
-def unguarded(execution: Execution, where: Room) -> Ints:
+def unguarded(execution: Execution, where: Room) -> Int32:
     """For each location the access that left it without a lock, −1 where there is one.
 
     Only locations that several threads use, one of them writing. O(events · locks held, of which
@@ -39,7 +39,7 @@ def unguarded(execution: Execution, where: Room) -> Ints:
     return bare
 
 
-def share_a_lock(execution: Execution, event: Rows, earlier: Rows) -> Flags:
+def share_a_lock(execution: Execution, event: Integers, earlier: Integers) -> Mask:
     """Whether a lock keeps the accesses of each pair apart, whatever others do without it.
 
     O(events + pairs), times the locks held at once, of which eight are looked at.

@@ -7,10 +7,10 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32, Integers
 from spanproof.execution import Execution, Op
-from spanproof.execution.events import Ints
 from spanproof.topics.threads.race.exact import exhausted
-from spanproof.topics.threads.race.happens_before import Clocks, Pairs, Room, Rows
+from spanproof.topics.threads.race.happens_before import Clocks, Pairs, Room
 from spanproof.topics.threads.race.lines import lines
 from spanproof.topics.threads.race.locksets import share_a_lock
 from spanproof.topics.threads.race.sync_preserving import CELLS_MAX, Meetings
@@ -22,9 +22,9 @@ class Races(NamedTuple):
     """Of one code: racy events, the earlier access of each, and how many events each stands for."""
 
     code: str
-    event: Rows
-    earlier: Rows
-    times: Rows
+    event: Integers
+    earlier: Integers
+    times: Integers
 
 
 class Search:
@@ -34,8 +34,8 @@ class Search:
         self,
         execution: Execution,
         where: Room,
-        ends: Ints,
-        bare: Ints,
+        ends: Int32,
+        bare: Int32,
         *,
         exact: int,
         whole: bool,
@@ -109,14 +109,14 @@ class Search:
         some = first[order]
         return Races("race.lockset", event[some], earlier[some], times[order])
 
-    def schedules(self, pairs: Rows) -> Iterator[tuple[Ints, bool]]:
+    def schedules(self, pairs: Integers) -> Iterator[tuple[Int32, bool]]:
         """For each (later, earlier) access how far each line goes, and whether that runs."""
         step = max(CELLS_MAX // self._width, 1)
         for begin in range(0, len(pairs), step):
             until, runs = self._meetings.schedules(pairs[begin : begin + step])
             yield from zip(until, runs.tolist(), strict=True)
 
-    def _affordable(self, asked: Rows, raced: Pairs) -> Rows:
+    def _affordable(self, asked: Integers, raced: Pairs) -> Integers:
         """Locations within the budget: those without a race so far first, then as they came."""
         op, object_ = self._execution.op, self._execution.object
         n = len(self._execution.variables)

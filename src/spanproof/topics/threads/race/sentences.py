@@ -8,17 +8,16 @@ from __future__ import annotations
 from typing import Any, Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Integers
 from spanproof.execution import Execution, Op
-from spanproof.execution.events import OPERAND, Ints, Operand
+from spanproof.execution.events import OPERAND, Operand
 from spanproof.findings import Finding
 from spanproof.order.names import base
 from spanproof.topics.threads.race.codes import CODES
 from spanproof.topics.threads.race.exact import Meeting
 from spanproof.topics.threads.race.lines import Lines
 
-Rows = npt.NDArray[np.integer]
 SPELLED: Final = {Op.READ: "reads", Op.WRITE: "writes"}
 
 
@@ -57,7 +56,7 @@ class RaceFindings:
             },
         )
 
-    def schedule(self, event: int, until: Ints) -> dict[str, dict[str, int]]:
+    def schedule(self, event: int, until: Int32) -> dict[str, dict[str, int]]:
         """The recording up to the later access, except that some threads stop before an event.
 
         `until`: where each line's part of it ends. O(threads).
@@ -117,7 +116,7 @@ class RaceFindings:
         }
 
 
-def _ranges(execution: Execution, laid: Lines) -> tuple[Ints, Ints, Ints]:
+def _ranges(execution: Execution, laid: Lines) -> tuple[Int32, Int32, Int32]:
     """(the line of each thread, its first and its last entry there); 0, 1, 0 for one that did
     nothing."""
     line, first, last = (np.full(len(execution.threads), k, np.int32) for k in (0, 1, 0))
@@ -127,7 +126,7 @@ def _ranges(execution: Execution, laid: Lines) -> tuple[Ints, Ints, Ints]:
     return line, first, last
 
 
-def _handovers(execution: Execution) -> tuple[Rows, Rows, Rows]:
+def _handovers(execution: Execution) -> tuple[Integers, Integers, Integers]:
     """(sorted key of the two threads and the event that heard, that event, what it heard from)."""
     from spanproof.kernels.race_handover import handovers
 

@@ -9,15 +9,13 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int32, Integers, Mask
 from spanproof.execution import Execution, Op
-from spanproof.execution.events import Ints
 from spanproof.topics.threads.race.happens_before import Pairs, Room
 from spanproof.topics.threads.race.lines import Lines
 
 CELLS_MAX: Final = 2**26  # positions on lines that are kept at a time
-Rows = npt.NDArray[np.integer]
 
 
 class Meetings:
@@ -32,7 +30,7 @@ class Meetings:
         self._entries = np.full(1, -1, np.int32)
         self._past = np.empty(0, np.int32)
 
-    def of(self, locations: Rows) -> Pairs:
+    def of(self, locations: Integers) -> Pairs:
         """Every access to some locations that can meet an earlier one, and the first such one.
 
         In parts of 2²⁶ / lines accesses; O(lines) for each access.
@@ -58,7 +56,7 @@ class Meetings:
         racy = np.flatnonzero(earlier >= 0)
         return Pairs(racy, earlier[racy])
 
-    def schedules(self, pairs: Rows) -> tuple[Ints, npt.NDArray[np.bool_]]:
+    def schedules(self, pairs: Integers) -> tuple[Int32, Mask]:
         """For pairs (later event, earlier event) how far each line goes before they meet.
 
         A row a pair, and whether the schedule, run again, leads to the two. At most 2²⁶ / lines
@@ -72,7 +70,7 @@ class Meetings:
         until = needed.reshape(-1, self._where.width)
         return until, replayed(self._execution, self._where, self._laid, pairs, until)
 
-    def _reached(self, rows: Rows) -> Rows:
+    def _reached(self, rows: Integers) -> Integers:
         """Where in `past` it stands what is needed to reach each event."""
         from spanproof.kernels import race_preserving as k
 
@@ -87,12 +85,12 @@ class Meetings:
             place = np.searchsorted(self._entries, entries)
         return place
 
-    def _scratch(self) -> tuple[Ints, Ints, Ints]:
+    def _scratch(self) -> tuple[Int32, Int32, Int32]:
         until, line, waiting = (np.empty(self._where.width, np.int32) for _ in range(3))
         return until, line, waiting
 
 
-def _parts(location: Ints, size: int) -> list[slice]:
+def _parts(location: Int32, size: int) -> list[slice]:
     """Slices of about that size that leave each location whole."""
     ends = np.append(np.flatnonzero(np.diff(location)) + 1, location.size)
     parts, begin = [], 0
@@ -104,7 +102,7 @@ def _parts(location: Ints, size: int) -> list[slice]:
     return parts
 
 
-def _groups(execution: Execution, where: Room, rows: Rows) -> tuple[Rows, Ints, Ints]:
+def _groups(execution: Execution, where: Room, rows: Integers) -> tuple[Integers, Int32, Int32]:
     """(the accesses by location, line and operation; groups of the same; locations' groups)."""
     writes = execution.op[rows] == Op.WRITE
     line = where.slot[execution.thread[rows]]
@@ -117,9 +115,7 @@ def _groups(execution: Execution, where: Room, rows: Rows) -> tuple[Rows, Ints, 
     return rows[order], group.astype(np.int32).ravel(), bounds.astype(np.int32)
 
 
-def replayed(
-    execution: Execution, where: Room, laid: Lines, pairs: Rows, until: Ints
-) -> npt.NDArray[np.bool_]:
+def replayed(execution: Execution, where: Room, laid: Lines, pairs: Integers, until: Int32) -> Mask:
     """Whether each schedule runs, and its two accesses come next: kernels/race_replay.py."""
     from spanproof.kernels import race_replay as k
 

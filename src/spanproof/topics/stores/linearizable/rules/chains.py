@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.history.operations import Codes
+from spanproof.arrays import Int32
 from spanproof.topics.stores.linearizable.rules.line import Line
 
 REACH: Final = 64  # how far a chain is moved
@@ -27,12 +27,12 @@ class Chains(NamedTuple):
     """`order`: operations chain by chain, from `begin` on. `zone`: by chain, its first return and
     its last invocation. `sequence`: the chains, each before those that began after it ended."""
 
-    order: Codes
-    begin: Codes
-    zone: Codes
-    sequence: Codes
+    order: Int32
+    begin: Int32
+    zone: Int32
+    sequence: Int32
 
-    def operations(self) -> Codes:
+    def operations(self) -> Int32:
         """All operations, chain after chain."""
         length = np.diff(self.begin)[self.sequence]
         shift = self.begin[self.sequence] - np.cumsum(length) + length
@@ -64,7 +64,7 @@ class Chains(NamedTuple):
         return True
 
 
-def arranged(line: Line, order: Codes, begin: Codes, since: Codes) -> Chains | Conflict:
+def arranged(line: Line, order: Int32, begin: Int32, since: Int32) -> Chains | Conflict:
     """The chains in an order that time allows, if there is one. `since`: see `arrange`."""
     from spanproof.kernels.rules_chains import arrange, zones
 

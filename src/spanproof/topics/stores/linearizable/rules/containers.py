@@ -13,9 +13,9 @@ from functools import partial
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import EMPTY, NOTHING, History, Outcome, Rows
+from spanproof.arrays import Int64, Mask
+from spanproof.history.operations import EMPTY, NOTHING, History, Outcome
 from spanproof.topics.stores.cores import minimal
 from spanproof.topics.stores.linearizable.rules import places
 from spanproof.topics.stores.linearizable.rules.guesses import guessed
@@ -23,8 +23,7 @@ from spanproof.topics.stores.linearizable.rules.inside import ADD, TAKE, Accused
 from spanproof.topics.stores.linearizable.rules.line import items_of, n_keys
 from spanproof.topics.stores.linearizable.rules.ruled import Ruled, violated
 
-Place = Callable[[History], Rows | Accused | None]
-Mask = npt.NDArray[np.bool_]
+Place = Callable[[History], Int64 | Accused | None]
 TRIES: Final = 16  # keys with doubts that are found to be violated before the others are left
 
 
@@ -84,7 +83,7 @@ def _held(
     return _ordered(rows, placed, rule, left)
 
 
-def _decided(history: History, rows: Rows, place: Place, rule: str, left: Mask) -> Ruled:
+def _decided(history: History, rows: Int64, place: Place, rule: str, left: Mask) -> Ruled:
     placed = _placed(history, rows, place)
     if not isinstance(placed, Accused):
         return _ordered(rows, placed, rule, left)
@@ -98,20 +97,20 @@ def _decided(history: History, rows: Rows, place: Place, rule: str, left: Mask) 
     return violated(left, core.tolist(), placed.reason, rule)
 
 
-def _placed(history: History, rows: Rows, place: Place) -> Rows | Accused | None:
+def _placed(history: History, rows: Int64, place: Place) -> Int64 | Accused | None:
     """The answer for some of the operations; its rows are places in `rows`."""
     if not rows.size:
         return rows
     return place(history if rows.size == len(history) else history.keep(rows))
 
 
-def _ordered(rows: Rows, placed: Rows | None, rule: str, left: Mask) -> Ruled:
+def _ordered(rows: Int64, placed: Int64 | None, rule: str, left: Mask) -> Ruled:
     if placed is None:
         return Ruled(np.ones_like(left), np.zeros(0, np.int64), (), "", rule)
     return Ruled(left, rows[placed], (), "", rule)
 
 
-def _groups(history: History, rows: Rows) -> list[Rows]:
+def _groups(history: History, rows: Int64) -> list[Int64]:
     """What can be left out together: a value's addition and removal; any other operation alone."""
     groups: dict[tuple[int, int, int], list[int]] = {}
     for row in rows.tolist():
@@ -122,7 +121,7 @@ def _groups(history: History, rows: Rows) -> list[Rows]:
     return [np.array(group) for group in groups.values()]
 
 
-def _violates(history: History, groups: Sequence[Rows], place: Place) -> bool:
+def _violates(history: History, groups: Sequence[Int64], place: Place) -> bool:
     rows = _joined(groups)
     looks = (history.f[rows] > TAKE) & (history.ret[rows] != EMPTY)
     if looks.any():  # at a value that was left out: so are they
@@ -132,7 +131,7 @@ def _violates(history: History, groups: Sequence[Rows], place: Place) -> bool:
     return bool(rows.size) and isinstance(place(history.keep(rows)), Accused)
 
 
-def _joined(groups: Sequence[Rows]) -> Rows:
+def _joined(groups: Sequence[Int64]) -> Int64:
     return np.sort(np.concatenate([np.zeros(0, np.int64), *groups]))
 
 

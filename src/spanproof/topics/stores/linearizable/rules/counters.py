@@ -9,16 +9,15 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import Codes, History, Outcome, Rows
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.history.operations import History, Outcome
 from spanproof.topics.stores.linearizable.rules.line import Line, line_of, n_keys
 from spanproof.topics.stores.linearizable.rules.ruled import Ruled, said, violated
 
 RULE: Final = "slot rule"
 READ, ADD = range(2)
 WIDEST: Final = 2**62  # of numbers whose differences fit into 64 bits
-Mask = npt.NDArray[np.bool_]
 
 
 def counter(history: History) -> Ruled:
@@ -68,7 +67,7 @@ def counter(history: History) -> Ruled:
     return Ruled(left, line.row[np.argsort(place, kind="stable")], (), "", RULE)
 
 
-def _steps(history: History, alive: Mask, left: Mask) -> Rows | None:
+def _steps(history: History, alive: Mask, left: Mask) -> Int64 | None:
     """The amount of each key's additions, keys where that is not one being left; None where
     values are no numbers, or too large to subtract."""
     step = np.ones(left.size, np.int64)
@@ -92,7 +91,7 @@ def _fallen(history: History, left: Mask, core: list[int]) -> Ruled:
 
 
 def _too_few(
-    history: History, left: Mask, line: Line, reads: Rows, shown: Rows, adds: Rows, i: int
+    history: History, left: Mask, line: Line, reads: Int64, shown: Int64, adds: Int64, i: int
 ) -> Ruled:
     """A read shows more additions than had begun; since the latest read that makes it plain."""
     if not history.complete:  # some additions may be missing
@@ -114,8 +113,8 @@ def _too_few(
 
 
 def _missed(
-    history: History, left: Mask, line: Line, reads: Rows, adds: Rows, bound: Codes,
-    filled: Codes, stuck: int, begin: Codes,
+    history: History, left: Mask, line: Line, reads: Int64, adds: Int64, bound: Int32,
+    filled: Int32, stuck: int, begin: Int32,
 ) -> Ruled:  # fmt: skip
     """Additions that had all returned when a read of less began, and began after one of more."""
     high = line.high[adds]

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.history.operations import Codes
+from spanproof.arrays import Int32
 from spanproof.topics.stores.linearizable.rules.chains import Chains
 from spanproof.topics.stores.linearizable.rules.line import Line
 
@@ -22,12 +22,12 @@ MOVES: Final = 64  # in a round
 class Placed(NamedTuple):
     """All operations in order, and those without a place."""
 
-    order: Codes
-    missing: Codes
+    order: Int32
+    missing: Int32
 
 
 def with_failures(
-    line: Line, sees: Codes, makes: Codes, n_items: int, extra: Codes, chains: Chains
+    line: Line, sees: Int32, makes: Int32, n_items: int, extra: Int32, chains: Chains
 ) -> Placed:
     """The order of chains with the others. `extra`: their numbers; they `see` what was not there.
 
@@ -52,8 +52,8 @@ def with_failures(
 
 
 def _slots(
-    line: Line, sees: Codes, makes: Codes, n_items: int, extra: Codes, order: Codes
-) -> Codes:
+    line: Line, sees: Int32, makes: Int32, n_items: int, extra: Int32, order: Int32
+) -> Int32:
     """The place in `order` that each follows; −1 for none."""
     from spanproof.kernels.rules_chains import insert
 

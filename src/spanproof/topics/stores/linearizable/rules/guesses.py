@@ -12,13 +12,14 @@ from dataclasses import replace
 
 import numpy as np
 
-from spanproof.history.operations import History, Rows
+from spanproof.arrays import Int64
+from spanproof.history.operations import History
 from spanproof.topics.stores.linearizable.rules.inside import ADD, Accused, Inside, contents
 
 _ANY = np.iinfo(np.int64).min
 
 
-def guessed(history: History, rows: Rows, lost: Rows) -> tuple[History, Rows]:
+def guessed(history: History, rows: Int64, lost: Int64) -> tuple[History, Int64]:
     """The history with answers for some of the `lost` removals, and which of them these are.
 
     `rows`: all other operations on the same object. None are given where they would not do.
@@ -38,7 +39,7 @@ def guessed(history: History, rows: Rows, lost: Rows) -> tuple[History, Rows]:
     return replace(history, ret=ret), given
 
 
-def _bounds(history: History, rows: Rows, inside: Inside) -> tuple[Rows, Rows]:
+def _bounds(history: History, rows: Int64, inside: Inside) -> tuple[Int64, Int64]:
     """Two numbers for each value: whoever finds a value shows that another is gone, which was there
     before, if the first number of the one is below the second of the other."""
     added = inside.seen[:, 0]
@@ -53,7 +54,7 @@ def _bounds(history: History, rows: Rows, inside: Inside) -> tuple[Rows, Rows]:
     return -rank, -rank
 
 
-def _due(inside: Inside, left: Rows, shows: Rows, gone: Rows) -> Rows:
+def _due(inside: Inside, left: Int64, shows: Int64, gone: Int64) -> Int64:
     """The first return, for each of these values, of what shows that it is gone; −1 for none.
 
     From the last invocation to the first; of what began since then, only those are kept that no

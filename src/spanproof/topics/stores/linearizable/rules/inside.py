@@ -9,9 +9,9 @@ from __future__ import annotations
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import EMPTY, NOTHING, Codes, History, Outcome, Rows
+from spanproof.arrays import Bytes, Int32, Int64
+from spanproof.history.operations import EMPTY, NOTHING, History, Outcome
 from spanproof.topics.stores.linearizable.rules.line import Line, items_of, line_of
 from spanproof.topics.stores.linearizable.rules.ruled import said
 
@@ -22,7 +22,7 @@ MISS = 3  # found a certain value missing: in a set
 class Accused(NamedTuple):
     """Rows that no order explains, and why; `least`: none too many."""
 
-    rows: Rows
+    rows: Int64
     reason: str
     least: bool = False
 
@@ -38,13 +38,13 @@ class Inside(NamedTuple):
     """
 
     line: Line
-    what: npt.NDArray[np.uint8]
-    item: Codes
-    seen: Codes
-    since: Codes
-    until: Codes
+    what: Bytes
+    item: Int32
+    seen: Int32
+    since: Int32
+    until: Int32
 
-    def about(self, items: Codes | list[int], *operations: int) -> Rows:
+    def about(self, items: Int32 | list[int], *operations: int) -> Int64:
         """Rows of these operations, and of all that are about these values."""
         found = np.isin(self.item, items)
         found[list(operations)] = True
@@ -60,9 +60,7 @@ def contents(history: History) -> Inside | Accused:
     return inside_of(history, line, what, value)
 
 
-def inside_of(
-    history: History, line: Line, what: npt.NDArray[np.uint8], code: Codes
-) -> Inside | Accused:
+def inside_of(history: History, line: Line, what: Bytes, code: Int32) -> Inside | Accused:
     """What is known of each value; or one that was taken twice, never added or seen too early.
 
     `what` each operation did with the value of this code. Additions must be of different values;
@@ -102,8 +100,8 @@ def inside_of(
 
 
 def ordered(
-    inside: Inside, at: Codes, comes: Codes, goes: Codes, rank: Codes, *, nested: bool
-) -> Rows:
+    inside: Inside, at: Int32, comes: Int32, goes: Int32, rank: Int32, *, nested: bool
+) -> Int64:
     """Rows in the order of their places in time.
 
     at           the gap of each operation that takes a value, looks, or finds none

@@ -10,9 +10,9 @@ from __future__ import annotations
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import NEVER, Codes, History, Outcome, Rows
+from spanproof.arrays import Int32, Int64
+from spanproof.history.operations import NEVER, History, Outcome
 
 SLOTS = 3  # of each key besides its events: two before them, one behind
 SHIFT = 8  # of codes, so that the constants below zero are none
@@ -28,11 +28,11 @@ class Line(NamedTuple):
     end    int32[k]    the last position of each key, behind all of its events
     """
 
-    row: Rows
-    key: Codes
-    low: Codes
-    high: Codes
-    end: Codes
+    row: Int64
+    key: Int32
+    low: Int32
+    high: Int32
+    end: Int32
 
     @property
     def size(self) -> int:
@@ -45,7 +45,7 @@ def n_keys(history: History) -> int:
     return max(len(history.keys), int(history.key.max(initial=-1)) + 1)
 
 
-def line_of(history: History, rows: Rows, *, founders: bool) -> Line:
+def line_of(history: History, rows: Int64, *, founders: bool) -> Line:
     """The line of these operations. O(n log n), O(n) where they are sorted already."""
     n, count = rows.size, n_keys(history)
     events = np.concatenate([history.invoke[rows], history.returned[rows]])
@@ -85,12 +85,12 @@ def _founded(line: Line) -> Line:
     )
 
 
-def items_of(key: Codes, *codes: Codes, n_values: int) -> tuple[list[Codes], int]:
+def items_of(key: Int32, *codes: Int32, n_values: int) -> tuple[list[Int32], int]:
     """Numbers for the values of each key, the same in all columns; −1 stays −1. And how many."""
     if not key.any() and n_values < 4 * key.size:  # one key
         return [np.where(c == -1, -1, c + SHIFT).astype(np.int32) for c in codes], n_values + SHIFT
     pairs = [np.where(c == -1, -1, key * np.int64(n_values + SHIFT) + c + SHIFT) for c in codes]
     known, found = np.unique(np.concatenate(pairs), return_inverse=True)
     none = int(known[:1].sum() == -1)
-    split: list[npt.NDArray[np.int32]] = np.split((found - none).astype(np.int32), len(codes))
+    split: list[Int32] = np.split((found - none).astype(np.int32), len(codes))
     return split, known.size - none

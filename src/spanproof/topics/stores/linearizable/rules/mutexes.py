@@ -12,7 +12,8 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.history.operations import Codes, History, Outcome
+from spanproof.arrays import Int32
+from spanproof.history.operations import History, Outcome
 from spanproof.topics.stores.linearizable.rules.chains import Conflict, arranged
 from spanproof.topics.stores.linearizable.rules.line import Line, line_of, n_keys
 from spanproof.topics.stores.linearizable.rules.ruled import Ruled, said, violated
@@ -60,7 +61,7 @@ def holds(history: History) -> Ruled:
     return Ruled(left, rows[rows >= 0], (), "", RULE)
 
 
-def _until_the_end(line: Line, open_: Codes) -> Line:
+def _until_the_end(line: Line, open_: Int32) -> Line:
     """The line with a release at the end of its key for each of these acquisitions."""
     end = line.end[line.key[open_]]
     return line._replace(

@@ -9,39 +9,38 @@ from __future__ import annotations
 from typing import NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import Codes, Rows
+from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.topics.stores.linearizable.rules.inside import ADD, TAKE, Inside
 
 
 class Nested(NamedTuple):
     """The gaps in which each value comes and goes, and its rank: the innermost have the least."""
 
-    comes: Codes
-    goes: Codes
-    rank: Codes
+    comes: Int32
+    goes: Int32
+    rank: Int32
 
 
 class Pieces(NamedTuple):
     """Time, cut where a value begins or ends to be inside for certain."""
 
-    of: Codes  # by gap
-    begin: Codes  # first gap of each, and the number of gaps
-    stay: Codes  # for each value: the piece from which it is inside, and the first after it
+    of: Int32  # by gap
+    begin: Int32  # first gap of each, and the number of gaps
+    stay: Int32  # for each value: the piece from which it is inside, and the first after it
 
 
 class Spans(NamedTuple):
     """Operations on values, sorted by the first piece that they can take effect in."""
 
-    operation: Rows
-    what: npt.NDArray[np.uint8]
-    item: Codes
-    first: Codes
-    last: Codes
+    operation: Int64
+    what: Bytes
+    item: Int32
+    first: Int32
+    last: Int32
 
 
-def nest(inside: Inside, at: Codes) -> Nested | Codes:
+def nest(inside: Inside, at: Int32) -> Nested | Int32:
     """Lives that explain all operations, and gaps `at` which looks have them; or the values that
     none of them can lie below the rest."""
     from spanproof.kernels import rules_stack as kernel
@@ -77,7 +76,7 @@ def _spans(inside: Inside, pieces: Pieces) -> Spans:
     return Spans(own[order], what[order], item[order], *ends)
 
 
-def _trees(pieces: Pieces, spans: Spans, n_values: int) -> tuple[Codes, ...]:
+def _trees(pieces: Pieces, spans: Spans, n_values: int) -> tuple[Int32, ...]:
     """What the kernel `take_away` reads and what it keeps up to date, as it wants them."""
     looks = np.flatnonzero(spans.what > TAKE)
     looks = looks[np.argsort(spans.item[looks], kind="stable")]
@@ -106,7 +105,7 @@ def _pieces(inside: Inside) -> Pieces:
     return Pieces(of, begin, stay)
 
 
-def _owners(stay: Codes, size: int) -> Codes:
+def _owners(stay: Int32, size: int) -> Int32:
     """The numbers of all values inside each piece, in exclusive or; nothing of size 0."""
     owners = np.zeros(size, np.int32)
     leaves = owners[size // 2 :]

@@ -11,8 +11,9 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int32, Int64
 from spanproof.history.building import value_of
-from spanproof.history.operations import Codes, History, Rows
+from spanproof.history.operations import History
 from spanproof.topics.stores.linearizable.rules.inside import (
     TAKE,
     Accused,
@@ -26,7 +27,7 @@ from spanproof.topics.stores.linearizable.rules.ruled import said
 NAMED: Final = 5  # values in a sentence
 
 
-def queue(history: History) -> Rows | Accused:
+def queue(history: History) -> Int64 | Accused:
     """First in, first out."""
     from spanproof.kernels.rules_lives import line_up
 
@@ -55,7 +56,7 @@ def queue(history: History) -> Rows | Accused:
     return ordered(inside, at, comes, goes, rank, nested=False)
 
 
-def priority_queue(history: History) -> Rows | Accused | None:
+def priority_queue(history: History) -> Int64 | Accused | None:
     """The least value first; None where values cannot be compared."""
     inside = contents(history)
     if isinstance(inside, Accused):
@@ -82,7 +83,7 @@ def priority_queue(history: History) -> Rows | Accused | None:
     return ordered(inside, at, comes, goes, rank, nested=True)
 
 
-def stack(history: History) -> Rows | Accused:
+def stack(history: History) -> Int64 | Accused:
     """Last in, first out."""
     inside = contents(history)
     if isinstance(inside, Accused):
@@ -104,7 +105,7 @@ def stack(history: History) -> Rows | Accused:
     return Accused(inside.about(nested), reason)
 
 
-def _place_empty(inside: Inside, at: Codes) -> int:
+def _place_empty(inside: Inside, at: Int32) -> int:
     """Put what found the container empty where it can be so; −1, or an operation that cannot."""
     empty = np.flatnonzero((inside.item < 0) & (inside.what != 0))
     if not empty.size:
@@ -122,7 +123,7 @@ def _place_empty(inside: Inside, at: Codes) -> int:
     return -1 if stuck < 0 else int(empty[stuck])
 
 
-def _fit(inside: Inside, rank: Codes, at: Codes, life: Codes) -> int:
+def _fit(inside: Inside, rank: Int32, at: Int32, life: Int32) -> int:
     """See the kernel `fit`."""
     from spanproof.kernels.rules_lives import best_inside, fit
 
@@ -134,7 +135,7 @@ def _fit(inside: Inside, rank: Codes, at: Codes, life: Codes) -> int:
     return fit(inside.what, inside.item, line.low, line.high, since, until, rank, best, at, life)
 
 
-def _covered(history: History, inside: Inside, stuck: int, rank: Codes) -> Accused:
+def _covered(history: History, inside: Inside, stuck: int, rank: Int32) -> Accused:
     """An operation, and values that come before what it found, one of them always inside."""
     own, high = int(inside.item[stuck]), int(inside.line.high[stuck])
     gap = int(inside.line.low[stuck])

@@ -11,9 +11,9 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import FALSE, NOTHING, TRUE, Codes, History, Outcome
+from spanproof.arrays import Bytes, Int32, Mask
+from spanproof.history.operations import FALSE, NOTHING, TRUE, History, Outcome
 from spanproof.topics.stores.linearizable.rules.chains import Conflict, arranged
 from spanproof.topics.stores.linearizable.rules.failures import with_failures
 from spanproof.topics.stores.linearizable.rules.line import Line, items_of, line_of, n_keys
@@ -23,18 +23,17 @@ RULE: Final = "cluster rule"
 READ, WRITE, CAS = range(3)
 ACCUSED: Final = 16  # failures without a place that are looked at
 ORIGINS: Final = 20  # how many values back a core tells where one came from
-Mask = npt.NDArray[np.bool_]
 
 
 class Seen(NamedTuple):
     """Operations on the line, with the number of the value that each found and wrote, or −1."""
 
     line: Line
-    sees: Codes
-    makes: Codes
+    sees: Int32
+    makes: Int32
     n_items: int
-    kept: npt.NDArray[np.uint8]  # it took effect, and something depends on it
-    extra: Codes  # operations that changed nothing, but had to happen: failed, or answer unknown
+    kept: Bytes  # it took effect, and something depends on it
+    extra: Int32  # operations that changed nothing, but had to happen: failed, or answer unknown
 
 
 def registers(history: History) -> Ruled:
@@ -72,7 +71,7 @@ def registers(history: History) -> Ruled:
     return _held(line, left, placed.order)
 
 
-def _held(line: Line, left: Mask, order: Codes) -> Ruled:
+def _held(line: Line, left: Mask, order: Int32) -> Ruled:
     row = line.row[order]
     kept = row >= 0
     if left.any():
@@ -126,7 +125,7 @@ def _seen(history: History, left: Mask) -> Seen:
     return Seen(line, sees, makes, n_items, kept, np.flatnonzero(extra).astype(np.int32))
 
 
-def _leave_repeated(line: Line, sees: Codes, makes: Codes, n_items: int, left: Mask) -> None:
+def _leave_repeated(line: Line, sees: Int32, makes: Int32, n_items: int, left: Mask) -> None:
     """Keys are left where a value that was seen was written twice, or was there at first too."""
     written = makes >= 0
     repeated = np.bincount(makes[written], minlength=n_items) > 1
@@ -137,7 +136,7 @@ def _leave_repeated(line: Line, sees: Codes, makes: Codes, n_items: int, left: M
     left[line.key[written][(repeated & found)[makes[written]]]] = True
 
 
-def _demands(seen: Seen, order: Codes, begin: Codes) -> Codes:
+def _demands(seen: Seen, order: Int32, begin: Int32) -> Int32:
     """Where a compare-and-set returned that failed on the last value of a chain; see `arrange`."""
     failed = seen.extra[seen.sees[seen.extra] >= 0]
     if not failed.size:
@@ -180,7 +179,7 @@ def _causes(seen: Seen, i: int) -> list[int]:
 
 
 def _conflict(
-    history: History, left: Mask, seen: Seen, order: Codes, begin: Codes, conflict: Conflict
+    history: History, left: Mask, seen: Seen, order: Int32, begin: Int32, conflict: Conflict
 ) -> Ruled:
     low, high = seen.line.low[order], seen.line.high[order]
     one, two = conflict
@@ -209,7 +208,7 @@ def _conflict(
     return _violated(history, left, seen, order[[*told, *links]].tolist(), reason)
 
 
-def _links(makes: Codes, begin: Codes, places: list[int]) -> list[int]:
+def _links(makes: Int32, begin: Int32, places: list[int]) -> list[int]:
     """Places of what wrote the values that these places of chains found, and those between."""
     found: list[int] = []
     chains = (np.searchsorted(begin, places, "right") - 1).tolist()

@@ -6,10 +6,10 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 import numpy as np
-import numpy.typing as npt
 
+from spanproof.arrays import Int64, Mask
 from spanproof.history import Outcome, operation
-from spanproof.history.operations import History, Rows
+from spanproof.history.operations import History
 from spanproof.vocabulary.consistency import OBJECTS
 
 _LONG: Final = 60  # letters of a name or a value
@@ -27,16 +27,14 @@ class Ruled(NamedTuple):
     algorithm  the rule's name
     """
 
-    left: npt.NDArray[np.bool_]
-    order: Rows
+    left: Mask
+    order: Int64
     core: tuple[int, ...]
     reason: str
     algorithm: str
 
 
-def violated(
-    left: npt.NDArray[np.bool_], core: Iterable[int], reason: str, algorithm: str
-) -> Ruled:
+def violated(left: Mask, core: Iterable[int], reason: str, algorithm: str) -> Ruled:
     """These rows violate; founders and repetitions are dropped from them."""
     rows = tuple(dict.fromkeys(int(row) for row in core if row >= 0))
     return Ruled(left, np.zeros(0, np.int64), rows, reason, algorithm)

@@ -9,9 +9,9 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import numpy.typing as npt
 
-from spanproof.history.operations import FALSE, NOTHING, TRUE, History, Outcome, Rows
+from spanproof.arrays import Int64, Mask
+from spanproof.history.operations import FALSE, NOTHING, TRUE, History, Outcome
 from spanproof.topics.stores.linearizable.rules.inside import (
     ADD,
     LOOK,
@@ -26,7 +26,6 @@ from spanproof.topics.stores.linearizable.rules.ruled import Ruled, said, violat
 
 RULE: Final = "element rule"
 CONTAINS, READ = 2, 3
-Mask = npt.NDArray[np.bool_]
 
 
 def elements(history: History) -> Ruled:
@@ -53,7 +52,7 @@ def elements(history: History) -> Ruled:
     return Ruled(left, placed[~left[history.key[placed]]], (), "", RULE)
 
 
-def _once(history: History, rows: Rows, left: Mask) -> Mask:
+def _once(history: History, rows: Int64, left: Mask) -> Mask:
     """Operations on elements that come once at most, and go once; keys with others are left.
 
     An operation of unknown outcome may be the one: it never returned, so that it can always
@@ -76,7 +75,7 @@ def _once(history: History, rows: Rows, left: Mask) -> Mask:
     return kept
 
 
-def _placed(history: History, inside: Inside) -> Rows | Accused:
+def _placed(history: History, inside: Inside) -> Int64 | Accused:
     """Rows in order, or one that missed an element while it must have been there."""
     line, item, what = inside.line, inside.item, inside.what
     comes = np.append(inside.since - 1, 2**31 - 1)[item]  # the last: of what never came
@@ -98,5 +97,5 @@ def _placed(history: History, inside: Inside) -> Rows | Accused:
     role = np.array([1, 3, 2, 0])[what] + np.where((what == MISS) & ~early, 4, 0)
     order = np.argsort((at * (inside.since.size + 1) + item + 1) * 5 + role, kind="stable")
     unseen = (what == ADD) & (item < 0)  # of unknown outcome, and nobody saw it
-    rows: Rows = line.row[order[~unseen[order]]]
+    rows: Int64 = line.row[order[~unseen[order]]]
     return rows
