@@ -39,6 +39,6 @@ def machines_with_inputs(draw):
 
 
 def ran(name, machine, tape="", max_steps=100_000_000):
-    """What `pipeline.turing.answer` gives, without asking whether the machine ever halts."""
+    """What `turing.answer` gives, without asking whether the machine ever halts."""
     word = machine.read(tape)
     return Answer(name, machine, word, run(machine, tape, max_steps), None)

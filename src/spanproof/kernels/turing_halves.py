@@ -4,7 +4,7 @@ With its left half known by class only, a Turing machine is a pushdown automaton
 the right half; which stacks lead to a halt is decided by saturation (Bouajjani, Esparza and
 Maler 1997, Reachability analysis of pushdown automata). The automaton is searched, smaller ones
 first, class by class. Source: bbchallenge, Correctness of bbchallenge's deciders, §6 (finite
-automata reduction). Oracle: machines/deciders/checking.py, on every small automaton.
+automata reduction). Oracle: topics/machines/deciders/proofs.py, on every small automaton.
 """
 
 from spanproof.kernels._jit import i1, i4, i8, inline, kernel, out, ro, u1

@@ -2,7 +2,7 @@
 
 Source: The bbchallenge Collaboration 2025, Determination of the fifth Busy Beaver value (n-gram
 closed position set).
-Oracle: machines/deciders/checking.py, on sets of tuples.
+Oracle: topics/machines/deciders/proofs.py, on sets of tuples.
 """
 
 from spanproof.kernels._jit import i1, i4, i8, kernel, out, ro, u1

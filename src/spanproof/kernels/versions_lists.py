@@ -10,7 +10,7 @@ from spanproof.kernels._jit import i4, i8, inline, kernel, out, ro, u1
 OK, FAIL = 0, 1
 APPEND, READ_LIST = 2, 3
 BELOW = 8  # codes below zero are constants: nil, true, …
-# Places among the faults; check/consistency/versions/faults.py names them.
+# Places among the faults; topics/stores/versions/faults.py names them.
 AMBIGUOUS, UNSEEN, DUPLICATE, INCOMPATIBLE, TORN, ABORTED, DIRTY = 0, 1, 2, 3, 4, 5, 6
 
 

@@ -1,6 +1,6 @@
 """`spanproof.toml`: what it says, and where, so that a mistake can be pointed at.
 
-Decides how the file is read. Refuses to know what its tables mean: mapping.py reads `[map]`,
+Decides how the file is read. Refuses to know what its tables mean: names.py reads `[map]`,
 history_mappings.py `[history.NAME]`.
 """
 

@@ -1,6 +1,6 @@
 """The names under which runs of a PRAM are recorded: a span for what a processor did in one step.
 
-Decides the spelling, once, for those who write it (`emit.pram`) and those who judge it, and what
+Decides the spelling, once, for those who write it (`pram.spans`) and those who judge it, and what
 each attribute says. Times are made up: a step takes a microsecond.
 """
 

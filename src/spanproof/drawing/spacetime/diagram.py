@@ -1,7 +1,7 @@
 """Tables → the space-time diagram of a trace: its spans in their lanes, and what joins them.
 
-Which spans are drawn stands in spacetime_rows.py, where their points lie in
-spacetime_places.py, which edges join them in spacetime_edges.py. Refuses to know how the
+Which spans are drawn stands in rows.py, where their points lie in
+places.py, which edges join them in edges.py. Refuses to know how the
 picture looks.
 """
 
@@ -64,7 +64,7 @@ class SpaceTimes:
         findings  those drawn as violations; rows in other traces take no part
         axis      TIME, LOGICAL, or None: time where any span of it is timed
         path      the critical path, if it is known
-        At most `spans_max` spans of it, as spacetime_rows.py chooses them; what is left out is
+        At most `spans_max` spans of it, as rows.py chooses them; what is left out is
         said. Raises UsageError for another axis. O(k + drawn · log drawn), and the levels once
         for the logical axis.
         """

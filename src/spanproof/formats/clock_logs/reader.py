@@ -7,7 +7,7 @@ spans' ids are hashes of the text, so that the same log gives the same bytes. No
 parent: the clocks say what happened before what. Refuses to judge clocks: that is the order's
 business.
 
-Source: ShiViz (see log_formats.py).
+Source: ShiViz (see notations.py).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Events as Jepsen, Knossos and Elle have them, in EDN or JSON (ingest/histories/jepsen.py).
+"""Events as Jepsen, Knossos and Elle have them, in EDN or JSON (jepsen.py).
 
 Decides the order of events at one time: all invocations, then all completions, but for one process
 one after the other. Where a history has several keys, or one with a name, :key says which.

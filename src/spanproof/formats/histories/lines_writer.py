@@ -1,4 +1,4 @@
-"""Our own JSON lines (ingest/histories/lines.py): an operation or a transaction each, or, where a
+"""Our own JSON lines (lines.py): an operation or a transaction each, or, where a
 file holds several histories, one of them each."""
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Decides which log records are announcements (their event's name) and which part of a span each
 of their attributes is; every other log record is passed over. Whether the span has ended
-meanwhile is for the rules to find out (`rules.start_record`). `emit.start_records` writes them.
+meanwhile is for the rules to find out (`rules.start_record`). `start_records_writer` writes them.
 
 Source: spanproof's names in `vocabulary.concurrency`; logs/v1/logs.proto.
 """

@@ -3,7 +3,7 @@
 OTLP has no open spans, and a backend that was given one would take its end for 1970. Decides
 the record's form: trace id, span id, time and attributes are the span's own; name, parent and
 kind are attributes more; what log records have no place for (events, links, status, …) is one
-attribute, the rest of the span as OTLP encodes it. `ingest.start_records` reads it back whole.
+attribute, the rest of the span as OTLP encodes it. `start_records` reads it back whole.
 
 Source: OTLP 1.11, logs/v1/logs.proto; spanproof's names in `vocabulary.concurrency`.
 """

@@ -2,7 +2,7 @@
 
     T1|acq(l)|Main.java:7      thread | operation(operands) | place; the place may be missing
 
-One table for the reader (ingest/std.py) and the writer (emit/std.py).
+One table for the reader and the writer.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""An execution as STD text (execution/spelling.py), which RAPID and others read as well.
+"""An execution as STD text (spelling.py), which RAPID and others read as well.
 
 Decides how names are written that the format has no room for. What the text cannot say is left
 out: times, spans, whether the recording is complete.

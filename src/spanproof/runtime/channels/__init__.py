@@ -1,6 +1,6 @@
 """Channels between tasks and between threads: rendezvous, buffered, unbounded, broadcast.
 
-`state` is what a channel holds, `standing` who waits at it and who meets whom; `operations` runs
+`state` is what a channel holds, `rendezvous` who waits at it and who meets whom; `operations` runs
 one send, receive or select; `aio` and `threads` are its two faces, `spans` what is written of it.
 Names here are those for asyncio; the same ones for threads are in `threads`.
 

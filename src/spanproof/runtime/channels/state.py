@@ -2,7 +2,7 @@
 
 Decides in which order messages and those who wait are served, and what closing does to them.
 Refuses to know how anybody waits, what a task is, and spans: no I/O, no clock. Everything here
-and in `standing` is called with `lock.LOCK` held.
+and in `rendezvous` is called with `lock.LOCK` held.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Certificates: proofs that a Turing machine never halts from the blank tape, as data.
 
-Each kind says what its parameters are; `checking` accepts or refuses them, `finding` makes them.
+Each kind says what its parameters are; `proofs` accepts or refuses them, `search` makes them.
 No kind is complete: a machine without a certificate is undecided, whatever was tried.
 """
 

@@ -1,6 +1,6 @@
 """Is a certificate right: does it prove that the machine never halts?
 
-Written from the definitions, in plain Python, and apart from `finding`: nothing that searches is
+Written from the definitions, in plain Python, and apart from `search`: nothing that searches is
 used here. A certificate comes from anywhere, so its size is looked at first. What is accepted is
 proved; each function says why.
 """

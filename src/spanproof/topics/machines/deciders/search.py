@@ -1,7 +1,7 @@
 """Looking for a certificate that a Turing machine never halts, the cheapest kind first.
 
 Every search has a limit; a machine on which all give up is undecided. What a search finds is a
-claim until `checking` has accepted it: the two share no code.
+claim until `proofs` has accepted it: the two share no code.
 """
 
 from __future__ import annotations

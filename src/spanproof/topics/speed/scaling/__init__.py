@@ -1,6 +1,6 @@
 """How work scales with workers: runs of traces, and the laws that are fitted to them.
 
 `runs` finds parallel executions in a table and what each was like, `laws` has the laws as a
-literal table, `fitting` their parameters, `spreading` how far those may be believed, `judging`
+literal table, `fitting` their parameters, `intervals` how far those may be believed, `estimate`
 what a set of runs can say at all. Refuses to know files, wording and pictures.
 """

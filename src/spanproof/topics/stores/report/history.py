@@ -1,6 +1,6 @@
 """A history as text: how spans became operations, and the operations in their order.
 
-Decides how lines are laid out. What is told of each operation stands in consistency/wording.py.
+Decides how lines are laid out. What is told of each operation stands in wording.py.
 """
 
 from __future__ import annotations

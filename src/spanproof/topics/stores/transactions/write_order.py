@@ -1,6 +1,6 @@
 """Which of two writers of a key came first, where nothing that is known says so: a search.
 
-Decides every level that `following` leaves open, by kernels.isolation_search. Refuses to know why
+Decides every level that `inference` leaves open, by kernels.isolation_search. Refuses to know why
 an order is forced.
 """
 

@@ -1,7 +1,7 @@
 """An execution and what was found in it → the pictures that a page or a terminal shows.
 
 Decides which findings are drawn, and that a timeline goes with a deadlock or with contention.
-How each is made stands in threads_waits.py, threads_timeline.py and threads_race.py.
+How each is made stands in waits.py, timeline.py and race.py.
 """
 
 from __future__ import annotations
