@@ -222,6 +222,11 @@ def test_counting_rules_count_what_their_definitions_say(before: Table) -> None:
         assert found.get(rule, []) == wanted, rule
 
 
+def test_a_modern_end_alone_shows_that_0_is_no_time() -> None:
+    _after, touched = normalise(table(group("a", span(1, start=0), span(2, start=0, end=0))))
+    assert {t.rule: t.rows.tolist() for t in touched} == {"no_start": [0, 1], "no_end": [1]}
+
+
 def _links(plain: Plain, i: int) -> list[int]:
     return [k for k, (owner, _, _) in enumerate(plain.links) if owner == i]
 

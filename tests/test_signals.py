@@ -373,3 +373,31 @@ def test_nothing_is_a_table_too():
     out = BytesIO()
     write_parquet(empty, out)
     assert read_mixed(out).traces.equals(empty.traces)
+
+
+def one_record(tmp_path: Path, record: bytes) -> Mixed:
+    (tmp_path / "a.pb").write_bytes(block(1, block(2, block(2, record))))
+    return spanproof.read_mixed(tmp_path / "a.pb")
+
+
+@pytest.mark.parametrize(
+    "times",
+    [
+        number(7, 10**18) + number(8, 10**18 + 1),
+        number(7, 10**18),
+        text(7, "1") + text(8, "2"),
+        b"\x3d\1\0\0\0\x45\2\0\0\0",
+    ],
+    ids=["varints", "a varint and no end", "texts", "32 bits"],
+)
+def test_a_span_with_times_of_another_wire_type_is_a_span(tmp_path: Path, times: bytes) -> None:
+    held = one_record(tmp_path, block(1, b"t" * 16) + block(2, b"s" * 8) + text(5, "get") + times)
+    assert (len(held.traces), len(held.metrics), len(held.logs)) == (1, 0, 0)
+    assert spanproof.check(tmp_path / "a.pb").inputs[0].notes
+
+
+def test_other_records_that_resemble_a_span_are_none(tmp_path: Path) -> None:
+    assert len(one_record(tmp_path, number(7, 3)).logs) == 1
+    assert len(one_record(tmp_path, text(1, "now") + number(2, 9) + fixed64(11, 1)).logs) == 1
+    like_ids = text(1, "n" * 16) + text(2, "d" * 8)
+    assert len(one_record(tmp_path, like_ids + block(7, number(2, 1))).metrics) == 1

@@ -54,11 +54,21 @@ _LEVELS: Final = frozenset(level for levels in LEVELS.values() for level in leve
 def read_mappings(path: str | None = None) -> list[Mapping]:
     """Every history that the file describes, in its order; `path` as `read_names` takes it.
 
-    Raises UsageError, with file and line, for what cannot be meant.
+    Raises UsageError, with file and line, for what cannot be meant; and for an object that would be
+    imported, if the file merely lies in the working directory.
     """
     found = settings(path)
     tables = found.told.get(_TABLE, {})
-    return [_Reader(found, name).mapping(table) for name, table in tables.items()]
+    mappings = [_Reader(found, name).mapping(table) for name, table in tables.items()]
+    for mapping in mappings:
+        if not path and mapping.object not in OBJECTS:
+            raise UsageError(
+                f"{found.at(_TABLE, mapping.name, 'object')}: {mapping.object!r} is Python code, "
+                "which only a file that you name may import",
+                f"if you trust this file, add --names {found.path} (check) or "
+                f"--mapping {found.path} (consistency, history)",
+            )
+    return mappings
 
 
 class _Reader:

@@ -22,13 +22,16 @@ Facts = dict[str, int | float]
 MODERN_NS: Final = 10**17  # 1973: no clock of a traced host shows less, in nanoseconds
 
 
-def started(table: Table) -> Mask:
-    """bool[n]: spans that have a start."""
+def from_zero(table: Table) -> bool:
+    """Whether all times lie near 0, so that 0 is a time and not the lack of one."""
     start = table.numbers("spans", "start_time_unix_nano")
     end = table.numbers("spans", "end_time_unix_nano")
-    if max(start.max(initial=0), end.max(initial=0)) < MODERN_NS:
-        return np.ones(start.size, np.bool_)
-    return start != 0
+    return bool(max(start.max(initial=0), end.max(initial=0)) < MODERN_NS)
+
+
+def started(table: Table) -> Mask:
+    """bool[n]: spans that have a start."""
+    return (table.numbers("spans", "start_time_unix_nano") != 0) | from_zero(table)
 
 
 def parent_cycles(parent: Int32) -> tuple[Int32, int]:

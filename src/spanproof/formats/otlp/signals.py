@@ -2,7 +2,8 @@
 
 A request is one of metrics or logs only where its first records can be nothing else: by a field
 whose wire type no other record has there, or by data points, which have a time of their own, in one
-of a Metric's fields 5, 7, 9, 10, 11. Everything else is read as traces.
+of a Metric's fields 5, 7, 9, 10, 11. Everything else is read as traces; so is a span with a field
+of the wrong wire type, whose other fields show what it is.
 """
 
 from __future__ import annotations
@@ -28,6 +29,10 @@ _TELLING: Final = {  # (field, wire type): whose it is
     (7, 0): "logs",  # dropped attributes
     (8, 5): "logs",  # flags
     (7, 2): "metrics",  # sum
+}
+_OF_SPANS: Final = {  # what spans have, rightly or not, and records of that signal never
+    "logs": {(1, 2), (2, 2), (4, 2), (6, 0), (8, 0)},  # ids, kind, an end as a varint
+    "metrics": {(4, 2), (6, 0), (8, 0), (8, 2)},  # parent, kind, an end as a varint or as text
 }
 _DATA = (5, 7, 9, 10, 11)
 _TIMES = ((2, 1), (3, 1))  # of data points: start and time
@@ -74,7 +79,7 @@ def _signal(data: Bytes, start: int, stop: int) -> str:
     for begin, end in islice(_records(data, start, stop), _SAMPLE):
         shape = {(number, kind) for number, kind, _b, _e in fields(data, begin, end)}
         if told := [signal for field, signal in _TELLING.items() if field in shape]:
-            return told[0]
+            return told[0] if _outweighs(told, shape) else "traces"
         if any(
             (number, kind) in _TIMES
             for at, after in islice(_points(data, begin, end), 1)
@@ -82,3 +87,8 @@ def _signal(data: Bytes, start: int, stop: int) -> str:
         ):
             return "metrics"
     return "traces"
+
+
+def _outweighs(told: list[str], shape: set[tuple[int, int]]) -> bool:
+    """Whether more fields speak for the first of these signals than for a span."""
+    return told.count(told[0]) > len(shape & _OF_SPANS.get(told[0], set()))

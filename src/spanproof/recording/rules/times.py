@@ -11,7 +11,7 @@ import numpy as np
 from spanproof.arrays import Mask
 from spanproof.recording.rules.change import Change, counted
 from spanproof.table import Table
-from spanproof.table.facts import MODERN_NS, started
+from spanproof.table.facts import from_zero, started
 from spanproof.table.identity import Identity
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.dialects import Dialect
@@ -23,15 +23,9 @@ def ended(table: Table) -> Mask:
     """bool[n]: spans that have an end."""
     end, start = table.numbers("spans", _END), table.numbers("spans", _START)
     unsaid = (table.numbers("spans", "dialect") & Dialect.NO_DURATION) != 0
-    instant_at_0 = (start == 0) & _from_zero(table)
+    instant_at_0 = (start == 0) & from_zero(table)
     has_end: Mask = ~unsaid & ((end != 0) | instant_at_0)
     return has_end
-
-
-def _from_zero(table: Table) -> bool:
-    """Whether a 0 is a time in this file; `facts.started` draws the same line."""
-    start = table.numbers("spans", _START)
-    return not start.size or int(start.max()) < MODERN_NS
 
 
 def end_before_start(identity: Identity) -> Change | None:
@@ -72,7 +66,7 @@ def event_outside_span(identity: Identity) -> Change | None:
     # Of a span that ends before it starts, the start alone is believed.
     has_end = ended(table) & ~(has_start & (end < start))
     outside = (has_start[owner] & (at < start[owner])) | (has_end[owner] & (at > end[owner]))
-    if not _from_zero(table):
+    if not from_zero(table):
         outside &= at != 0
     touched = np.zeros(len(table), np.bool_)
     touched[owner[outside]] = True

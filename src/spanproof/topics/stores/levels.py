@@ -14,7 +14,7 @@ import numpy as np
 
 from spanproof.errors import UsageError
 from spanproof.history import History, Outcome, Transactions
-from spanproof.topics.stores.decision import Answer, Budget, unknown
+from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.lattice import settled
 from spanproof.vocabulary import consistency as names
 
@@ -141,8 +141,5 @@ def _answers(
     judge: Judge, history: History | Transactions, levels: frozenset[str], budget: Budget
 ) -> Iterable[Answer]:
     module, _colon, function = judge.at.partition(":")
-    try:
-        answers: Answers = getattr(import_module(f"{__package__}.{module}"), function)
-    except ModuleNotFoundError:
-        return [unknown(level, "none", "not decided yet") for level in sorted(levels)]
+    answers: Answers = getattr(import_module(f"{__package__}.{module}"), function)
     return answers(history, levels, budget)
