@@ -6,6 +6,7 @@ import signal
 from typing import Any
 
 import pytest
+from tests import steady
 from tests.transcript import Rewriting
 
 _KEY = pytest.StashKey[Rewriting]()
@@ -19,6 +20,7 @@ LIVE = frozenset(
         "locks_asyncio", "meta", "parallel", "pi", "recorder", "recorder_process",
         "recorder_sending", "self_reference", "shared_memory", "stores", "supervisor",
         "thread_examples", "transcripts", "vector_clock",
+        "add_a_check", "imports", "recording", "released",
     )
 )  # fmt: skip
 
@@ -29,6 +31,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="write the answers into transcripts and pages; fails if that changed any",
     )
+    parser.addoption("--random", action="store_true", help="property-based tests draw new examples")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -37,6 +40,10 @@ def pytest_configure(config: pytest.Config) -> None:
         signal.signal(signal.SIGINT, signal.default_int_handler)
     config.addinivalue_line("markers", "compiled: too slow where kernels are interpreted")
     config.addinivalue_line("markers", "live: runs programs, and no kernel that others do not")
+    patch = pytest.MonkeyPatch()
+    config.add_cleanup(patch.undo)
+    steady.examples(patch, random=config.getoption("--random"))
+    patch.setattr("asyncio.events.new_event_loop", steady.PatientLoop)
     config.stash[_KEY] = Rewriting(asked=config.getoption("--rewrite"))
 
 

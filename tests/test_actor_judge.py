@@ -617,7 +617,7 @@ EVENTS = st.sampled_from(
 TIMES = st.sampled_from([0, 1, 10**18, 10**18 + 10**9, 2**63 - 1, 2**64 - 1])
 
 
-@settings(deadline=None, max_examples=50)
+@settings(max_examples=50)
 @given(
     st.lists(
         st.tuples(

@@ -8,7 +8,7 @@ import statistics
 
 import numpy as np
 import pytest
-from hypothesis import HealthCheck, example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from numpy.testing import assert_array_equal
 from tests.oracles import metrics as plain
@@ -20,7 +20,6 @@ from spanproof.topics.metrics.aggregator import FUNCTIONS, one_by_one
 from spanproof.topics.metrics.api import SimdMetricAggregator, aggregate
 
 # A busy machine is no fault.
-UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 
 # Small enough that no sum of them overflows: what happens then is asked for by name.
 NUMBERS = st.floats(-1e300, 1e300) | st.just(math.nan)
@@ -33,7 +32,6 @@ def bits(value: float) -> str:
     return float(value).hex()
 
 
-@UNTIMED
 @given(LISTS)
 @example([-0.0])
 @example([NAN, -0.0, 0.0])
@@ -52,7 +50,6 @@ def test_one_series_has_what_the_definitions_say(values):
         assert list(map(bits, (of.low[0], of.high[0]))) == list(map(bits, plain.extremes(values)))
 
 
-@UNTIMED
 @given(LISTS, st.integers(0, 700))
 def test_sums_are_as_near_the_exact_one_as_is_said(values, repeated):
     values *= 1 + repeated // max(len(values), 1)
@@ -68,7 +65,6 @@ def test_sums_are_as_near_the_exact_one_as_is_said(values, repeated):
     assert abs(plain.Fraction(scalar) - exact) <= bound
 
 
-@UNTIMED
 @given(st.lists(st.floats(-1e6, 1e6), min_size=1, max_size=40), st.integers(1, 30))
 def test_variance_is_that_of_the_definition(values, repeated):
     values *= repeated
@@ -99,7 +95,6 @@ def test_threads_change_nothing(monkeypatch, workers):
             assert_array_equal(getattr(one, column), getattr(many, column))
 
 
-@UNTIMED
 @given(st.lists(st.tuples(st.integers(0, 5), NUMBERS), max_size=60))
 def test_a_series_has_among_others_what_it_has_alone(points):
     series = np.array([number for number, _value in points], np.int64)
@@ -148,7 +143,6 @@ def test_what_large_values_are_off_by_is_finite_and_so_is_their_variance():
     assert aggregate([1.5e308, 1.5e308]).variance[0] == 0.0
 
 
-@UNTIMED
 @given(st.lists(st.tuples(st.integers(0, 3), st.integers(-(2**63), 2**63 - 1)), max_size=30))
 def test_integers_never_wrap(points):
     series = [number for number, _value in points]
@@ -162,7 +156,6 @@ def test_integers_never_wrap(points):
             assert found.mean[number] == pytest.approx(sum(own) / len(own), rel=1e-15)
 
 
-@UNTIMED
 @given(st.lists(st.floats(-1e9, 1e9), min_size=1, max_size=40), st.floats(0, 1))
 def test_quantiles_are_numpys(values, quantile):
     found = aggregate(values, quantiles=[quantile]).quantiles[quantile][0]

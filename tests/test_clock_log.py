@@ -339,7 +339,7 @@ TOLD = st.text(st.characters(exclude_categories=["C", "Z"]) | st.just(" "), max_
 
 
 @given(st.lists(st.tuples(HOSTS, st.integers(1, 2**63 - 1), TOLD), min_size=1, max_size=12))
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @example([("a", 1, "=== x ==="), ("a", 2, "")])
 def test_any_log_in_shivizs_default_shape_is_read_whole(events):
     events = [e for e in events if not re.match(r"=== ?.*===$", e[2])]
@@ -477,7 +477,7 @@ def test_every_shape_of_a_date_is_shown_by_its_example():
 
 
 @given(st.datetimes(min_value=__import__("datetime").datetime(1970, 1, 2)))
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 def test_iso_dates_are_what_the_standard_library_says(moment):
     from datetime import UTC, datetime, timedelta
 

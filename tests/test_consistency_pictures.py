@@ -76,7 +76,7 @@ def histories(draw_):
 
 
 @given(histories())
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 def test_what_was_over_before_another_began_is_so_in_the_picture(history):
     if not len(history):
         return
@@ -95,7 +95,7 @@ def test_what_was_over_before_another_began_is_so_in_the_picture(history):
 
 
 @given(histories(), st.integers(40, 120))
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 def test_every_operation_is_read_once_however_wide_the_terminal_is(history, width):
     if not len(history):
         return
@@ -109,7 +109,7 @@ def test_every_operation_is_read_once_however_wide_the_terminal_is(history, widt
 
 
 @given(histories(), st.integers(20, 60))
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 def test_a_long_picture_goes_on_below_and_names_have_room(history, width):
     drawing = draw(history, unknown("linearizable", "made so", "too long"))
     rooms = [len(bar.told) + 3 for bar in drawing.bars]

@@ -151,7 +151,7 @@ def table_for(spans: list[Span]) -> Table:
     )  # fmt: skip
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(trees())
 @example([Span(0, None, 1, 9), Span(1, 0, 1, 9), Span(2, 0, 1, 10)])  # cut to one end: equals
 @example([Span(0, None, 10, 20), Span(1, 0, 5, 15), Span(2, 1, 6, 16)])  # out of a cut window
@@ -162,7 +162,7 @@ def test_the_path_is_that_of_the_definition(spans):
     assert not paths.waits.any()
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(trees())
 @example([Span(0, None, 10, 20), Span(1, 0, 5, 15), Span(2, 1, 6, 16)])
 def test_windows_are_those_of_the_graph(spans):
@@ -173,7 +173,7 @@ def test_windows_are_those_of_the_graph(spans):
     } == graph.window
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(trees(), st.data())
 def test_slack_drag_and_what_if_are_those_of_the_graph_computed_anew(spans, data):
     graph = oracle.Graph(spans, spans[0])
@@ -212,7 +212,7 @@ def loose_traces(draw) -> list[oracle.Loose]:
     return spans
 
 
-@settings(deadline=None, max_examples=2 * EXAMPLES)
+@settings(max_examples=2 * EXAMPLES)
 @given(loose_traces())
 def test_until_the_last_end_is_that_of_the_definition(spans):
     table = table_of(
@@ -336,7 +336,7 @@ def several(draw_spans: list[list[Span]]) -> list[Sketch]:
     ]  # fmt: skip
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.lists(trees(), min_size=1, max_size=4), st.randoms(use_true_random=False))
 def test_permuted_rows_change_no_sum_and_traces_add_up(forests, chance):
     sketches = several(forests)
@@ -360,7 +360,7 @@ def test_permuted_rows_change_no_sum_and_traces_add_up(forests, chance):
     assert whole == parts
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(trees(12))
 def test_work_is_no_less_than_the_path_and_slack_is_0_on_it(spans):
     identity = identify(table_for(spans))
@@ -379,7 +379,7 @@ def test_work_is_no_less_than_the_path_and_slack_is_0_on_it(spans):
     assert left_out == 0
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.data())
 def test_activity_graphs_are_those_computed_anew(data):
     n = data.draw(st.integers(1, 7))

@@ -142,7 +142,6 @@ def test_a_bouncer_comes_to_the_tapes_that_its_certificate_tells():
 # -- random machines, against the definitions
 
 
-@settings(deadline=None)
 @given(machines_with_inputs())
 def test_whatever_is_found_is_accepted_and_true(drawn):
     machine, symbols = drawn
@@ -154,7 +153,6 @@ def test_whatever_is_found_is_accepted_and_true(drawn):
             assert resume(machine.arrays, begin, 5_000).result is Result.TIMEOUT
 
 
-@settings(deadline=None)
 @given(machines_with_inputs())
 def test_a_configuration_that_comes_back_is_found(drawn):
     machine, symbols = drawn
@@ -168,14 +166,13 @@ def test_a_configuration_that_comes_back_is_found(drawn):
         assert found.start + found.period > 60
 
 
-@settings(deadline=None)
 @given(machines())
 def test_a_tape_that_comes_back_elsewhere_is_found(machine):
     if oracle.translated_cycle(machine.arrays, 25):
         assert finding.translated_cycle(machine.arrays, BLANK, Effort(steps=20_000))
 
 
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 @given(machines(n_states=2, n_symbols=2))
 def test_the_longest_way_to_a_halt_is_the_longest_on_all_tapes(machine):
     longest = oracle.longest_way_to_halt(machine.arrays, 3)
@@ -184,7 +181,6 @@ def test_the_longest_way_to_a_halt_is_the_longest_on_all_tapes(machine):
     assert found == (None if longest is None or halts else BackwardReasoning(depth=longest))
 
 
-@settings(deadline=None)
 @given(machines_with_inputs())
 def test_the_shortest_neighbourhood_that_proves_is_found(drawn):
     machine, symbols = drawn
@@ -194,7 +190,7 @@ def test_the_shortest_neighbourhood_that_proves_is_found(drawn):
     assert finding.neighbourhoods(machine.arrays, begin, Effort(length=2)) == shortest
 
 
-@settings(deadline=None, max_examples=60)
+@settings(max_examples=60)
 @given(machines_with_inputs())
 def test_an_automaton_is_found_if_there_is_one(drawn):
     """Of one or two classes, all tried."""

@@ -71,7 +71,7 @@ def found(comparison: Comparison) -> dict[str, set[tuple[int, int]]]:
 # -- against the definitions
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(two_traces())
 def test_changes_are_those_of_the_definition(traces):
     a, b = traces
@@ -92,7 +92,7 @@ def test_changes_are_those_of_the_definition(traces):
                 assert got.a.happens_before(i, k)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(two_traces(circular=False))
 def test_the_pairs_told_are_direct_and_no_parent_explains_them(traces):
     a, b = traces
@@ -107,7 +107,7 @@ def test_the_pairs_told_are_direct_and_no_parent_explains_them(traces):
 kinds = st.lists(st.integers(0, 5).map(lambda shape: (shape, shape % 2)), max_size=9)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(kinds, kinds)
 def test_siblings_are_aligned_as_well_as_can_be(a, b):
     pairs = sorted(in_sequence(a, b))
@@ -151,7 +151,7 @@ def named_anew(spans: list[Sketch]) -> list[Sketch]:
     ]
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(two_traces(), st.sampled_from(["auto", "id", "place"]))
 def test_a_trace_differs_in_nothing_from_itself(traces, by):
     for spans in traces:
@@ -162,7 +162,7 @@ def test_a_trace_differs_in_nothing_from_itself(traces, by):
             assert not again.shifts_ns.any()
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(two_traces(), st.randoms(use_true_random=False), st.sampled_from(["id", "place"]))
 def test_rows_ids_and_the_epoch_change_nothing(traces, chance, by):
     a, b = map(apart, traces)
@@ -175,7 +175,7 @@ def test_rows_ids_and_the_epoch_change_nothing(traces, chance, by):
     assert counts(now) == before
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(two_traces(), st.sampled_from(["id", "place"]))
 def test_the_other_way_round_it_is_mirrored(traces, by):
     a, b = map(apart, traces)
@@ -190,7 +190,7 @@ def test_the_other_way_round_it_is_mirrored(traces, by):
     assert there.n_pairs[Change.SERIALISED] == back.n_pairs[Change.PARALLELISED]
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(two_traces(circular=False), st.data(), st.sampled_from(["id", "place"]))
 def test_a_subtree_that_is_gone_has_vanished_and_nothing_else(traces, data, by):
     """Where no span of it carried order between others: the spans are of different resources."""

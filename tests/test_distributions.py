@@ -85,7 +85,7 @@ def value_of(point):
     return found if found.count == point.count else None
 
 
-@settings(deadline=None, max_examples=2 * EXAMPLES)
+@settings(max_examples=2 * EXAMPLES)
 @given(points())
 def test_arrays_add_up_to_what_values_do(drawn):
     message, group = drawn

@@ -34,7 +34,7 @@ EXAMPLES = 10 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 100
 KINDS = ("within", "parent_start", "sync_end", "internal_end", "link_start", "link_end")
 USUAL_KINDS = ("within", "parent_start", "sync_end", "link_start", "link_end")
 BY_NAME = {relation.name.lower(): relation for relation in Relation}
-few = settings(max_examples=EXAMPLES, deadline=None)
+few = settings(max_examples=EXAMPLES)
 
 
 def defined(spans: list[Sketch], kinds: tuple[str, ...]) -> set[tuple[int, int]]:

@@ -50,7 +50,7 @@ def test_the_facts_are_those_that_an_independent_reader_counted(file: str) -> No
 
 
 @given(tables())
-@settings(deadline=None, max_examples=80)
+@settings(max_examples=80)
 def test_the_facts_are_those_of_the_definitions(table: Table) -> None:
     assert facts_of(identify(table)) == Plain(table).facts()
 

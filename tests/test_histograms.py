@@ -7,7 +7,7 @@ import random
 from bisect import bisect_left
 
 import pytest
-from hypothesis import HealthCheck, example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.oracles import metrics as plain
 
@@ -17,7 +17,6 @@ from spanproof.topics.metrics.explicit import Explicit
 from spanproof.topics.metrics.exponential import SCALE_MAX, SCALE_MIN, Exponential, edge, index_of
 
 # A busy machine is no fault.
-UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 
 # -- explicit bounds
 
@@ -36,7 +35,6 @@ def explicit_of(values, bounds=BOUNDS):
 SOME_BOUNDS = st.lists(st.sampled_from(BOUNDS), unique=True).map(sorted)
 
 
-@UNTIMED
 @given(st.lists(st.tuples(VALUES, SOME_BOUNDS), max_size=5), st.randoms(use_true_random=False))
 def test_merged_is_what_all_values_together_give(parts, chance):
     made = [explicit_of(values, bounds) for values, bounds in parts]
@@ -51,7 +49,6 @@ def test_merged_is_what_all_values_together_give(parts, chance):
         )
 
 
-@UNTIMED
 @given(VALUES.filter(len), st.floats(0, 1))
 @example([0.0, 1.0, 2.0], 0.5)
 @example([-6.0], 0.0)
@@ -106,7 +103,6 @@ def exponential_of(values, scale, threshold=0.0):
     )
 
 
-@UNTIMED
 @given(st.floats(2.0**-1022, 1.7e308), st.integers(SCALE_MIN, SCALE_MAX))
 @example(1.0, 20)
 @example(2.0**-1022, 20)
@@ -119,7 +115,6 @@ def test_a_value_lies_between_its_buckets_edges(value, scale):
         assert index_of(value, coarser) == index >> (scale - coarser)
 
 
-@UNTIMED
 @given(st.integers(-1022, 1023), st.integers(SCALE_MIN, SCALE_MAX))
 def test_powers_of_two_are_upper_edges_without_rounding(exponent, scale):
     index = index_of(2.0**exponent, scale)
@@ -133,7 +128,6 @@ SCALES = st.integers(-2, 6)
 THRESHOLDS = st.sampled_from([0.0, 0.3, 1.0, 2.7])
 
 
-@UNTIMED
 @given(
     st.lists(st.tuples(VALUES, SCALES, THRESHOLDS), min_size=1, max_size=5),
     st.randoms(use_true_random=False),
@@ -156,7 +150,6 @@ def test_merging_is_commutative_and_associative_and_its_form_canonical(parts, ch
             assert not buckets or max(buckets) - min(buckets) < size
 
 
-@UNTIMED
 @given(VALUES, SCALES, SCALES)
 def test_a_coarser_scale_is_what_it_would_have_recorded(values, fine, coarse):
     fine, coarse = max(fine, coarse), min(fine, coarse)

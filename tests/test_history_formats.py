@@ -351,7 +351,7 @@ def spelled(value: Any, chance: random.Random) -> str:
     st.lists(st.recursive(scalars, lambda v: st.lists(v, max_size=4), max_leaves=12)),
     st.randoms(use_true_random=False),
 )
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 def test_edn_is_read_as_a_plain_reader_does(values, chance):
     text = " ".join(spelled(value, chance) for value in values)
     tokens = edn(np.frombuffer(text.encode(), np.uint8))

@@ -30,7 +30,7 @@ def same_number(a: list[int], b: list[int]) -> bool:
 
 
 @given(tables())
-@settings(deadline=None, max_examples=80)
+@settings(max_examples=80)
 def test_every_row_has_the_parent_that_the_definition_gives(table: Table) -> None:
     plain, identity = Plain(table), identify(table)
     rows = range(len(table))
@@ -47,7 +47,7 @@ def test_every_row_has_the_parent_that_the_definition_gives(table: Table) -> Non
 
 
 @given(tables())
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 def test_ids_are_equal_as_their_bytes_are(table: Table) -> None:
     plain, identity = Plain(table), identify(table)
     traces = [s.trace for s in plain.spans] + [trace for _, trace, _ in plain.links]
@@ -61,7 +61,7 @@ def test_ids_are_equal_as_their_bytes_are(table: Table) -> None:
 
 
 @given(tables())
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 def test_duplicates_targets_and_what_stands_elsewhere(table: Table) -> None:
     plain, identity = Plain(table), identify(table)
     rows = range(len(table))
@@ -72,7 +72,7 @@ def test_duplicates_targets_and_what_stands_elsewhere(table: Table) -> None:
 
 
 @given(tables())
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 def test_cycles_are_the_rows_that_come_back(table: Table) -> None:
     cycle, count = parent_cycles(identify(table).parent)
     wanted = Plain(table).cycles()
@@ -83,7 +83,7 @@ def test_cycles_are_the_rows_that_come_back(table: Table) -> None:
 
 
 @given(traces_data(unknown=True))
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 def test_whatever_a_message_holds_it_is_resolved_alike(message: TracesData) -> None:
     table = decode(Wire.of([message.SerializeToString()]))
     plain, identity = Plain(table), identify(table)
@@ -92,7 +92,7 @@ def test_whatever_a_message_holds_it_is_resolved_alike(message: TracesData) -> N
 
 
 @given(tables())
-@settings(deadline=None, max_examples=30)
+@settings(max_examples=30)
 def test_spans_of_no_trace_change_nothing(table: Table) -> None:
     n = len(table)
     nowhere = table.spans.column("trace_id").take(pa.nulls(n, pa.int32()))

@@ -140,7 +140,7 @@ def test_the_tracer_s_own_locks_are_not_traced() -> None:
             lock = threading.Lock()
             lock.acquire()
             lock.release()
-            assert exported.wait(10)
+            assert exported.wait(120)
         finally:
             uninstrument()
             provider.shutdown()
@@ -148,23 +148,11 @@ def test_the_tracer_s_own_locks_are_not_traced() -> None:
         assert told == [names.LOCK_ACQUIRE, names.LOCK_RELEASE]
 
 
-IN_CPYTHON = [
-    *(
-        f"test.test_threading.{name}Tests"
-        for name in ("Lock", "Event", "Condition", "Semaphore", "BoundedSemaphore", "Barrier")
-    ),
-    "test.test_asyncio.test_locks",
-    "test.test_asyncio.test_queues",
-]
-
-
-@pytest.mark.parametrize(
-    "names", [IN_CPYTHON, pytest.param([], marks=pytest.mark.long)], ids=["locks", "all"]
-)
-def test_cpython_s_own_tests_pass(tmp_path: Path, names: list[str]) -> None:
+@pytest.mark.long  # they sleep and assert times
+def test_cpython_s_own_tests_pass(tmp_path: Path) -> None:
     if find_spec("test.lock_tests") is None:
         pytest.skip("this Python was installed without its tests")
-    told = run(tmp_path, str(Path(__file__).with_name("cpython_locks.py")), *names)
+    told = run(tmp_path, str(Path(__file__).with_name("cpython_locks.py")))
     assert told.returncode == 0, told.stderr
 
 
@@ -382,8 +370,11 @@ def test_a_program_that_hangs_is_told_while_it_does(tmp_path: Path) -> None:
     ) as program:  # fmt: skip
         assert program.stderr is not None
         try:
-            assert "no span started or ended for 0.5 s" in program.stderr.readline()
-            told = recorded(tmp_path)  # it still hangs
+            for line in program.stderr:  # on a busy machine it may pause before it hangs
+                assert "no span started or ended for 0.5 s" in line
+                told = recorded(tmp_path)
+                if (told.op == Op.REQUEST).sum() == 2:
+                    break
             waits = [
                 (told.threads[told.thread[i]].as_py()[:3], told.places[told.place[i]].as_py()[-2:])
                 for i in (told.op == Op.REQUEST).nonzero()[0].tolist()

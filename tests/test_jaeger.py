@@ -372,7 +372,7 @@ def test_ids(spelt, n_bytes, raw, dialect):
 
 
 @given(st.lists(st.text("0aAfF-gé ", min_size=1, max_size=18), min_size=2, max_size=8))
-@settings(deadline=None, max_examples=150)
+@settings(max_examples=150)
 def test_different_ids_stay_different(spelt):
     """Two texts share their bytes only as one number in hex."""
     by_raw: dict[bytes, set[str]] = {}
@@ -388,7 +388,7 @@ offsets = st.integers(-1439, 1439).map(lambda m: timezone(timedelta(minutes=m)))
 
 
 @given(instants, offsets, st.integers(0, 999))
-@settings(deadline=None, max_examples=100)
+@settings(max_examples=100)
 def test_rfc_3339_against_datetime(instant, offset, ns):
     local = instant.replace(tzinfo=UTC).astimezone(offset)
     head, tail = local.isoformat(timespec="microseconds")[:26], local.isoformat()[-6:]
@@ -600,7 +600,7 @@ spans = st.fixed_dictionaries(
 
 
 @given(st.lists(spans, max_size=5), st.dictionaries(texts, texts, max_size=3))
-@settings(deadline=None, max_examples=150)
+@settings(max_examples=150)
 def test_nothing_is_lost_between_document_and_messages(documents, services):
     processes = {key: {"serviceName": name} for key, name in services.items()}
     wire = to_wire(trace_of(*documents, processes=processes))
@@ -647,7 +647,7 @@ anything = st.recursive(
     anything,
     st.integers(0, 2**32),
 )
-@settings(deadline=None, max_examples=300)
+@settings(max_examples=300)
 def test_any_value_anywhere_is_read_or_refused(name, value, seed):
     """A value of a real document, drawn at random, becomes another."""
     document = json.loads(stored(name))
@@ -669,7 +669,7 @@ def test_any_value_anywhere_is_read_or_refused(name, value, seed):
 
 
 @given(st.sampled_from(["jaeger/pair1-domain.json", "jaeger-ui/normal.json"]), st.data())
-@settings(deadline=None, max_examples=200)
+@settings(max_examples=200)
 def test_mutated_bytes_are_read_or_refused(name, data):
     text = bytearray(stored(name))
     for _ in range(data.draw(st.integers(1, 4))):

@@ -440,7 +440,7 @@ def test_what_was_covered_and_what_was_missing_is_said():
 # -- against the definition, and laws
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches())
 def test_reversed_edges_are_those_of_the_definition(spans):
     wanted = set()
@@ -462,7 +462,7 @@ def test_reversed_edges_are_those_of_the_definition(spans):
         assert f.evidence["early_ns"] == spans[cause].start - spans[effect].start
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches())
 def test_structure_is_what_the_definition_counts(spans):
     n = len(spans)
@@ -490,7 +490,7 @@ def test_structure_is_what_the_definition_counts(spans):
     }
 
 
-@settings(deadline=None, max_examples=EXAMPLES // 2)
+@settings(max_examples=EXAMPLES // 2)
 @given(sketches())
 def test_a_witness_alone_still_violates(spans):
     table = table_of(spans)
@@ -502,7 +502,7 @@ def test_a_witness_alone_still_violates(spans):
             assert counts(only(table, finding.rows))[finding.code] >= 1
 
 
-@settings(deadline=None, max_examples=EXAMPLES // 2)
+@settings(max_examples=EXAMPLES // 2)
 @given(sketches(unique=True, n_max=6))
 @example(parse("a@x 0- <a ~b ~c; b@y 0- <c; c@x 1-"))  # a witness within another's spans
 @example(parse("a[server]@x 1-2 <c; c[client]@y 1-1; d@x 0- <c"))  # d makes the circle worse
@@ -543,7 +543,7 @@ def only(table: Table, rows: tuple[int, ...] | list[int]) -> Table:
     return table.keep(mask)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches(unique=True))
 @example(parse("a@x 1- <a; b@x 0- <c ~e; c@y 0- <a; d@x 0- <a; e@z 0- <a"))
 @example(parse("a@x 0- <a; b@y 0- <c; c@x 2- <a; d@x 0- <a; e@x 0-1 ~b"))
@@ -558,7 +558,7 @@ def test_order_of_rows_names_of_hosts_and_the_epoch_change_no_count(spans):
     assert counts(table_of(later)) == wanted
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches())
 def test_a_judgement_is_plain_data_that_leaves_its_process(spans):
     for judgement in judged(table_of(spans)).values():

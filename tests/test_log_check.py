@@ -94,7 +94,7 @@ spans_of = st.lists(
 )
 
 
-@settings(deadline=None, max_examples=5 if SLOW else 60)
+@settings(max_examples=5 if SLOW else 60)
 @given(spans_of, st.data())
 def test_what_is_counted_is_the_definition(spans, data):
     batches = []

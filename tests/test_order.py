@@ -81,7 +81,7 @@ def ordered(order: Order, relations: frozenset[Relation]) -> set[tuple[int, int]
 # -- against the definitions
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches())
 def test_edges_are_those_of_the_definition(spans):
     order = build(table_of(spans))
@@ -100,7 +100,7 @@ def test_edges_are_those_of_the_definition(spans):
     assert shared == oracle.unsure_links(spans)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches(), st.sampled_from(sorted(RELATIONS)))
 def test_happens_before_is_the_closure(spans, name):
     order, n = build(table_of(spans)), len(spans)
@@ -112,7 +112,7 @@ def test_happens_before_is_the_closure(spans, name):
             assert order.concurrent(a, b, RELATIONS[name]) == apart
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches(), st.sampled_from(sorted(RELATIONS)))
 def test_a_path_is_made_of_edges_and_is_a_shortest_one(spans, name):
     order, n = build(table_of(spans)), len(spans)
@@ -138,7 +138,7 @@ def test_a_path_is_made_of_edges_and_is_a_shortest_one(spans, name):
                     assert (step.cause, step.effect) in edges[step.relation]
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches())
 def test_cycles_are_one_for_each_knot_and_minimal(spans):
     order = build(table_of(spans))
@@ -159,7 +159,7 @@ def test_cycles_are_one_for_each_knot_and_minimal(spans):
             assert nx.is_directed_acyclic_graph(graph.subgraph(set(rows) - {row}))
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches(n_max=14))
 @example(parse("a@x 2-3; b@x 5-6; c@x 1-7; d@x 9-9"))  # c ends last and starts first
 def test_precedence_is_the_interval_order_and_its_reduction(spans):
@@ -183,7 +183,7 @@ def test_precedence_is_the_interval_order_and_its_reduction(spans):
     }
 
 
-@settings(deadline=None, max_examples=2 * EXAMPLES)
+@settings(max_examples=2 * EXAMPLES)
 @given(sketches(), st.booleans())
 def test_reversed_pairs_are_those_of_the_closure(spans, modern):
     """In a file of modern times a start of 0 is none, and takes no part."""
@@ -203,7 +203,7 @@ def test_reversed_pairs_are_those_of_the_closure(spans, modern):
     assert reversed_pairs(order) == (wanted, True)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches(), st.integers(0, 40))
 def test_a_spent_budget_gives_a_lower_bound(spans, budget):
     order = build(table_of(spans))
@@ -221,7 +221,7 @@ def with_starts(table: Table, start: np.ndarray) -> Table:
 # -- laws
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches(unique=True), st.randoms(use_true_random=False))
 def test_permuted_spans_are_ordered_alike(spans, chance):
     mixed = list(spans)
@@ -243,7 +243,7 @@ def knots(order: Order, place: list[int]) -> set[frozenset[int]]:
     return {frozenset(group) for group in groups.values()}
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches(), sketches(unique=True))
 def test_unrelated_spans_change_nothing(spans, others):
     apart = [
@@ -264,7 +264,7 @@ def test_unrelated_spans_change_nothing(spans, others):
     assert len(both.cycles) == len(alone.cycles) + len(far.cycles)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches(), st.sampled_from([1, 10**9, MODERN_NS]))
 def test_a_shifted_epoch_changes_nothing(spans, shift):
     spans = [s._replace(start=s.start + 1, end=s.end and s.end + 1) for s in spans]
@@ -274,7 +274,7 @@ def test_a_shifted_epoch_changes_nothing(spans, shift):
     assert reversed_pairs(here) == reversed_pairs(there)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches(unique=True))
 def test_a_link_more_never_takes_order_away(spans):
     """Weaker data, weaker order: without the last span's links fewer pairs are ordered."""
@@ -396,7 +396,7 @@ def test_thousands_of_links_are_counted_as_bit_sets_count_them():
 # -- reading order and clocks
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(sketches())
 def test_reading_order_puts_parents_before_their_children(spans):
     order = build(table_of(spans))

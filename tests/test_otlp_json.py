@@ -383,7 +383,7 @@ def with_plain_nans(message: TracesData) -> TracesData:
     return plain
 
 
-@settings(deadline=None, max_examples=150)
+@settings(max_examples=150)
 @given(traces_data(), st.integers(0, 2**32))
 def test_a_message_spelt_in_any_dialect_is_read_back(message: TracesData, seed: int) -> None:
     text = Speller(seed).document(message).encode()
@@ -398,7 +398,7 @@ def test_a_message_spelt_in_any_dialect_is_read_back(message: TracesData, seed: 
     assert spellings_of(wire) == expected.spellings
 
 
-@settings(deadline=None, max_examples=60)
+@settings(max_examples=60)
 @given(traces_data(), st.integers(0, 2**32))
 def test_values_of_attributes_are_in_canonical_bytes(message: TracesData, seed: int) -> None:
     text = Speller(seed).document(message).encode()
@@ -534,7 +534,7 @@ def check_doubles(written: list[str]) -> None:
     ]
 
 
-@settings(deadline=None, max_examples=100)
+@settings(max_examples=100)
 @given(st.lists(decimals(), min_size=30, max_size=60))
 @example(HARD)
 def test_doubles_are_rounded_as_python_rounds_them(written: list[str]) -> None:
@@ -549,7 +549,7 @@ def test_every_power_of_ten_and_two_is_rounded_right() -> None:
     check_doubles([half_way(2.0**e * 1.5) for e in range(54, 1023, 7)])
 
 
-@settings(deadline=None, max_examples=200)
+@settings(max_examples=200)
 @given(
     st.sampled_from(["attr", "time", "count", "kind", "flags"]),
     st.one_of(
@@ -585,7 +585,7 @@ def test_whole_numbers_are_exact_or_refused(where: str, number: str, quoted: boo
 # --- ids, bytes, strings ----------------------------------------------------------------
 
 
-@settings(deadline=None, max_examples=200)
+@settings(max_examples=200)
 @given(
     st.text("0123456789abcdefABCDEF-=+/_zé", max_size=26)
     | st.binary(min_size=8, max_size=8).map(lambda b: base64.b64encode(b).decode())
@@ -604,7 +604,7 @@ def test_ids_and_bytes_of_any_text(text: str) -> None:
     agree(attribute_with(f'"bytesValue":{written}'))
 
 
-@settings(deadline=None, max_examples=200)
+@settings(max_examples=200)
 @given(st.binary(max_size=40) | st.text(max_size=20).map(str.encode))
 @example(b"\xed\xa0\x80")
 @example(b"\xc0\x80")
@@ -649,7 +649,7 @@ def broken(draw) -> bytes:
     return text[: draw(st.sampled_from([len(text)] * 4 + [draw(st.integers(0, len(text)))]))]
 
 
-@settings(deadline=None, max_examples=400)
+@settings(max_examples=400)
 @given(broken())
 def test_broken_text_is_refused_exactly_where_the_definition_refuses_it(text: bytes) -> None:
     if not text.strip(b" \t\r\n"):
@@ -659,7 +659,7 @@ def test_broken_text_is_refused_exactly_where_the_definition_refuses_it(text: by
     message_of(wire)
 
 
-@settings(deadline=None, max_examples=150)
+@settings(max_examples=150)
 @given(st.lists(broken(), min_size=1, max_size=4))
 def test_lines_are_judged_each_by_itself(texts: list[bytes]) -> None:
     texts = [text.replace(b"\n", b" ") for text in texts]

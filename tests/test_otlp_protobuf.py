@@ -84,13 +84,13 @@ OUTSIDE_IN = [Message.TRACES, Message.RESOURCE_SPANS, Message.SCOPE_SPANS, Messa
 # -- content
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.lists(traces_data(), max_size=3))
 def test_every_field_of_random_messages_stands_in_its_column(messages):
     assert same(read(*(m.SerializeToString() for m in messages)), *messages)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(traces_data(unknown=True), st.sampled_from([1, 7, 60, 300]))
 def test_stretches_change_nothing(message, n_bytes):
     data = message.SerializeToString()
@@ -100,7 +100,7 @@ def test_stretches_change_nothing(message, n_bytes):
         assert fuzz.settled(read(data, data)).equals(fuzz.settled(whole))
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(traces_data(unknown=True), st.randoms(use_true_random=False))
 def test_fields_stand_in_any_order_and_messages_in_parts(message, chance):
     """Whatever is shuffled or given twice, the official classes read the same from it."""
@@ -391,7 +391,7 @@ def test_only_so_many_breaks_are_passed_over(monkeypatch):
         decode(wire_of(bad * 4), keep_going=True)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.integers(0, 2**32))
 def test_reading_on_gives_a_whole_table_and_says_what_is_left_out(seed):
     chance = random.Random(seed)
@@ -408,7 +408,7 @@ def test_reading_on_gives_a_whole_table_and_says_what_is_left_out(seed):
 # -- streams of messages
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.lists(traces_data(unknown=True), min_size=1, max_size=3), st.booleans())
 def test_delimited_streams_are_their_messages(messages, big_endian):
     parts = [m.SerializeToString() for m in messages]

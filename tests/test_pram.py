@@ -131,7 +131,7 @@ def judged(steps, model):
 
 
 @given(SCRIPTS, st.integers(0, 3))
-@settings(max_examples=40, deadline=None)
+@settings(max_examples=40)
 def test_conflicts_are_what_the_definition_says(scripts, seed):
     for model in Model:
         steps = list(run(list(map(following, scripts)), [0] * N_CELLS, model, seed=seed))
@@ -144,7 +144,7 @@ def test_conflicts_are_what_the_definition_says(scripts, seed):
 
 
 @given(SCRIPTS)
-@settings(max_examples=30, deadline=None)
+@settings(max_examples=30)
 def test_what_a_model_allows_every_stronger_one_does(scripts):
     steps = list(run(list(map(following, scripts)), [0] * N_CELLS, Model.PRIORITY))
     models = (Model.EREW, Model.CREW, Model.COMMON, Model.PRIORITY)

@@ -98,7 +98,7 @@ def test_json_is_told_by_its_keys_wherever_they_stand():
     assert of(b"{") == of(b"[]") == of(b'{"other": 1}') == "otlp-json"  # whose reader refuses it
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.binary(max_size=60) | st.text(max_size=30).map(str.encode))
 @example(b'{"a\\')
 @example(b"[" * 5000)
@@ -126,7 +126,7 @@ def trouble(path: Path, *, keep_going: bool) -> TraceError | None:
 filled = traces_data().map(lambda m: m.SerializeToString()).filter(lambda m: len(m) > 2)
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.lists(filled, min_size=1, max_size=3))
 def test_framings_are_told_apart(messages):
     """Whatever the messages: one alone, varint lengths before them, big-endian ones."""

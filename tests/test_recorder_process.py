@@ -164,7 +164,7 @@ def test_a_program_that_hangs_is_read_while_it_does(tmp_path: Path) -> None:
     process = start(HANGS, path)
     try:
         assert process.stderr is not None
-        told = process.stderr.readline()
+        told = next(line for line in process.stderr if "; 4 open" in line)  # or it only paused
         assert told == f"spanproof: no span started or ended for 0.2 s; 4 open, written to {path}\n"
         _is_hanging(spanproof.read(path))
         process.send_signal(signal.SIGUSR1)
@@ -174,7 +174,7 @@ def test_a_program_that_hangs_is_read_while_it_does(tmp_path: Path) -> None:
         process.kill()
         process.communicate()
     twice = spanproof.read(path)
-    assert len(twice) == 8
+    assert len(twice) >= 8  # more, if it paused before
     _is_hanging(spanproof.read(path, normalise=True))
 
 

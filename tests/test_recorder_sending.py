@@ -128,7 +128,7 @@ def test_a_receiver_without_logs_loses_no_span(capsys: pytest.CaptureFixture[str
             recorder.dump()
         assert [path for path, _body in got] == ["/v1/traces", "/v1/logs", "/v1/logs"]
         assert recorder.dropped == 0
-    assert capsys.readouterr().err.count("404") == 1
+    assert capsys.readouterr().err.count("HTTP Error 404") == 1  # a port may have those digits
 
 
 def test_nobody_listens(capsys: pytest.CaptureFixture[str]) -> None:

@@ -167,7 +167,7 @@ drawings = st.builds(
 
 
 @given(drawings, st.integers(min_value=40, max_value=200), st.booleans())
-@settings(deadline=None, max_examples=150)
+@settings(max_examples=150)
 def test_no_row_is_wider_than_the_terminal(drawing: Drawing, width: int, plain: bool) -> None:
     told = waterfall.render(drawing, width=width, ascii_only=plain).rstrip("\n").split("\n")
     rows = [line for line in told[1:] if "causality.reversed_edge" not in line]
@@ -182,7 +182,7 @@ def test_no_row_is_wider_than_the_terminal(drawing: Drawing, width: int, plain: 
     ),
     st.integers(min_value=4, max_value=100),
 )
-@settings(deadline=None, max_examples=300)
+@settings(max_examples=300)
 def test_a_bar_lies_where_its_times_are(times: tuple[int, int, int], width: int) -> None:
     """Against the definition: every cell that the bar covers by more than a cell's eighth is
     drawn, no cell beyond the bar's two ends is."""

@@ -49,7 +49,7 @@ def test_duration(ns: int, told: str) -> None:
 
 
 @given(st.integers(min_value=0, max_value=2**64))
-@settings(deadline=None, max_examples=300)
+@settings(max_examples=300)
 def test_a_duration_read_back_is_near_the_length(ns: int) -> None:
     """Off by half a thousandth of the unit, or half of the lesser unit: never more."""
     parts = durations.duration(ns).replace(",", "").split()
@@ -74,7 +74,7 @@ def test_moment(ns: int, told: str) -> None:
 
 
 @given(st.integers(min_value=1, max_value=2**64), st.integers(min_value=1, max_value=12))
-@settings(deadline=None, max_examples=300)
+@settings(max_examples=300)
 def test_ticks_are_even_few_and_within(length_ns: int, n_most: int) -> None:
     marks = durations.ticks(length_ns, n_most)
     assert marks[0] == 0
@@ -91,7 +91,7 @@ def test_plural() -> None:
 
 
 @given(st.text())
-@settings(deadline=None, max_examples=300)
+@settings(max_examples=300)
 def test_nothing_invisible_is_printed(text: str) -> None:
     shown = printable.printable(text)
     assert len(shown.splitlines()) <= 1

@@ -158,7 +158,7 @@ def test_a_rule_is_named_once_and_says_what_it_does_in_a_sentence() -> None:
 
 
 @given(tables())
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 def test_once_is_enough(before: Table) -> None:
     after, touched = normalise(before)
     after.validate()
@@ -173,7 +173,7 @@ def test_once_is_enough(before: Table) -> None:
 
 
 @given(traces_data(unknown=True))
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 def test_no_message_is_too_strange(message: TracesData) -> None:
     before = decode(Wire.of([message.SerializeToString()]))
     after, touched = normalise(before)
@@ -186,7 +186,7 @@ def test_no_message_is_too_strange(message: TracesData) -> None:
 
 
 @given(tables(modern=True), tables(modern=True, max_size=4))
-@settings(deadline=None, max_examples=30)
+@settings(max_examples=30)
 def test_spans_of_other_traces_change_nothing(one: Table, other: Table) -> None:
     other = in_other_traces(other)
     alone, _ = normalise(one)
@@ -213,7 +213,7 @@ def in_other_traces(whole: Table) -> Table:
 
 
 @given(tables())
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 def test_counting_rules_count_what_their_definitions_say(before: Table) -> None:
     after, touched = normalise(before)
     plain, found = Plain(after), {t.rule: t.rows.tolist() for t in touched}
@@ -307,7 +307,7 @@ def test_every_counting_rule_has_its_definition_here() -> None:
         lambda m: decode(Wire.of([m.SerializeToString(), m.SerializeToString()]))
     )
 )
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 def test_the_first_of_equal_spans_stays(before: Table) -> None:
     plain = Plain(before)
     seen: set[Any] = set()
@@ -563,7 +563,7 @@ def test_halves_alike_in_place_get_different_ids() -> None:
 
 
 @given(tables(modern=True))
-@settings(deadline=None, max_examples=40)
+@settings(max_examples=40)
 def test_a_split_moves_no_child_to_a_later_parent(before: Table) -> None:
     change = split(identify(before))
     if change is None:

@@ -50,7 +50,7 @@ def forests(draw):
     return [oracle.Span(0, 32, -1), *(oracle.Span(s, e, p + 1) for s, e, p in spans)]
 
 
-@settings(max_examples=EXAMPLES, deadline=None)
+@settings(max_examples=EXAMPLES)
 @given(forests())
 def test_the_profile_is_what_is_at_work_at_each_moment(spans):
     table = traced(Span(s.start + 1, s.end + 1, {}, parent=s.parent + 1) for s in spans)
@@ -129,7 +129,7 @@ def test_what_is_no_run_is_counted():
 # -- fits
 
 
-@settings(max_examples=EXAMPLES // 2, deadline=None)
+@settings(max_examples=EXAMPLES // 2)
 @given(
     st.sampled_from(["linear", "amdahl", "usl", "gustafson"]),
     st.lists(st.integers(1, 3), min_size=4, max_size=6),

@@ -107,15 +107,18 @@ def test_what_is_no_predicate_is_told_as_that(will_trace, refuted, answer, said)
     assert traced(found) is (answer is False)
 
 
-def test_what_does_not_return_is_stopped():
+def test_what_does_not_return_is_stopped(monkeypatch):
     ended = threading.Event()
+    begun, join = threading.Event(), threading.Thread.join
+    # Its time runs from when it has begun, however long that takes.
+    monkeypatch.setattr(threading.Thread, "join", lambda *args: begun.wait(60) and join(*args))
 
     def stubborn(_span):
         try:
             while True:
                 try:
                     for _number in count():
-                        pass
+                        begun.is_set() or begun.set()
                 except SystemExit:
                     if threading.current_thread().name == "asked twice":
                         raise

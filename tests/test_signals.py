@@ -107,7 +107,7 @@ def test_every_field_of_the_official_messages_is_known(official, fields):
 # -- columns
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.integers(0, 2**32), st.integers(0, 2**32))
 def test_every_field_stands_in_its_column(one, two):
     for signal, rows_of in (("metrics", oracle.metric_rows), ("logs", oracle.log_rows)):
@@ -146,7 +146,7 @@ def trips(signal: str, table: Batches) -> dict[str, Batches]:
     }
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.sampled_from(sorted(CLASSES)), st.integers(0, 2**32))
 def test_random_messages_survive_every_format(signal, seed):
     message = made(signal, seed)
@@ -333,7 +333,7 @@ def test_other_names_of_the_same(tmp_path):
 # -- series
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.integers(0, 2**32))
 def test_points_are_of_one_series_where_everything_that_names_it_is_equal(seed):
     message = made("metrics", seed)

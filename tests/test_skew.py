@@ -303,7 +303,7 @@ def across(rules: list[oracle.Rule]) -> list[oracle.Rule]:
     return [rule for rule in rules if rule.a != rule.b]
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(systems(), st.booleans(), st.sampled_from([0, MODERN_NS]))
 def test_constant_offsets_are_those_of_the_definition(spans, trusting, shift):
     if shift:  # among modern times 0 is none
@@ -359,7 +359,7 @@ def check_intervals(found: Skew, hosts: list[str], spans: list[Sketch], *, trust
         assert offset[found.reference] == 0
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(systems())
 def test_each_violation_is_told_once_with_its_interval(spans):
     given = table_of(spans)
@@ -393,7 +393,7 @@ def test_each_violation_is_told_once_with_its_interval(spans):
             assert violation.interval is None
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(systems(), st.sampled_from([2**40, 2**59 - 1, 2**62]))
 def test_times_too_far_apart_to_add_up_are_added_up(spans, far):
     """One host's clock is decades or centuries off: sums leave int64, verdicts stay."""
@@ -440,7 +440,7 @@ def test_the_points_that_take_part_are_the_timed_ones():
 # -- laws
 
 
-@settings(deadline=None, max_examples=EXAMPLES // 2)
+@settings(max_examples=EXAMPLES // 2)
 @given(systems(), st.randoms(use_true_random=False), st.integers(1, 10**12))
 def test_order_of_rows_and_epoch_change_nothing(spans, chance, shift):
     spans = [s._replace(start=s.start + 1, end=s.end and s.end + 1) for s in spans]
@@ -460,7 +460,7 @@ def test_order_of_rows_and_epoch_change_nothing(spans, chance, shift):
     assert shape[0] == shape[1]
 
 
-@settings(deadline=None, max_examples=EXAMPLES // 2)
+@settings(max_examples=EXAMPLES // 2)
 @given(systems(), systems())
 def test_unrelated_spans_change_nothing(spans, others):
     apart = [
@@ -482,7 +482,7 @@ def test_unrelated_spans_change_nothing(spans, others):
     assert {c.constraints for c in alone.cycles} <= {c.constraints for c in both.cycles}
 
 
-@settings(deadline=None, max_examples=EXAMPLES // 2)
+@settings(max_examples=EXAMPLES // 2)
 @given(systems(), st.integers(-5000, 5000))
 def test_a_clock_set_off_moves_its_interval_and_nothing_else(spans, by):
     spans = [s._replace(start=s.start + 6000, end=s.end and s.end + 6000) for s in spans]
@@ -504,7 +504,7 @@ def test_a_clock_set_off_moves_its_interval_and_nothing_else(spans, by):
             assert b.offset_ns == tuple(x if x is None else x + shift for x in a.offset_ns)
 
 
-@settings(deadline=None, max_examples=EXAMPLES // 2)
+@settings(max_examples=EXAMPLES // 2)
 @given(systems())
 def test_more_is_feasible_with_less(spans):
     """Definite edges are some of all edges; resolution and drift only loosen; one clock in
@@ -524,7 +524,7 @@ def test_more_is_feasible_with_less(spans):
         assert found.feasible_all or not joined.feasible_all
 
 
-@settings(deadline=None, max_examples=EXAMPLES // 2)
+@settings(max_examples=EXAMPLES // 2)
 @given(systems())
 def test_a_cycle_alone_still_contradicts_and_less_of_it_does_not(spans):
     given = table_of(spans)
@@ -565,7 +565,7 @@ def affine_systems(draw) -> Affine:
     )
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(affine_systems())
 def test_drift_is_decided_and_proved_in_rational_numbers(system):
     found = fit(system)
@@ -610,7 +610,7 @@ def test_constraints_that_do_not_add_up_refute_nothing():
     assert system.refuted([0], [1]) is None
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.lists(st.tuples(st.integers(0, 12), st.integers(-9, 9)), min_size=1, max_size=12))
 def test_the_hull_leaves_out_what_others_imply(points):
     points = sorted(dict(sorted(points, reverse=True)).items())
@@ -626,7 +626,7 @@ def test_the_hull_leaves_out_what_others_imply(points):
             assert i in left_out
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(st.randoms(use_true_random=False))
 def test_weights_are_balanced_by_adding_only(chance):
     d = chance.randint(2, 6)
@@ -944,7 +944,7 @@ def attributes_of(given: Table, key: str) -> list[object]:
     return given.attribute("spans", key)
 
 
-@settings(deadline=None, max_examples=EXAMPLES // 2)
+@settings(max_examples=EXAMPLES // 2)
 @given(systems())
 def test_a_corrected_table_has_no_violation_left(spans):
     spans = [s._replace(start=s.start + 90_000, end=s.end and s.end + 90_000) for s in spans]

@@ -72,7 +72,7 @@ def rules_of(spans: list[Sketch]) -> list[oracle.Rule]:
     return [r for r in wrong if r.kind != "link_start" or (r.cause, r.effect) not in ends]
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(systems())
 def test_findings_are_those_of_the_definition(spans):
     """Within one clock each definite edge is a finding, assumed ones are one a kind; between
@@ -96,7 +96,7 @@ def test_findings_are_those_of_the_definition(spans):
     assert Counter(f.code for f in judgement.findings) == judgement.counts
 
 
-@settings(deadline=None, max_examples=EXAMPLES)
+@settings(max_examples=EXAMPLES)
 @given(systems())
 def test_constraints_in_the_evidence_can_be_redone_by_hand(spans):
     if len({s.id for s in spans}) < len(spans):

@@ -128,7 +128,7 @@ def test_no_single_step_explains_what_takes_two(spans):
     assert told(spans) is None
 
 
-@settings(deadline=None, max_examples=15 if INTERPRETED else 150)
+@settings(max_examples=15 if INTERPRETED else 150)
 @given(st.randoms(use_true_random=False))
 def test_causes_and_effects_are_in_order_as_the_closure_has_it(chance):
     n = chance.randint(2, 7)

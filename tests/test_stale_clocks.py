@@ -117,7 +117,7 @@ def clocked(draw: st.DrawFn) -> list[Sketch]:
     return spans
 
 
-@settings(max_examples=EXAMPLES, deadline=None)
+@settings(max_examples=EXAMPLES)
 @given(clocked())
 def test_every_disagreement_is_found_and_no_other(spans):
     number = {point: i for i, point in enumerate(oracle.points(spans))}
@@ -154,7 +154,7 @@ def test_every_disagreement_is_found_and_no_other(spans):
         assert stale.how is How.MISSED or (stale.missed, stale.event) in of_node
 
 
-@settings(max_examples=EXAMPLES, deadline=None)
+@settings(max_examples=EXAMPLES)
 @given(clocked())
 def test_clocks_order_as_whole_vectors_do(spans):
     """Where clocks are those of a run: counted anew here, as Fidge and Mattern have it."""
@@ -184,7 +184,7 @@ def test_events_that_share_a_count_are_ordered_by_whole_vectors():
     assert [s.node for s in found(parse("a@x 0-9 |x1; b@x 2-3 <a |x1"))] == ["x"]
 
 
-@settings(max_examples=EXAMPLES, deadline=None)
+@settings(max_examples=EXAMPLES)
 @given(st.randoms(use_true_random=False), st.integers(1, 25))
 def test_nodes_that_start_anew_are_ordered_by_whole_vectors(chance, n_events):
     """All that they order is ordered. Beyond it only what a forgotten count still tells: that

@@ -201,7 +201,7 @@ def hanging() -> bytes:
     return logs.data[logs.starts[-1] : logs.ends[-1]].tobytes()
 
 
-@settings(deadline=None, max_examples=60)
+@settings(max_examples=60)
 @given(st.data())
 def test_broken_records_are_errors_or_spans(data: st.DataObject) -> None:
     wire = bytearray(hanging())

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import os
 import shutil
+import socket
 import subprocess
 import sys
+from contextlib import suppress
 from glob import glob
 from pathlib import Path
 
@@ -81,11 +83,25 @@ def test_what_a_store_does_not_have_is_said(options, message):
 # -- servers, where Debian's packages are installed
 
 
+def free_ports() -> str:
+    """The first of two that nobody uses, below those that the system hands to clients."""
+    for port in range(20_000 + os.getpid() % 5000 * 2, 32_000, 2):
+        with socket.socket() as one, socket.socket() as two, suppress(OSError):
+            one.bind(("127.0.0.1", port))
+            two.bind(("127.0.0.1", port + 1))
+            return str(port)
+    raise AssertionError("no port is free")
+
+
 def script(name: str, *arguments: str, timeout: float = 300) -> str:
     """What an example prints that starts a server, uses it and stops it."""
     done = subprocess.run(
         [str(ROOT / "examples" / "stores" / name), *arguments],
-        env={**os.environ, "SPANPROOF": str(Path(sys.executable).parent / "spanproof")},
+        env={
+            **os.environ,
+            "SPANPROOF": str(Path(sys.executable).parent / "spanproof"),
+            "PORT": free_ports(),
+        },
         capture_output=True,
         text=True,
         check=False,

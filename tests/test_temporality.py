@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from spanproof.errors import UsageError
@@ -12,7 +12,6 @@ from spanproof.topics.metrics.api import timeline, to_cumulative, to_delta
 from spanproof.topics.metrics.temporality import CUMULATIVE, DELTA
 
 # A busy machine is no fault.
-UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 
 MASKS = ("first", "overlap", "conflict", "reset", "fall", "gap", "last")
 
@@ -73,7 +72,6 @@ POINTS = st.lists(
 )
 
 
-@UNTIMED
 @given(POINTS, st.sampled_from([0, DELTA, CUMULATIVE]), st.data())
 def test_who_brings_a_point_when_and_how_often_changes_nothing(points, temporality, data):
     again = data.draw(st.permutations([*points, *points[: len(points) // 2]]))
@@ -91,7 +89,6 @@ RUNS = st.lists(
 )
 
 
-@UNTIMED
 @given(RUNS)
 def test_delta_to_cumulative_and_back_is_the_same(runs):
     now, points = 1, []

@@ -59,7 +59,6 @@ def test_champions(line):
 
 
 @given(machines_with_inputs(), st.integers(0, 60))
-@settings(deadline=None)
 def test_a_run_is_what_the_definition_says(world, max_steps):
     machine, symbols = world
     found = run(machine, symbols, max_steps)
@@ -80,7 +79,7 @@ def test_a_run_is_what_the_definition_says(world, max_steps):
 
 
 @given(machines_with_inputs(), st.integers(0, 700), st.integers(0, 700))
-@settings(max_examples=50, deadline=None)
+@settings(max_examples=50)
 def test_a_run_in_two_halves_ends_as_one(world, first, second):
     machine, symbols = world
     whole = run(machine, symbols, first + second)
@@ -151,7 +150,6 @@ def test_what_is_no_line_is_told_where(line, told):
 
 
 @given(machines())
-@settings(deadline=None)
 def test_a_printed_machine_runs_alike(machine):
     if machine.accept or machine.reject:
         with pytest.raises(UsageError, match="accept or reject"):
@@ -192,7 +190,6 @@ NAMES = st.text(st.characters(exclude_categories=["Cs"]), min_size=1, max_size=5
 
 
 @given(st.sets(NAMES, min_size=4, max_size=4), st.sets(NAMES, min_size=2, max_size=2))
-@settings(deadline=None)
 @example({"no", "null", "~", "-"}, {"- a", "#"})
 @example({"a: b", "'", "\U0001f600", "\x85"}, {"1.0", " "})
 def test_a_printed_table_is_the_same_machine(states, symbols):

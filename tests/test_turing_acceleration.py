@@ -57,14 +57,13 @@ def test_late_ends(line):
 
 
 @given(machines_with_inputs(), st.integers(0, 60))
-@settings(deadline=None)
 def test_any_machine_ends_alike(world, max_steps):
     agree(*world, max_steps)
 
 
 @pytest.mark.compiled
 @given(st.integers(0, 60), st.integers(0, 60))
-@settings(deadline=None, max_examples=30)
+@settings(max_examples=30)
 def test_inputs_of_any_length(a, b):
     """Rules hold for some numbers only: each of them comes to its least."""
     folder = "examples/machines"

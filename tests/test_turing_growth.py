@@ -6,7 +6,7 @@ import json
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from spanproof import UsageError
@@ -46,7 +46,6 @@ def test_shipped_machines_grow_as_is_known(name):
     st.integers(1, 50),
     st.integers(1, 50),
 )
-@settings(deadline=None)
 def test_exact_growth_is_recognised(name, c, d):
     ns = list(range(1, 31))
     values = [c * float(CLASSES[name](np.float64(n))) + d for n in ns]

@@ -46,7 +46,7 @@ def test_a_png_has_the_pixels():
 
 
 @given(machines_with_inputs(), st.integers(0, 30))
-@settings(deadline=None, max_examples=50)
+@settings(max_examples=50)
 def test_a_row_is_the_tape(world, max_steps):
     machine, word = world
     found = ran("m", machine, tape=word, max_steps=max_steps)

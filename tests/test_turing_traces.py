@@ -45,7 +45,7 @@ def _levels():
 
 
 @given(WORLDS, st.integers(0, 40), st.integers(0, 5))
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 def test_a_trace_ends_where_the_run_does(world, max_steps, reach):
     machine, word = world
     found = ran("m", machine, tape=word, max_steps=max_steps)
@@ -67,7 +67,7 @@ def test_a_trace_ends_where_the_run_does(world, max_steps, reach):
 
 
 @given(WORLDS, st.integers(0, 30))
-@settings(max_examples=40, deadline=None)
+@settings(max_examples=40)
 def test_watched_live_it_is_the_same_run(world, max_steps):
     machine, word = world
     recorder = Recorder()
@@ -113,7 +113,6 @@ def test_signs_beyond_ascii():
 
 
 @given(st.integers(0, 500), st.integers(1, 50), st.integers(0, 20))
-@settings(deadline=None)
 def test_a_sample_has_every_nth_and_both_ends(last, every, ends):
     steps = Sampling(every=every, ends=ends).steps(last).tolist()
     assert steps == [
@@ -137,7 +136,7 @@ def test_a_sampled_run_says_so_and_is_judged():
 
 
 @given(WORLDS, st.data())
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 def test_a_head_that_jumps_is_always_found(world, data):
     """Two cells further at one place: no neighbour of it can be right."""
     machine, word = world

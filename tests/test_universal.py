@@ -43,7 +43,7 @@ def agree(arrays, tape, steps):
 
 
 @given(machines_with_inputs(), st.integers(0, 6))
-@settings(max_examples=25, deadline=None)
+@settings(max_examples=25)
 def test_the_universal_machine_does_what_a_machine_does(world, steps):
     machine, symbols = world
     agree(machine.arrays, machine.read(symbols), steps)

@@ -37,13 +37,13 @@ def same(a: Any, b: Any) -> bool:
     return repr(a) == repr(b)  # tells True from 1, 0.0 from -0.0, and takes NaN as itself
 
 
-@settings(deadline=None, max_examples=200)
+@settings(max_examples=200)
 @given(any_values)
 def test_the_official_value(value):
     assert same(python_value(value.SerializeToString()), official(value))
 
 
-@settings(deadline=None, max_examples=400)
+@settings(max_examples=400)
 @given(any_values, any_values, st.data())
 def test_damaged_values_are_accepted_by_both_or_by_neither(value, other, data):
     """Merged, cut and changed encodings: same acceptance, same content."""

@@ -56,7 +56,6 @@ ODD_CLOCKS = st.dictionaries(ODD_NAMES, COUNTS, max_size=6).map(VectorClock)
 
 
 @given(CLOCKS, CLOCKS, CLOCKS)
-@settings(deadline=None)
 def test_merge_is_the_join(a, b, c):
     assert a.merge(b) == b.merge(a)
     assert a.merge(b).merge(c) == a.merge(b.merge(c))
@@ -67,7 +66,6 @@ def test_merge_is_the_join(a, b, c):
 
 
 @given(CLOCKS, CLOCKS, CLOCKS)
-@settings(deadline=None)
 def test_happens_before_is_a_strict_partial_order(a, b, c):
     assert not a.happens_before(a)
     assert not (a.happens_before(b) and b.happens_before(a))
@@ -76,7 +74,6 @@ def test_happens_before_is_a_strict_partial_order(a, b, c):
 
 
 @given(CLOCKS, CLOCKS)
-@settings(deadline=None)
 def test_exactly_one_of_less_greater_equal_concurrent(a, b):
     assert [a < b, a > b, a == b, a.concurrent(b)].count(True) == 1
     assert a.happens_before(b) == (a < b)
@@ -88,7 +85,6 @@ def test_exactly_one_of_less_greater_equal_concurrent(a, b):
 
 
 @given(CLOCKS, NAMES)
-@settings(deadline=None)
 def test_a_tick_raises_one_count_by_one(a, node):
     if a[node] == MAX:
         with pytest.raises(LimitError, match="at its end"):
@@ -123,7 +119,6 @@ def test_zeros_are_absent_and_the_clock_never_changes():
 
 
 @given(ODD_CLOCKS)
-@settings(deadline=None)
 def test_a_clock_survives_its_texts(clock):
     told = clock.to_json()
     assert VectorClock.from_json(told) == clock
@@ -141,7 +136,6 @@ def test_a_clock_survives_its_texts(clock):
 
 
 @given(ODD_CLOCKS)
-@settings(deadline=None)
 def test_carriers_that_take_spaces_for_plus_signs_do_no_harm(clock):
     text = unquote(clock.to_baggage())
     assert not set(text) & set('+, \t\n"\\')
@@ -187,7 +181,6 @@ def test_what_is_no_clock_in_baggage_is_an_error(value):
 
 
 @given(st.text(max_size=60) | st.binary(max_size=60))
-@settings(deadline=None)
 def test_garbage_gives_a_clock_or_an_error_of_ours(text):
     with contextlib.suppress(TraceError):
         assert isinstance(VectorClock.from_json(text), VectorClock)
@@ -282,7 +275,7 @@ def played(run):
 
 
 @given(runs())
-@settings(deadline=None, max_examples=200)
+@settings(max_examples=200)
 def test_clocks_order_exactly_what_happened_before(run):
     records = played(run)
     for j in range(len(run)):
@@ -292,7 +285,7 @@ def test_clocks_order_exactly_what_happened_before(run):
 
 
 @given(runs())
-@settings(deadline=None, max_examples=300)
+@settings(max_examples=300)
 def test_deliveries_are_judged_as_defined(run):
     records = played(run)
     for at, event in enumerate(run):
@@ -313,7 +306,6 @@ def test_deliveries_are_judged_as_defined(run):
 
 
 @given(runs())
-@settings(deadline=None)
 def test_a_receipt_has_the_join_and_one_tick_more(run):
     for event, record in zip(run, played(run), strict=True):
         if record.kind == "receive":
@@ -370,7 +362,6 @@ def test_a_bare_clock_decides_nothing_about_delivery():
 
 
 @given(st.lists(st.integers(1, 30) | st.tuples(st.integers(1, 30)), max_size=30))
-@settings(deadline=None)
 def test_sets_of_numbers(steps):
     numbers, plain = _Numbers(), set()
     for step in steps:
@@ -428,7 +419,6 @@ ORDERS = [
 @given(
     clock=ODD_CLOCKS, other=st.text(st.characters(categories=["L", "Nd"]), min_size=1, max_size=5)
 )
-@settings(deadline=None)
 def test_clock_and_baggage_of_others_travel_together(kinds, clock, other):
     both = CompositePropagator([TraceContextTextMapPropagator(), *(kind() for kind in kinds)])
     headers: dict[str, str] = {}
@@ -526,7 +516,6 @@ def test_garbage_in_headers_is_no_clock(carrier):
 
 @given(st.text(max_size=80))
 @example("spanproof-vc=a%3D1,spanproof-sent=b")
-@settings(deadline=None)
 def test_no_header_raises(told):
     for header in (told, f"spanproof-vc={told}", f"spanproof-vc=a%3D1,spanproof-sent={told}"):
         got = VectorClockPropagator().extract({"baggage": header}, context.Context())

@@ -27,7 +27,7 @@ def test_a_call_counts_the_caller():
     assert with_vector_clocks(build_events(written)).equals(written)
 
 
-@settings(max_examples=EXAMPLES, deadline=None)
+@settings(max_examples=EXAMPLES)
 @given(sketches(n_max=6))
 def test_one_count_tells_what_came_first(spans):
     order = build_events(table_of(spans))

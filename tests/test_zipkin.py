@@ -328,7 +328,7 @@ documents = st.fixed_dictionaries(
 
 
 @given(st.lists(documents, max_size=5))
-@settings(deadline=None, max_examples=150)
+@settings(max_examples=150)
 def test_nothing_is_lost_between_document_and_messages(spans):
     wire = wire_of(*spans)
     found = sorted(
@@ -363,7 +363,7 @@ anything = st.recursive(
 
 
 @given(documents, st.data())
-@settings(deadline=None, max_examples=200)
+@settings(max_examples=200)
 def test_any_value_anywhere_is_read_or_refused(span, data):
     key = data.draw(st.sampled_from(sorted(span)))
     span = {**span, key: data.draw(anything)}
@@ -382,7 +382,7 @@ def test_any_value_anywhere_is_read_or_refused(span, data):
 
 
 @given(st.sampled_from(["zipkin/skew.json", "zipkin/messaging.json"]), st.data())
-@settings(deadline=None, max_examples=200)
+@settings(max_examples=200)
 def test_mutated_bytes_are_read_or_refused(name, data):
     text = bytearray(stored(name))
     for _ in range(data.draw(st.integers(1, 4))):

@@ -21,7 +21,7 @@ class Billing(Actor[str]):
 
 async def main() -> None:
     async with ActorSystem() as system:
-        shop = Supervisor(children=(Child(id="billing", make=Billing),), intensity=5, period_s=1)
+        shop = Supervisor(children=(Child(id="billing", make=Billing),), intensity=5, period_s=60)
         await system.supervise("shop", shop)
         billing = system["shop/billing"]
         for _ in range(12):

@@ -1,8 +1,8 @@
 """The report as one self-contained page, the traces drawn.
 
-Decides what stands on the page and in which order; page.html.j2 is its markup,
-waterfall/figure.py its geometry. Loads nothing from anywhere, and its content policy forbids that it
-could. Every text goes through `printable` and Jinja's escaping.
+Decides what stands on the page and in which order; page.html.j2 is its markup, waterfall/figure.py
+its geometry. Loads nothing from anywhere, and its content policy forbids that it could. Every text
+goes through `printable` and Jinja's escaping.
 """
 
 from __future__ import annotations

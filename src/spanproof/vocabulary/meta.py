@@ -1,7 +1,7 @@
 """The names under which a tracer's own operations are recorded, each as a span of another trace.
 
-Decides the spelling, once, for who writes it (`runtime.meta`) and who rebuilds a trace from it. A span
-has the operation's name; what it was called with follows under `spanproof.meta.`.
+Decides the spelling, once, for who writes it (`runtime.meta`) and who rebuilds a trace from it. A
+span has the operation's name; what it was called with follows under `spanproof.meta.`.
 """
 
 from __future__ import annotations
