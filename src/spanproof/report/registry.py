@@ -230,7 +230,7 @@ CHECKS: Final = {
             sound="yes: no machine does what is found, whatever its table",
             complete="for steps between recorded configurations, as far as the tape was recorded",
             cost="O(spans log spans + cells recorded)",
-            partition=(Key.TRACE,),
+            partition=(),  # configurations without a parent are one run, whatever their traces
             source="Turing 1936; Sipser, Introduction to the Theory of Computation, 3rd ed., 3.1",
             concerns=_mentions(turing.STATE),
         ),
