@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import dataclasses
 import inspect
+import re
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
@@ -18,6 +19,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import pictures
+import rooms
 import speed
 import wording
 
@@ -125,7 +127,10 @@ def checks() -> str:
             ("sound", check.sound),
             ("complete", check.complete),
             ("cost", check.cost),
-            ("may be split by", " and ".join(key.value for key in check.partition) or "nothing"),
+            (
+                "must be judged together",
+                ", ".join(key.value for key in check.partition) or "all input",
+            ),
             ("source", check.source),
             (
                 "findings",
@@ -205,7 +210,7 @@ def signals() -> str:
     from spanproof.vocabulary.metrics import Data, Temporality
 
     text = (
-        "# The tables of metrics and logs\n\nThey are built as [the trace table](table.md) is: "
+        "# The tables of metrics and logs\n\nThey are built as the trace table is: "
         "`spanproof.read_mixed` gives a `Mixed` with\n`traces`, `metrics` and `logs`. Resources, "
         "scopes, their attributes, entity references and residue\nhave the columns that they have "
         "there, in a batch of their own for each signal.\n"
@@ -224,6 +229,12 @@ def signals() -> str:
     return text + table(("number", "temporality"), ((t.value, code(t.name)) for t in Temporality))
 
 
+def tables() -> str:
+    """Traces, metrics and logs as columns, and what is counted of them."""
+    parts = "\n".join(part() for part in (schema, signals, facts))
+    return "# Tables and facts\n\n" + re.sub(r"(?m)^#", "##", parts)
+
+
 def _batches(schemas: dict[str, Any], tables: Mapping[str, str], columns: Mapping[str, str]) -> str:
     """A section for each batch; raises where a column has no words, or words have no column."""
     from spanproof.table.schema import ATTRIBUTES, TEXT
@@ -232,8 +243,7 @@ def _batches(schemas: dict[str, Any], tables: Mapping[str, str], columns: Mappin
     for name, batch in schemas.items():
         text += f"\n## {name}\n\n{tables[name]}"
         if batch == ATTRIBUTES and name != "span_attributes":
-            page = "" if "span_attributes" in schemas else "table.md"
-            text += f" Columns as in [span_attributes]({page}#span_attributes).\n"
+            text += " Columns as in [span_attributes](#span_attributes).\n"
             continue
         rows = []
         for column in batch:
@@ -276,7 +286,7 @@ def attributes() -> str:
     text = (
         "# Attributes that are read\n\nNo other attribute changes a verdict, but for those of "
         "[concurrent programs and of operations](semantic-conventions.md), and those that a\n"
-        "[mapping of histories](../how-to/histories.md) names.\nA clock is named by the first of "
+        "[mapping of histories](mappings.md#histories) names.\nA clock is named by the first of "
         "its attributes below that the resource has, in this order:\n"
         + ", ".join(code(n) for n in names.CLOCK_DOMAIN)
         + ", `service.name`.\n\n"
@@ -546,8 +556,6 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
     "consistency.md": consistency,
     "consistency.svg": pictures.history,
     "edges.md": edges,
-    "facts.md": facts,
-    "signals.md": signals,
     "findings.md": findings,
     "normalisation.md": rules,
     "python.md": python,
@@ -558,21 +566,36 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
     "semantic-conventions.md": conventions,
     "space-time.svg": pictures.space_time,
     "speed.md": speed.page,
-    "table.md": schema,
+    "tables.md": tables,
     "turing-growth.svg": pictures.turing_growth,
     "turing-states.svg": pictures.turing_states,
     "turing-tape.svg": pictures.turing_tape,
 }
 
 
-README: Final = Path(__file__).parents[1] / "README.md"
-FIGURES: Final = ("<!-- figures: docs/speed.py -->\n", "<!-- end of figures -->\n")
+def questions() -> str:
+    from spanproof.report.registry import CHECKS
+
+    return table(("check", "asks"), ((code(name), row.question) for name, row in CHECKS.items()))
 
 
-def readme() -> str:
-    """The README with its figures renewed."""
-    before, _, rest = README.read_text("utf-8").partition(FIGURES[0])
-    return before + FIGURES[0] + speed.chosen() + FIGURES[1] + rest.partition(FIGURES[1])[2]
+ROOT: Final = Path(__file__).parents[1]
+PARTS: Final = {  # of pages that are written by hand: what stands between the marks of that name
+    "README.md": {"checks": questions, "figures": speed.chosen},
+    "docs/architecture.md": {"map": rooms.plan},
+}
+
+
+def texts() -> Iterator[tuple[Path, str]]:
+    """Every file that is generated, whole or in part, as it should be."""
+    for name, write in PAGES.items():
+        yield REFERENCE / name, HEAD + write()
+    for name, parts in PARTS.items():
+        text = (ROOT / name).read_text("utf-8")
+        for mark, write in parts.items():
+            begin, end = f"<!-- {mark}: docs/generate.py -->\n", f"<!-- end of {mark} -->\n"
+            text = text[: text.index(begin)] + begin + write() + text[text.index(end) :]
+        yield ROOT / name, text
 
 
 def main() -> int:
@@ -580,18 +603,14 @@ def main() -> int:
     parser.add_argument("--check", action="store_true", help="write nothing; fail if stale")
     only_check = parser.parse_args().check
     stale = []
-    written = {
-        REFERENCE / name: lambda write=write: HEAD + write() for name, write in PAGES.items()
-    }
-    for path, write in (written | {README: readme}).items():
-        text = write()
+    for path, text in texts():
         if path.is_file() and path.read_text("utf-8") == text:
             continue
         stale.append(path)
         if not only_check:
             path.write_text(text, "utf-8")
     for path in stale:
-        name = path.relative_to(README.parent).as_posix()
+        name = path.relative_to(ROOT).as_posix()
         print(f"{name}: {'stale' if only_check else 'written'}")
     if stale and only_check:
         print("run: python docs/generate.py")

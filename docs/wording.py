@@ -311,7 +311,7 @@ NOTES: Final = {
 CONVENTIONS: Final = """
 What OpenTelemetry's conventions do not name: locks, conditions, shared variables, tasks, channels
 and actors. The checks `deadlock`, `race`, `lock`, `channel` and `actor` judge any trace that keeps
-to this page, whoever wrote it; [other names](../how-to/attribute-names.md) can be mapped.
+to this page, whoever wrote it; [other names](mappings.md#names) can be mapped.
 
 **Counts order, times do not.** Two clock readings may be equal, and a thread may be stopped between
 an operation and the reading. So each object counts its own operations while it is held, and each
@@ -334,7 +334,7 @@ On the span of whoever asked a store, an object or a service for something: a cl
 conventions for databases or RPCs, as a rule. Those conventions say what was asked; these attributes
 add the answer, and whatever else an operation needs to be judged. One span may tell a whole
 transaction. What is true of every operation may stand on the resource instead.
-[Histories](../how-to/histories.md) says how to use them, and how spans with other names are read.
+[Histories](mappings.md#histories) says how to use them, and how spans with other names are read.
 """
 
 PARALLEL: Final = """\

@@ -7,8 +7,8 @@ import doctest
 import re
 import shlex
 from importlib import import_module
-from importlib.util import find_spec
 from pathlib import Path
+from pkgutil import resolve_name
 from typing import Any
 
 import pytest
@@ -128,12 +128,10 @@ def test_every_page_is_in_the_index_or_the_readme() -> None:
 
 def test_generated_pages_are_fresh() -> None:
     generated = import_generator()
-    for name, write in generated.PAGES.items():
-        text = (REFERENCE / name).read_text("utf-8")
-        assert text == generated.HEAD + write(), f"{name}: run python docs/generate.py"
-    assert generated.README.read_text("utf-8") == generated.readme()
+    for path, text in generated.texts():
+        assert path.read_text("utf-8") == text, f"{path.name}: run python docs/generate.py"
     by_hand = {path.name for path in REFERENCE.iterdir()} - generated.PAGES.keys()
-    assert by_hand == {"systems.md"}
+    assert by_hand == {"mappings.md", "systems.md"}
 
 
 def import_generator() -> Any:
@@ -177,7 +175,7 @@ def test_every_code_check_rule_and_table_is_documented() -> None:
     assert all(f"\n## {code}\n" in codes and f"`{code}`" in codes for code in CODES)
     assert all(f"\n## {check}\n" in checks for check in CHECKS)
     assert all(f"| `{rule.name}` |" in documented("normalisation.md") for rule in RULES)
-    assert all(f"\n## {table}\n" in documented("table.md") for table in SCHEMAS)
+    assert all(f"\n### {table}\n" in documented("tables.md") for table in SCHEMAS)
 
 
 def test_every_figure_fact_and_note_of_a_report_is_documented() -> None:
@@ -187,7 +185,7 @@ def test_every_figure_fact_and_note_of_a_report_is_documented() -> None:
             for name in ("pb-group-closed.pb", "json-utf8-bom.json", "gz-trailing-garbage.json.gz")
         ]
     )
-    facts, figures = documented("facts.md"), documented("report.md")
+    facts, figures = documented("tables.md"), documented("report.md")
     for read in report.inputs:
         assert read.notes
         for name in [*read.facts, *read.notes]:
@@ -206,7 +204,7 @@ def test_every_note_that_a_reader_writes_is_documented() -> None:
         for listed in re.findall(r"^_?NOTES: Final = \(([^)]*)\)", text, re.MULTILINE):
             notes |= set(re.findall(r"\"(\w+)\"", listed))
     assert len(notes) > 10
-    assert {note for note in notes if f"| `{note}` |" not in documented("facts.md")} == set()
+    assert {note for note in notes if f"| `{note}` |" not in documented("tables.md")} == set()
 
 
 # -- the systems
@@ -245,7 +243,11 @@ def test_a_system_works_or_says_not_yet(row: tuple[str, ...], tmp_path: Path) ->
         assert (module, command, example) == ("–", "–", "–")
         return
     assert status == "working"
-    assert find_spec(module.strip("`"))
+    calls = re.findall(r"`([\w.]+)", module)
+    assert calls
+    assert all(
+        callable(resolve_name(f"spanproof{'.' if '.' in call else ':'}{call}")) for call in calls
+    )
     answer = Folder(tmp_path).run(command.strip("`"))
     assert answer.status in (0, 1), answer
     assert "Traceback" not in answer.err

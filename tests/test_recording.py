@@ -18,6 +18,7 @@ import spanproof
 from spanproof import Mixed, Recording, UsageError
 from spanproof.findings import Judgement
 from spanproof.report.registry import CHECKS, Key
+from spanproof.runtime import Recorder
 
 EXAMPLES, DATA = ROOT / "examples", ROOT / "tests/data"
 RACE = DATA / "concurrency/races/told/schedulable.std"
@@ -103,7 +104,9 @@ def parts_of(recording, partition):
     """Rows of spans, cut as finely as the keys allow."""
     table, identity, graph = recording.spans, recording.identity, nx.Graph()
     process = table.attribute("resources", "service.name")
-    for row in range(len(table)):
+    for row, node in enumerate(table.attribute("spans", "spanproof.node")):
+        if Key.NODE in partition and node:
+            graph.add_edge(row, ("node", node))
         if Key.TRACE in partition:
             graph.add_edge(row, ("trace", identity.trace[row]))
         if Key.PROCESS in partition:
@@ -137,6 +140,7 @@ def test_random_traces_may_be_judged_apart(name, table):
         assert_parts_agree(name, Recording(table))
 
 
+NAMED = '"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"std"}}]}'
 RECORDED = {
     "causality": ["otel/synthetic/clocks/*.json*", "otel/synthetic/skew/impossible*.jsonl"],
     "race": ["concurrency/races/told/*.std"],
@@ -155,8 +159,18 @@ def test_recorded_runs_may_be_judged_apart(name, tmp_path):
     for i, path in enumerate(paths):  # each with services and traces of its own
         spanproof.convert(path, str(copy := tmp_path / f"{i}.json"))
         text = re.sub(r'("traceId":")..', rf"\g<1>{i + 1:02x}", copy.read_text("utf-8"))
+        text = text.replace('"resource":{}', NAMED)
         copy.write_text(re.sub(r'"service.name","value":{"stringValue":"', rf"\g<0>{i}", text))
     assert assert_parts_agree(name, Recording(tmp_path)) > 1
+
+
+def test_a_live_vector_clock_counts_across_traces():
+    recorder = Recorder()
+    for node in ("a", "a", "b", "b"):  # each begins anew under its old name
+        tracker = spanproof.CausalConsistencyTracker(node, tracer=recorder.get_tracer("test"))
+        with tracker.trace_operation("work"):
+            pass
+    assert assert_parts_agree("causality", Recording(recorder.table())) == 2
 
 
 def test_series_may_be_judged_apart():

@@ -3,7 +3,7 @@
 `spanproof run pram examples/machines/broadcast.py:BROADCAST` plays it.
 """
 
-from spanproof.topics.machines.pram import Model, Processor, Program
+from spanproof.machines.pram import Model, Processor, Program
 
 
 def listening(i: int, n: int) -> Processor:

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from itertools import count
 
-from spanproof.runtime.meta.self_reference import Described, refute
-from spanproof.runtime.recorder import Recorder
+from spanproof.emit import Recorder
+from spanproof.emit.meta.self_reference import Described, refute
 
 
 def always(_span: Described) -> bool:

@@ -1,1 +1,1 @@
-"""What several topics draw with: waterfalls, space-time diagrams, tables, safe text."""
+"""What several topics draw with: waterfalls, space-time diagrams, SVG marks, tables, JSON text."""

@@ -1,1 +1,5 @@
-"""Bytes ↔ tables: a folder a format, reader beside writer. Refuses to know order and checks."""
+"""Bytes ↔ tables: a folder a format, reader beside writer.
+
+A new format is a folder here, its mark in recognition.py, and a row in readers.py. Refuses to know
+order and checks.
+"""

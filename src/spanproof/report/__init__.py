@@ -1,4 +1,1 @@
-"""Findings → text, JSON, HTML, SARIF, JUnit: how a verdict is told.
-
-Decides wording and pictures. Refuses to know anything that could change a verdict.
-"""
+"""One run over all checks (`registry.py`), and its verdict as text, JSON, SARIF, JUnit, HTML."""

@@ -21,6 +21,7 @@ class Key(Enum):
 
     TRACE = "trace id"
     LINK = "link"
+    NODE = "node of a live vector clock"
     PROCESS = "process instance"
     SERIES = "series"
 
@@ -96,7 +97,7 @@ CHECKS: Final = {
             "warning about the times as recorded, which skew judges",
             complete="for direct edges between spans that are in the data, and for cycles",
             cost="O(spans log spans + links), and the closure where links join traces",
-            partition=(Key.TRACE, Key.LINK),
+            partition=(Key.TRACE, Key.LINK, Key.NODE),
             source="Lamport 1978, Time, clocks, and the ordering of events",
             stacks=False,
         ),

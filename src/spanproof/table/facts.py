@@ -1,6 +1,6 @@
 """What a reader wants to know of a file first: counts of what stands in it, nothing repaired.
 
-Definitions: the columns of a plain reader's table, as docs/reference/facts.md lists them.
+Definitions: the columns of a plain reader's table, as docs/reference/tables.md lists them.
 A start of 0 among modern times is no start, and such spans take no part in what is timed;
 in a file that lies near 0 as a whole (tests, simulators), 0 is a time.
 """

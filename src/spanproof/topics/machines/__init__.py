@@ -1,4 +1,1 @@
-"""Abstract machines: pure steppers, from one configuration to the next.
-
-Decides what a machine is and what it does. Refuses to know traces and time.
-"""
+"""Machines: Turing machines and the PRAM, run, traced, and judged by their traces."""

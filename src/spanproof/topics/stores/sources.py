@@ -31,7 +31,7 @@ from spanproof.topics.stores.real_time import aligned
 from spanproof.topics.stores.recorded import Timing, decide_read, decide_recorded
 
 Decide = Callable[[Collection[str], Budget | None], dict[str, Answer]]
-_HINT = "--mapping FILE says which spans are operations; see docs/how-to/histories.md"
+_HINT = "--mapping FILE says which spans are operations; see docs/reference/mappings.md"
 
 
 class Found(NamedTuple):
