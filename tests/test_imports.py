@@ -29,7 +29,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     sys.modules.pop("planted", None)
 
 
-@pytest.mark.parametrize("command", ["check", "check --names ''", "consistency", "history"])
+@pytest.mark.parametrize("command", ["check", "check --names ''", "consistency"])
 def test_settings_that_nobody_named_import_nothing(folder: Folder, command: str) -> None:
     answer = folder.run(f"spanproof {command} {TRACE}")
     assert answer.status == 2
@@ -41,6 +41,12 @@ def test_settings_that_nobody_named_import_nothing(folder: Folder, command: str)
 def test_settings_that_were_named_may(folder: Folder, command: str) -> None:
     assert folder.run(f"spanproof {command} spanproof.toml {TRACE}").status != 2
     assert (folder.path / "imported").exists()
+
+
+@pytest.mark.parametrize("command", ["history", "check --only structure", "show"])
+def test_what_needs_no_specification_goes_on(folder: Folder, command: str) -> None:
+    assert folder.run(f"spanproof {command} {TRACE}").status == 0
+    assert not (folder.path / "imported").exists()
 
 
 def test_a_history_imports_nothing(folder: Folder) -> None:

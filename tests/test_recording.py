@@ -18,6 +18,7 @@ import spanproof
 from spanproof import Mixed, Recording, UsageError
 from spanproof.findings import Judgement
 from spanproof.report.registry import CHECKS, Key
+from spanproof.report.run import verdict_of
 from spanproof.runtime import Recorder
 
 EXAMPLES, DATA = ROOT / "examples", ROOT / "tests/data"
@@ -63,12 +64,18 @@ def test_options_that_would_be_ignored_are_refused():
         spanproof.check(Recording(RACE), keep_going=True)
     with pytest.raises(TypeError, match="keep_gong"):
         spanproof.skew(RACE, keep_gong=True)
+    with pytest.raises(UsageError, match="a Recording is no path"):
+        spanproof.read(Recording(RACE))
 
 
 def test_what_was_left_out_is_known(tmp_path):
     torn = tmp_path / "torn.jsonl"
     torn.write_bytes((EXAMPLES / "early-child.jsonl").read_bytes()[:5000])
-    assert [error.path for error in Recording(torn, keep_going=True).left_out] == [str(torn)]
+    recording = Recording(torn, keep_going=True)
+    assert [error.path for error in recording.left_out] == [str(torn)]
+    for name, check in CHECKS.items():
+        merged = Judgement.merged(name, [check.judge(recording)] * 2)
+        assert verdict_of(merged) is spanproof.Verdict.UNKNOWN, name
 
 
 def test_settings_that_lie_there_are_for_checks_alone(tmp_path, monkeypatch):
@@ -123,11 +130,11 @@ def assert_parts_agree(name, whole):
     for rows in parts_of(whole, check.partition):
         spans = whole.spans.keep(np.isin(np.arange(len(whole.spans)), rows))
         parts.append(check.judge(Recording(spanproof.build(spans))).within(rows))
-    merged, wanted = Judgement.merged(parts), check.judge(whole)
-    assert merged.counts == wanted.counts
+    merged, wanted = Judgement.merged(name, parts), check.judge(whole)
+    assert (merged.counts, merged.covered["spans"]) == (wanted.counts, wanted.covered["spans"])
     accused = [Counter((f.code, f.rows[0]) for f in j.findings) for j in (merged, wanted)]
     assert accused[0] == accused[1]
-    assert reduce(lambda a, b: Judgement.merged([a, b]), parts) == merged
+    assert reduce(lambda a, b: Judgement.merged(name, [a, b]), parts).counts == merged.counts
     return sum(bool(part.counts) for part in parts)
 
 
@@ -177,7 +184,7 @@ def test_series_may_be_judged_apart():
     whole = Recording(str(DATA / "metrics/*.json"))
     names = whole.metrics.codes("metrics", "name")[0]
     parts = [Recording(whole.metrics.keep(names == name)) for name in np.unique(names)]
-    merged = Judgement.merged([CHECKS["metric"].judge(part) for part in parts])
+    merged = Judgement.merged("metric", [CHECKS["metric"].judge(part) for part in parts])
     wanted = CHECKS["metric"].judge(whole)
     assert len(parts) > 1
     assert (merged.counts, merged.covered) == (wanted.counts, wanted.covered)
@@ -187,6 +194,7 @@ def test_a_window_in_memory_is_judged_as_its_files_are():
     paths = [DATA / "otel/synthetic/logs/time-zone.jsonl", DATA / "metrics/two-writers.json"]
     window = Recording(Mixed.concat(map(spanproof.read_mixed, paths)), names=False)
     assert spanproof.check(window).checks == spanproof.check(paths).checks
+    assert len(Recording(window.logs).logs) == len(window.logs) > 0
 
 
 def test_what_one_part_lacks_the_whole_lacks():
@@ -194,5 +202,6 @@ def test_what_one_part_lacks_the_whole_lacks():
     cut = Judgement(
         check="a", covered={"n": 2, "by": {"y": 1}}, figures={"exact": False}, lacking="cut"
     )
-    merged = Judgement.merged([sure, cut, cut])
-    assert merged == replace(cut, covered={"n": 5, "by": {"x": 1, "y": 2}})
+    merged = Judgement.merged("a", [sure, cut, cut])
+    assert merged == replace(cut, covered={"n": 5, "by": {"x": 1, "y": 2}}, figures={})
+    assert Judgement.merged("a", []).lacking

@@ -386,9 +386,10 @@ def one_record(tmp_path: Path, record: bytes) -> Mixed:
         number(7, 10**18) + number(8, 10**18 + 1),
         number(7, 10**18),
         text(7, "1") + text(8, "2"),
+        text(7, "1"),
         b"\x3d\1\0\0\0\x45\2\0\0\0",
     ],
-    ids=["varints", "a varint and no end", "texts", "32 bits"],
+    ids=["varints", "a varint and no end", "texts", "a text and no end", "32 bits"],
 )
 def test_a_span_with_times_of_another_wire_type_is_a_span(tmp_path: Path, times: bytes) -> None:
     held = one_record(tmp_path, block(1, b"t" * 16) + block(2, b"s" * 8) + text(5, "get") + times)
@@ -399,5 +400,7 @@ def test_a_span_with_times_of_another_wire_type_is_a_span(tmp_path: Path, times:
 def test_other_records_that_resemble_a_span_are_none(tmp_path: Path) -> None:
     assert len(one_record(tmp_path, number(7, 3)).logs) == 1
     assert len(one_record(tmp_path, text(1, "now") + number(2, 9) + fixed64(11, 1)).logs) == 1
+    for odd in (text(4, "a name, as once"), number(8, 1), text(2, "INFO")):
+        assert len(one_record(tmp_path, fixed64(1, 1) + odd).logs) == 1
     like_ids = text(1, "n" * 16) + text(2, "d" * 8)
     assert len(one_record(tmp_path, like_ids + block(7, number(2, 1))).metrics) == 1

@@ -1,4 +1,4 @@
-"""Released path of `Threads`, and of the functions that `spanproof` itself exports."""
+"""Released path of `Threads`, `check`, `read` and `convert`."""
 
 from spanproof.released import face
 

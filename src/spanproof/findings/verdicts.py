@@ -10,7 +10,6 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
-from functools import reduce
 from typing import Any, Final, NamedTuple
 
 FINDINGS_MAX: Final = 100  # listed of one code, unless all are asked for
@@ -106,19 +105,20 @@ class Judgement:
         return Judgement(check=check, findings=tuple(kept), counts=dict(counts), **more)
 
     @staticmethod
-    def merged(parts: Sequence[Judgement], limit: int | None = None) -> Judgement:
-        """One check's answers about one or more parts, as one. Associative: windows can be folded.
+    def merged(check: str, parts: Sequence[Judgement], limit: int | None = None) -> Judgement:
+        """One check's answers about the parts that concern it, as one. Associative.
 
         Its counts are those of the whole if the parts keep to the check's `partition`.
-        What was covered and measured adds up; what one part lacks, the whole lacks.
+        What they covered adds up, and what one lacks the whole lacks. Figures stay with their
+        parts: most do not add up.
         """
-        (check,) = {part.check for part in parts}
+        if not parts:
+            return Judgement(check=check, lacking="nothing was recorded that it asks about")
         reasons = (reason for part in parts for reason in part.lacking.split("; ") if reason)
         return replace(
             Judgement.of(check, (finding for part in parts for finding in part.findings), limit),
-            counts=reduce(_sum, (part.counts for part in parts)),
-            covered=reduce(_sum, (part.covered for part in parts)),
-            figures=reduce(_sum, (part.figures for part in parts)),
+            counts=total(part.counts for part in parts),
+            covered=total(part.covered for part in parts),
             lacking="; ".join(dict.fromkeys(reasons)),
         )
 
@@ -128,10 +128,12 @@ class Judgement:
         return replace(self, findings=tuple(moved))
 
 
-def _sum(a: Any, b: Any) -> Any:
-    """Whole numbers add up, tables by key; a flag must hold of both; else the first stands."""
-    if isinstance(a, dict):
-        return a | {key: _sum(a[key], value) if key in a else value for key, value in b.items()}
-    if isinstance(a, bool):
-        return a and b
-    return a + b if isinstance(a, int) else a
+def total(tables: Iterable[dict[str, Any]]) -> dict[str, Any]:
+    """Counts added up by key, in nested tables too."""
+    found: dict[str, Any] = {}
+    for table in tables:
+        for key, n in table.items():
+            found[key] = (
+                total([found.get(key, {}), n]) if type(n) is dict else found.get(key, 0) + n
+            )
+    return found

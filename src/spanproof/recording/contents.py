@@ -23,10 +23,11 @@ from spanproof.recording.names import read_names, renamed
 from spanproof.recording.rules import normalised
 from spanproof.table import Table
 from spanproof.table.identity import Identity, identify
+from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 from spanproof.table.mixed import Mixed
 
-Held = Paths | Table | Metrics | Mixed | Order
+Held = Paths | Table | Metrics | Logs | Mixed | Order
 """Files, directories and globs; or what is in memory already."""
 
 
@@ -80,6 +81,8 @@ def readings_of(source: Held, names: str | Literal[False] | None, how: How) -> l
         source = Mixed(traces=source)
     elif isinstance(source, Metrics):
         source = Mixed(metrics=source)
+    elif isinstance(source, Logs):
+        source = Mixed(logs=source)
     readings = [Reading.of(source)] if isinstance(source, Mixed) else read_files(source, how)
     return [_renamed(reading, ours) for reading in readings] if ours else readings
 

@@ -30,7 +30,9 @@ def expand(paths: Paths) -> list[str]:
 def _expanded(paths: Paths) -> list[tuple[str, bool]]:
     """(file, whether it was found rather than named)."""
     files: list[tuple[str, bool]] = []
-    several = [paths] if isinstance(paths, str | os.PathLike) else paths
+    several = list(paths) if isinstance(paths, Iterable) and not isinstance(paths, str) else [paths]
+    if strange := [one for one in several if not isinstance(one, str | os.PathLike)]:
+        raise UsageError(f"a {type(strange[0]).__name__} is no path", "name files")
     names = [os.fspath(one) for one in several]
     if not all(names) or not names:
         raise UsageError("no file is named", "name a file, a directory, a glob, or -")

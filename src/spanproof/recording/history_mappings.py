@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from collections.abc import Mapping as Map
+from dataclasses import replace
 from typing import Any, Final, TypeVar
 
 from spanproof.errors import UsageError, suggestion
@@ -54,21 +55,14 @@ _LEVELS: Final = frozenset(level for levels in LEVELS.values() for level in leve
 def read_mappings(path: str | None = None) -> list[Mapping]:
     """Every history that the file describes, in its order; `path` as `read_names` takes it.
 
-    Raises UsageError, with file and line, for what cannot be meant; and for an object that would be
-    imported, if the file merely lies in the working directory.
+    Raises UsageError, with file and line, for what cannot be meant.
     """
     found = settings(path)
     tables = found.told.get(_TABLE, {})
     mappings = [_Reader(found, name).mapping(table) for name, table in tables.items()]
-    for mapping in mappings:
-        if not path and mapping.object not in OBJECTS:
-            raise UsageError(
-                f"{found.at(_TABLE, mapping.name, 'object')}: {mapping.object!r} is Python code, "
-                "which only a file that you name may import",
-                f"if you trust this file, add --names {found.path} (check) or "
-                f"--mapping {found.path} (consistency, history)",
-            )
-    return mappings
+    if path:
+        return mappings
+    return [replace(each, found_at=found.at(_TABLE, each.name, "object")) for each in mappings]
 
 
 class _Reader:

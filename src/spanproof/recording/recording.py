@@ -44,7 +44,8 @@ class Recording:
     of a stream) or an `Order`, which is taken as it is. `names` is the TOML file that maps names
     and describes histories: by default `spanproof.toml` if it is there, with False none.
     Each part is made when it is first asked for, and that is when reading may raise TraceError.
-    `check`, `skew`, `draw` and the other questions take a recording in place of paths.
+    `check`, `skew`, `draw` and the other questions take a recording in place of paths;
+    `convert` and `read`, which repair nothing, do not. Files of histories go to `consistency`.
     """
 
     def __init__(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from enum import Enum
 from importlib import import_module
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -82,8 +83,9 @@ class Check(NamedTuple):
         return f"spanproof.topics.{self.home}"
 
     def judge(self, recording: Recording, *, limit: int | None = None) -> Judgement:
-        """Its answer; the judge is imported now."""
-        return import_module(f"{self.package}.judge").judge(recording, limit=limit)
+        """Its answer, with how many parts of the input were not read. Imports the judge."""
+        answer = import_module(f"{self.package}.judge").judge(recording, limit=limit)
+        return replace(answer, covered={**answer.covered, "left_out": len(recording.left_out)})
 
 
 CHECKS: Final = {

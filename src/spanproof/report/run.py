@@ -53,9 +53,7 @@ def check(
     drawer = Drawer(order, CODES)
     findings = worst_first(judgements)
     of_threads = any(CHECKS[finding.check].home.startswith("threads.") for finding in findings)
-    results = tuple(
-        _result(judgement, len(recording.left_out), fail_on) for judgement in judgements
-    )
+    results = tuple(_result(judgement, fail_on) for judgement in judgements)
     counts: dict[str, int] = {}
     for judgement in judgements:
         counts |= judgement.counts
@@ -95,13 +93,12 @@ def _restricted(judgement: Judgement, codes: frozenset[str]) -> Judgement:
     )
 
 
-def verdict_of(
-    judgement: Judgement, fail_on: Severity = Severity.ERROR, *, whole: bool = True
-) -> Verdict:
+def verdict_of(judgement: Judgement, fail_on: Severity = Severity.ERROR) -> Verdict:
     """Violated by a finding of at least that severity; else unknown if anything was lacking."""
     if any(_severity(judgement, code) >= fail_on for code in judgement.counts):
         return Verdict.VIOLATED
-    return Verdict.UNKNOWN if judgement.lacking or not whole else Verdict.HOLDS
+    partial = judgement.lacking or judgement.covered.get("left_out")
+    return Verdict.UNKNOWN if partial else Verdict.HOLDS
 
 
 def _severity(judgement: Judgement, code: str) -> Severity:
@@ -110,8 +107,8 @@ def _severity(judgement: Judgement, code: str) -> Severity:
     return max(listed) if len(listed) == judgement.counts[code] else CODES[code].severity
 
 
-def _result(judgement: Judgement, left_out: int, fail_on: Severity) -> CheckResult:
-    verdict = verdict_of(judgement, fail_on, whole=not left_out)
+def _result(judgement: Judgement, fail_on: Severity) -> CheckResult:
+    verdict = verdict_of(judgement, fail_on)
     told = [
         f"{plural(n, 'time')} {CODES[code].title}" for code, n in sorted(judgement.counts.items())
     ]
@@ -121,7 +118,7 @@ def _result(judgement: Judgement, left_out: int, fail_on: Severity) -> CheckResu
         case Verdict.UNKNOWN if judgement.lacking:
             reason = judgement.lacking
         case Verdict.UNKNOWN:
-            reason = unread(left_out)
+            reason = unread(judgement.covered["left_out"])
         case Verdict.HOLDS:
             reason = f"nothing against it in {_amount(judgement.covered)}"
             reason += f" (warnings: {'; '.join(told)})" if told else ""
@@ -132,7 +129,7 @@ def _result(judgement: Judgement, left_out: int, fail_on: Severity) -> CheckResu
         verdict=verdict,
         sound=row.sound,
         complete=row.complete,
-        covered={**judgement.covered, "left_out": left_out},
+        covered=judgement.covered,
         reason=reason,
     )
 

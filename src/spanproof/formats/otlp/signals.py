@@ -30,9 +30,9 @@ _TELLING: Final = {  # (field, wire type): whose it is
     (8, 5): "logs",  # flags
     (7, 2): "metrics",  # sum
 }
-_OF_SPANS: Final = {  # what spans have, rightly or not, and records of that signal never
+_OF_SPANS: Final = {  # what spans have, rightly or not, and a log record or a sum does not
     "logs": {(1, 2), (2, 2), (4, 2), (6, 0), (8, 0)},  # ids, kind, an end as a varint
-    "metrics": {(4, 2), (6, 0), (8, 0), (8, 2)},  # parent, kind, an end as a varint or as text
+    "metrics": {(4, 2), (5, 2), (6, 0), (8, 0), (8, 2)},  # parent, name, kind, a wrong end
 }
 _DATA = (5, 7, 9, 10, 11)
 _TIMES = ((2, 1), (3, 1))  # of data points: start and time
@@ -78,8 +78,9 @@ def _signal(data: Bytes, start: int, stop: int) -> str:
     """By the first records that tell; one in doubt tells nothing."""
     for begin, end in islice(_records(data, start, stop), _SAMPLE):
         shape = {(number, kind) for number, kind, _b, _e in fields(data, begin, end)}
-        if told := [signal for field, signal in _TELLING.items() if field in shape]:
-            return told[0] if _outweighs(told, shape) else "traces"
+        told = [signal for field, signal in _TELLING.items() if field in shape]
+        if told and _outweighs(told, shape):
+            return told[0]
         if any(
             (number, kind) in _TIMES
             for at, after in islice(_points(data, begin, end), 1)
@@ -91,4 +92,6 @@ def _signal(data: Bytes, start: int, stop: int) -> str:
 
 def _outweighs(told: list[str], shape: set[tuple[int, int]]) -> bool:
     """Whether more fields speak for the first of these signals than for a span."""
+    if shape & {(1, 1), (11, 1)}:  # the times of a log record
+        return True
     return told.count(told[0]) > len(shape & _OF_SPANS.get(told[0], set()))

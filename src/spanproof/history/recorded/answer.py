@@ -54,3 +54,4 @@ class Recorded:
     level: str = ""
     clock: str = "order"
     widen_ns: int = 0
+    found_at: str = ""  # as its mapping has it

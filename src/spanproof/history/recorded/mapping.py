@@ -156,3 +156,4 @@ class Mapping:
     clock: str = "order"
     widen_ns: int = 0
     transaction: Grouping | None = None
+    found_at: str = ""  # file:line of `object`, if nobody named that file: it may import nothing

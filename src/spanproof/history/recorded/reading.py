@@ -35,7 +35,7 @@ def histories(
     """
     places = Places(identity, coarse_ns)
     if mappings:
-        return [_history(places, mapping) for mapping in mappings]
+        return [replace(_history(places, each), found_at=each.found_at) for each in mappings]
     own = told(places)
     if initial is not ...:
         own = [(replace(mapping, initial=initial), rows) for mapping, rows in own]

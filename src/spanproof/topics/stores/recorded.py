@@ -14,7 +14,7 @@ import numpy as np
 import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64
-from spanproof.errors import LimitError
+from spanproof.errors import LimitError, UsageError
 from spanproof.findings import Verdict
 from spanproof.history import History, Transactions
 from spanproof.history.recorded import Recorded
@@ -24,6 +24,7 @@ from spanproof.recording import Recording
 from spanproof.topics.stores.decision import Answer, Budget, unknown
 from spanproof.topics.stores.levels import decide
 from spanproof.topics.stores.real_time import Clocks, decide_timed
+from spanproof.vocabulary.consistency import OBJECTS
 
 
 class Timing:
@@ -80,7 +81,16 @@ def decide_recorded(
     levels: Collection[str] = (),
     budget: Budget | None = None,
 ) -> dict[str, Answer]:
-    """As `decide`, but that nothing holds by what the trace does not say."""
+    """As `decide`, but that nothing holds by what the trace does not say.
+
+    Raises UsageError where a file that nobody named would have a specification imported.
+    """
+    if recorded.found_at and recorded.history.object not in OBJECTS:
+        raise UsageError(
+            f"{recorded.found_at}: {recorded.history.object!r} is Python code, which only a file "
+            "that you name may import",
+            "if you trust the file, name it: check --names FILE, consistency --mapping FILE",
+        )
     clocks = timing.clocks(recorded)
     return _apart(
         recorded.history,

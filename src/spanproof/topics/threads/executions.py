@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from spanproof.findings import Judgement
+from spanproof.findings.verdicts import total
 from spanproof.recording import Recording
 
 
@@ -14,7 +15,9 @@ def of_each(recording: Recording, judge: Callable[..., Judgement], limit: int | 
     parts = [(path, judge(execution, limit=limit)) for path, execution in recording.executions]
     if len(parts) == 1:
         return parts[0][1]
-    return Judgement.merged([_from(path, part) if path else part for path, part in parts], limit)
+    named = [_from(path, part) if path else part for path, part in parts]
+    figures = total(part.figures for part in named)  # those of threads are counts
+    return replace(Judgement.merged(named[0].check, named, limit), figures=figures)
 
 
 def _from(path: str, part: Judgement) -> Judgement:
