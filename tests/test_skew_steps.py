@@ -14,7 +14,7 @@ from tests.oracles import order as oracle
 from tests.skew_worlds import MILLISECOND, SECOND, stepped, world
 
 from spanproof.order.skew import Step, solve
-from spanproof.order.skew.succession import in_order
+from spanproof.order.skew.steps import in_order
 from spanproof.table.identity import identify
 
 INTERPRETED = os.environ.get("NUMBA_DISABLE_JIT") == "1"

@@ -14,11 +14,11 @@ from tests.oracles import turing as oracle
 from tests.turing_worlds import machines_with_inputs, ran
 
 from spanproof import UsageError
-from spanproof.drawing.png import png
 from spanproof.topics.machines.turing import diagram as turing_diagram
 from spanproof.topics.machines.turing import tape as turing_tape
 from spanproof.topics.machines.turing.api import Machine, Transition, parse
 from spanproof.topics.machines.turing.pictures import diagram, picture
+from spanproof.topics.machines.turing.tape import png
 
 
 def pixels(data):

@@ -7,7 +7,7 @@ is one sentence, everything else stands in `evidence`.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
 from typing import Any, Final, NamedTuple
@@ -64,6 +64,14 @@ class Finding:
     @property
     def check(self) -> str:
         return self.code.partition(".")[0]
+
+    @staticmethod
+    def of(
+        codes: Mapping[str, Code], code: str, message: str, rows: tuple[int, ...], evidence: Any
+    ) -> Finding:
+        """Internal: one of that code, with the code's severity."""
+        severity = codes[code].severity
+        return Finding(code=code, severity=severity, message=message, rows=rows, evidence=evidence)
 
 
 class Code(NamedTuple):

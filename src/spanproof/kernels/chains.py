@@ -157,37 +157,3 @@ def ask_vectors(a, b, either, node, record, vector, answer):
         else:
             answer[i] = found
     return -1
-
-
-@kernel(i8(ro(i4), ro(i4), ro(i4), ro(i4), ro(i4), ro(i4), out(i8), out(i8)))
-def count_before(bounds, n_chains, cause, via, record, vector, known, pairs):
-    """Ordered pairs of each component, from the vectors.
-
-    bounds    int32[c+1]  read
-    n_chains  int32[c]    read
-    cause     int32[m]    read
-    via       int32[n]    read     as `decompose` wrote it
-    record    int32[4n]   read     as `fill_vectors` left it
-    vector    int32[s]    read
-    known     int64[n]    written  nodes of other chains before each node
-    pairs     int64[c]    written
-    Returns −1. O(nodes + vector sizes). A vector counts all nodes before its own.
-    """
-    for c in range(n_chains.size):
-        total = 0
-        for v in range(int(bounds[c]), int(bounds[c + 1])):
-            offset = int(record[4 * v + OFFSET])
-            own = int(record[4 * v + POSITION])
-            known[v] = 0
-            if offset >= 0:
-                last = int(vector[offset + record[4 * v + CHAIN]])
-                if last != own:  # the vector of an earlier node of the chain
-                    known[v] = known[cause[via[v]]]
-                else:
-                    amount = 0
-                    for k in range(int(n_chains[c])):
-                        amount += int(vector[offset + k])
-                    known[v] = amount - last
-            total += int(known[v]) + own - 1
-        pairs[c] = total
-    return -1

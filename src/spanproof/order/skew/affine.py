@@ -40,9 +40,6 @@ class Point:
     offset: Int64
     drift: Int64
 
-    def ppm(self) -> Floats:
-        return np.ldexp(self.drift.astype(np.float64), -_BITS) * 1e6
-
 
 @dataclass(frozen=True)
 class Affine:

@@ -19,7 +19,6 @@ from spanproof.order.relations import Relation
 Interval = tuple[int | None, int | None]
 """(least, most), both included; None: nothing bounds that side."""
 
-DRIFT_MAX_PPM = 500.0
 """What a steady clock may gain or lose: parts in a million."""
 
 

@@ -11,6 +11,7 @@ the assumption of `sides` holds. Not complete. Refuses to know steps of more tha
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -26,8 +27,8 @@ from spanproof.order.skew.grades import Grade
 from spanproof.order.skew.leeway import loosened
 from spanproof.order.skew.offsets import Offsets
 from spanproof.order.skew.sides import Split
-from spanproof.order.skew.succession import in_order
 from spanproof.order.skew.suspects import Scene, wrong_order
+from spanproof.table.identity import Identity
 
 LATE_NS: Final = 10**7  # servers that close their spans so much later are no reason to set a clock
 _SUSPECTS: Final = 16  # clocks that are tried
@@ -289,3 +290,34 @@ def _way(scene: Scene, split: Split, beside: int, may: Mask, offsets: Offsets) -
         early=early + here,
         rows=scene.nearest(split, may),
     )
+
+
+# -- Whether causes can all have come before effects: no effect may lead to any of the causes.
+# Points are a span's start and its end. What leads to what: a parent's start to its child's, a
+# link's target's start to the linking span's end, a start to its end.
+
+Point = tuple[int, bool]
+"""(span row, whether it is the end)"""
+
+
+def in_order(identity: Identity, causes: Iterable[Point], effects: Iterable[Point]) -> bool:
+    """Whether no effect is one of the causes, or leads to one. O(ancestors + links)."""
+    barred, open_ = set(effects), list(causes)
+    seen = set(open_)
+    target = identity.target
+    owner = identity.table.numbers("links", "parent_id")
+    while open_:
+        point = open_.pop()
+        if point in barred:
+            return False
+        row, ends = point
+        if ends:
+            links = slice(*np.searchsorted(owner, [row, row + 1]).tolist())
+            before = [(row, False), *((t, False) for t in target[links].tolist() if t >= 0)]
+        else:
+            above = int(identity.parent[row])
+            before = [(above, False)] if above >= 0 else []
+        new = [found for found in before if found not in seen]
+        seen.update(new)
+        open_ += new
+    return True

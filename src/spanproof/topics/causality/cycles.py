@@ -25,12 +25,12 @@ def cycle_findings(order: Order, names: Names, limit: int | None) -> tuple[Seque
         kinds = {step.relation for step in cycle}
         by = " and ".join(sorted(f"{kind.name.lower()}s" for kind in kinds))
         found.append(
-            Finding(
-                code=CODE,
-                severity=CODES[CODE].severity,
-                message=f"{by} form a circle: {' → '.join(told)}{more} → {told[0]}",
-                rows=rows,
-                evidence={
+            Finding.of(
+                CODES,
+                CODE,
+                f"{by} form a circle: {' → '.join(told)}{more} → {told[0]}",
+                rows,
+                {
                     "edges": [
                         {
                             "edge": step.relation.name.lower(),

@@ -84,15 +84,13 @@ def _finding(
     if truncated:
         service = names.service(effect)
         told += f"; starts of {service} are cut to the millisecond, which alone may explain it"
-    return Finding(
-        code=CODE,
-        severity=CODES[CODE].severity,
-        message=(
-            f"{names(effect)} starts {duration(early_ns)} before {_WHAT[relation]} "
-            f"{names(cause)}; {told}"
-        ),
-        rows=(effect, cause),
-        evidence={
+    return Finding.of(
+        CODES,
+        CODE,
+        f"{names(effect)} starts {duration(early_ns)} before {_WHAT[relation]} "
+        f"{names(cause)}; {told}",
+        (effect, cause),
+        {
             "edge": relation.name.lower(),
             "early_ns": early_ns,
             "grade": kind.grade,

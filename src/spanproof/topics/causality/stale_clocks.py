@@ -51,12 +51,12 @@ def _message(stale: Stale, event: str, missed: str) -> str:
 
 
 def _finding(names: Names, stale: Stale) -> Finding:
-    return Finding(
-        code=CODE,
-        severity=CODES[CODE].severity,
-        message=_message(stale, names(stale.event), names(stale.missed)),
-        rows=(stale.event, stale.missed),
-        evidence={
+    return Finding.of(
+        CODES,
+        CODE,
+        _message(stale, names(stale.event), names(stale.missed)),
+        (stale.event, stale.missed),
+        {
             "node": stale.node,
             "number": stale.number,
             "counted": stale.counted,

@@ -217,12 +217,12 @@ class SkewFindings:
     ) -> Finding:
         """A finding that rests on one violated edge."""
         edge = Constraint(violation.kind, violation.cause, violation.effect, violation.slack_ns)
-        return Finding(
-            code=code,
-            severity=CODES[code].severity,
-            message=message,
-            rows=(violation.effect, violation.cause),
-            evidence={
+        return Finding.of(
+            CODES,
+            code,
+            message,
+            (violation.effect, violation.cause),
+            {
                 "constraints": [constraint_data(edge, self.names)],
                 "early_ns": violation.early_ns,
                 "clocks": list(dict.fromkeys(violation.domains)),
@@ -241,12 +241,12 @@ class SkewFindings:
             message += f"; {sentences.stepped(step)}"
             told["step"] = step_data(step)
         tightest = sorted(cycle.constraints, key=lambda c: c.slack_ns)
-        return Finding(
-            code=code,
-            severity=CODES[code].severity,
-            message=message,
-            rows=tuple(dict.fromkeys(row for c in tightest for row in (c.effect, c.cause))),
-            evidence={**told, **self._missing},
+        return Finding.of(
+            CODES,
+            code,
+            message,
+            tuple(dict.fromkeys(row for c in tightest for row in (c.effect, c.cause))),
+            {**told, **self._missing},
         )
 
     @cached_property

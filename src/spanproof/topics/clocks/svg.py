@@ -11,6 +11,7 @@ from typing import Final
 
 from rich.cells import cell_len, set_cell_size
 
+from spanproof.drawing.svg import document
 from spanproof.findings.durations import duration, moment, plural, ticks
 from spanproof.findings.printable import escaped, printable
 from spanproof.order.skew import Domain, Interval, Model
@@ -57,19 +58,16 @@ def svg(report: SkewReport) -> str:
         for i, (domain, name, words) in enumerate(zip(shown, names, told, strict=True))
         for line in _row(domain, (name, words), report, plot, _HEAD_PX + _ROW_PX * i)
     ]
-    return "\n".join(
-        [
-            '<svg xmlns="http://www.w3.org/2000/svg" role="img"',
-            f' viewBox="0 0 {_WIDTH_PX} {height}" width="{_WIDTH_PX}" height="{height}">',
-            f"<title>{escaped(printable(head, 1000))}</title>",
-            f"<style>{_STYLE}</style>",
-            _text(_MARGIN_PX, 24, _cut(printable(head, 1000), _HEAD_MAX), "head"),
-            _text(_MARGIN_PX, 44, _under(report), "dim"),
-            *plot.ticks(_HEAD_PX - 6, height - _MARGIN_PX - 24),
-            *rows,
-            _text(_MARGIN_PX, height - _MARGIN_PX, _legend(len(domains) - len(shown)), "dim"),
-            "</svg>\n",
-        ]
+    return document(
+        _WIDTH_PX,
+        height,
+        printable(head, 1000),
+        _STYLE,
+        _text(_MARGIN_PX, 24, _cut(printable(head, 1000), _HEAD_MAX), "head"),
+        _text(_MARGIN_PX, 44, _under(report), "dim"),
+        *plot.ticks(_HEAD_PX - 6, height - _MARGIN_PX - 24),
+        *rows,
+        _text(_MARGIN_PX, height - _MARGIN_PX, _legend(len(domains) - len(shown)), "dim"),
     )
 
 

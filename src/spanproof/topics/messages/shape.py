@@ -15,13 +15,7 @@ class Fault(NamedTuple):
     evidence: dict[str, Any]
 
     def finding(self, code: str, codes: Mapping[str, Code]) -> Finding:
-        return Finding(
-            code=code,
-            severity=codes[code].severity,
-            message=self.message,
-            rows=tuple(map(int, self.rows)),
-            evidence=self.evidence,
-        )
+        return Finding.of(codes, code, self.message, tuple(map(int, self.rows)), self.evidence)
 
 
 class Shape(NamedTuple):

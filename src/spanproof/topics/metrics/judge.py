@@ -101,13 +101,7 @@ def _finding(labels: Labels, stream: Stream, code: str, places: tuple[int, ...],
         "points": told,
         "times": n,
     }
-    return Finding(
-        code=code,
-        severity=CODES[code].severity,
-        message=f"{name}: {_sentence(code, told)}{more}",
-        rows=(),
-        evidence=evidence,
-    )
+    return Finding.of(CODES, code, f"{name}: {_sentence(code, told)}{more}", (), evidence)
 
 
 def _sentence(code: str, points: list[dict[str, Any]]) -> str:

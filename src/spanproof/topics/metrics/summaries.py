@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -18,7 +18,6 @@ from spanproof.arrays import Int64
 from spanproof.table.metrics import Metrics
 from spanproof.topics.metrics import exact, measuring
 from spanproof.topics.metrics.distributions import Histogram, Histograms
-from spanproof.topics.metrics.grouping import Groups, grouped
 from spanproof.topics.metrics.labels import Labels
 from spanproof.topics.metrics.measuring import Period
 from spanproof.topics.metrics.ranks import Estimate
@@ -202,3 +201,47 @@ def _number(value: Any) -> Any:
     """As Python has it; None for NaN, which says that there is nothing to say."""
     number = value.item() if isinstance(value, np.generic) else value
     return None if number != number else number  # noqa: PLR0124
+
+
+# -- Which series are told of together: those of one metric that agree in chosen attributes.
+
+
+class Group(NamedTuple):
+    """What a row of a summary is about."""
+
+    name: str
+    unit: str
+    attributes: tuple[tuple[str, Any], ...]
+
+
+class Groups(NamedTuple):
+    """Every group of a stream, and the number of each point's."""
+
+    names: list[Group]
+    of_point: Int64  # in the timeline's order
+    n_series: Int64  # of each group
+
+
+def grouped(labels: Labels, stream: Stream, by: Sequence[str] | None) -> Groups:
+    """The groups of a stream's series, by first appearance; `by=None`: each series is one.
+
+    O(points + series · attributes asked for).
+    """
+    points = stream.points
+    of_series, numbers = [], dict[tuple[Any, ...], int]()
+    names: list[Group] = []
+    for number, row in enumerate(stream.ordered[points.first].tolist()):
+        name, unit = labels.metric(stream.batch, row)
+        if by is None:
+            attributes = labels.series(stream.batch, row)
+        else:
+            attributes = {key: labels.value(stream.batch, row, key) for key in by}
+        group = Group(name, unit, tuple(attributes.items()))
+        # Texts, since True == 1, and lists have no hash.
+        known = (name, unit, repr(group.attributes), number if by is None else 0)
+        of_series.append(numbers.setdefault(known, len(numbers)))
+        if len(names) < len(numbers):
+            names.append(group)
+    held = np.array(of_series, np.int64)
+    series = np.cumsum(points.first) - 1
+    return Groups(names, held[series], np.bincount(held, minlength=len(names)))

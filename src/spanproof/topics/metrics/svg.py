@@ -10,6 +10,7 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from spanproof.drawing.svg import document
 from spanproof.findings.durations import duration, moment, plural, ticks
 from spanproof.findings.printable import escaped, printable
 from spanproof.topics.metrics.report import MetricsReport, number
@@ -60,23 +61,20 @@ def svg(report: MetricsReport, *, top: int = 50) -> str:
     height = bottom + 18 * len(lines) + 10
     length = report.end_unix_ns - report.begin_unix_ns
     head = f"{plural(report.points, 'point')} of {report.series:,} series"
-    return "\n".join(
-        [
-            '<svg xmlns="http://www.w3.org/2000/svg" role="img"',
-            f' viewBox="0 0 {_WIDTH} {height}" width="{_WIDTH}" height="{height}">',
-            f"<title>{escaped(head)}</title>",
-            f"<style>{_STYLE}</style>",
-            _text(_LEFT, 24, head, _SAID_MAX, "head"),
-            _text(
-                _LEFT,
-                42,
-                f"{duration(length)} from {moment(report.begin_unix_ns)}",
-                _SAID_MAX,
-                "dim",
-            ),
-            *parts,
-            "</svg>\n",
-        ]
+    return document(
+        _WIDTH,
+        height,
+        head,
+        _STYLE,
+        _text(_LEFT, 24, head, _SAID_MAX, "head"),
+        _text(
+            _LEFT,
+            42,
+            f"{duration(length)} from {moment(report.begin_unix_ns)}",
+            _SAID_MAX,
+            "dim",
+        ),
+        *parts,
     )
 
 

@@ -179,13 +179,13 @@ def _mapping(recorded: Recorded) -> Iterator[Finding]:
         return
     first, second = pairs[0].tolist()
     noun = _NOUN[type(history)]
-    yield Finding(
-        code=f"{NAME}.mapping",
-        severity=CODES[f"{NAME}.mapping"].severity,
-        message=f"{recorded.name}: {plural(len(pairs), noun)} began while the one before in the "
+    yield Finding.of(
+        CODES,
+        f"{NAME}.mapping",
+        f"{recorded.name}: {plural(len(pairs), noun)} began while the one before in the "
         f"same session still ran, so that nothing is said of sessions",
-        rows=_spans(history, (second, first)),
-        evidence={
+        _spans(history, (second, first)),
+        {
             "history": recorded.name,
             "overlaps": len(pairs),
             "operations": [_told(history, row) for row in (first, second)],

@@ -77,10 +77,4 @@ class LogFindings:
     def _finding(
         self, code: str, message: str, spans: tuple[int, ...], evidence: dict[str, Any]
     ) -> Finding:
-        return Finding(
-            code=code,
-            severity=CODES[code].severity,
-            message=message,
-            rows=spans,
-            evidence=evidence,
-        )
+        return Finding.of(CODES, code, message, spans, evidence)

@@ -31,15 +31,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             counts[code] = int(rows.size)
         for row in rows[:limit].tolist():
             message, involved, evidence = tell(row)
-            findings.append(
-                Finding(
-                    code=code,
-                    severity=CODES[code].severity,
-                    message=message,
-                    rows=involved,
-                    evidence=evidence,
-                )
-            )
+            findings.append(Finding.of(CODES, code, message, involved, evidence))
     return Judgement(
         check="structure",
         findings=tuple(findings),

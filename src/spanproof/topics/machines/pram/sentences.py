@@ -76,10 +76,4 @@ def _finding(
     code: str, message: str, accesses: Sequence[Access], evidence: dict[str, Any]
 ) -> Finding:
     rows = dict.fromkeys(access.row for access in accesses)
-    return Finding(
-        code=code,
-        severity=CODES[code].severity,
-        message=message,
-        rows=tuple(rows)[:TOLD_MAX],
-        evidence=evidence,
-    )
+    return Finding.of(CODES, code, message, tuple(rows)[:TOLD_MAX], evidence)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from spanproof.drawing.svg import document
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import escaped, printable
 from spanproof.topics.machines.pram.report import Cell, Played
@@ -48,16 +49,7 @@ def svg(runs: Sequence[Played]) -> str:
         parts.append(_text(16, top + 14, f"{plural(left_out, 'more run')}: --format json", "dim"))
         top += 30
     width, title = _LEFT + _WIDTH + 24, f"{runs[0].program} on {runs[0].model}"
-    return "\n".join(
-        [
-            '<svg xmlns="http://www.w3.org/2000/svg" role="img"',
-            f' viewBox="0 0 {width} {top}" width="{width}" height="{top}">',
-            f"<title>{escaped(printable(title))}</title>",
-            f"<style>{_STYLE}</style>",
-            *parts,
-            "</svg>\n",
-        ]
-    )
+    return document(width, top, printable(title), _STYLE, *parts)
 
 
 def _run(run: Played) -> tuple[list[str], int]:

@@ -38,12 +38,12 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 
 def _finding(fault: Fault) -> Finding:
     step = fault.seen[0].step
-    return Finding(
-        code=fault.code,
-        severity=CODES[fault.code].severity,
-        message=f"step {step:,}: {fault.what}",
-        rows=tuple(dict.fromkeys(seen.row for seen in fault.seen)),
-        evidence={
+    return Finding.of(
+        CODES,
+        fault.code,
+        f"step {step:,}: {fault.what}",
+        tuple(dict.fromkeys(seen.row for seen in fault.seen)),
+        {
             "step": step,
             "configurations": [
                 {

@@ -7,14 +7,15 @@ colour, and the SVG says both. Refuses to know files.
 from __future__ import annotations
 
 import colorsys
+import struct
+import zlib
 from base64 import b64encode
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Bytes, Int64
-from spanproof.drawing.png import png
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import escaped, printable
 from spanproof.topics.machines.turing.engine import Answer, packed
@@ -150,3 +151,22 @@ def _palette(n: int) -> list[tuple[int, int, int]]:
 def _whole(colour: tuple[float, float, float]) -> tuple[int, int, int]:
     red, green, blue = colour
     return round(255 * red), round(255 * green), round(255 * blue)
+
+
+# -- Pixels → a PNG file. Source: W3C, Portable Network Graphics (PNG) Specification, 3rd edition.
+
+
+def png(pixels: Bytes, scale: int = 1) -> bytes:
+    """An image of uint8[height, width, 3]; each pixel a square of `scale`. O(pixels · scale²)."""
+    large: Any = pixels.repeat(scale, axis=0).repeat(scale, axis=1)
+    height, width, _colours = large.shape
+    rows = np.zeros((height, 1 + 3 * width), np.uint8)  # each begins with its filter: none
+    rows[:, 1:] = large.reshape(height, 3 * width)
+    header = struct.pack(">IIBBBBB", width, height, 8, 2, 0, 0, 0)
+    parts = ((b"IHDR", header), (b"IDAT", zlib.compress(rows.tobytes(), 9)), (b"IEND", b""))
+    return b"\x89PNG\r\n\x1a\n" + b"".join(_chunk(*part) for part in parts)
+
+
+def _chunk(kind: bytes, content: bytes) -> bytes:
+    check = zlib.crc32(kind + content)
+    return struct.pack(">I", len(content)) + kind + content + struct.pack(">I", check)

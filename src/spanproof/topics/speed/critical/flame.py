@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len, set_cell_size
 
+from spanproof.drawing.svg import document
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import escaped, printable
 from spanproof.topics.speed.critical.report import CriticalPathReport, Name, name, share
@@ -75,17 +76,14 @@ def svg(report: CriticalPathReport) -> str:
         told = f"{plural(left_out, 'frame')} too narrow or too deep to draw"
         body.append(f'<text class="dim" x="{_MARGIN_PX}" y="{height - _MARGIN_PX}">{told}</text>')
     head = f"critical path of {plural(len(report.traces), 'trace')}: {duration(report.total_ns)}"
-    return "\n".join(
-        [
-            '<svg xmlns="http://www.w3.org/2000/svg" role="img"',
-            f' viewBox="0 0 {width} {height}" width="{width}" height="{height}">',
-            f"<title>{escaped(head)}</title>",
-            f"<style>{_STYLE}</style>",
-            f'<text class="head" x="{_MARGIN_PX}" y="22">{escaped(head)}</text>',
-            *body,
-            *legend,
-            "</svg>\n",
-        ]
+    return document(
+        width,
+        height,
+        head,
+        _STYLE,
+        f'<text class="head" x="{_MARGIN_PX}" y="22">{escaped(head)}</text>',
+        *body,
+        *legend,
     )
 
 

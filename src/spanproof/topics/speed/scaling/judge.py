@@ -57,12 +57,12 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 
 
 def _finding(code: str, run: Run, message: str, evidence: dict[str, Any]) -> Finding:
-    return Finding(
-        code=code,
-        severity=CODES[code].severity,
-        message=message,
-        rows=(run.row,),
-        evidence={"workers": run.workers, "length_ns": run.length_ns, **evidence},
+    return Finding.of(
+        CODES,
+        code,
+        message,
+        (run.row,),
+        {"workers": run.workers, "length_ns": run.length_ns, **evidence},
     )
 
 

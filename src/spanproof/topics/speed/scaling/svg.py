@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from spanproof.drawing.svg import document
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import escaped, printable
 from spanproof.topics.speed.scaling.curve import Box, curve
@@ -51,16 +52,7 @@ def svg(report: ScalingReport) -> str:
     if not report.series:
         parts.append(text(16, 24, "no runs: no span has a start and a later end", "head"))
         top = 40
-    return "\n".join(
-        [
-            '<svg xmlns="http://www.w3.org/2000/svg" role="img"',
-            f' viewBox="0 0 {_WIDTH} {top}" width="{_WIDTH}" height="{top}">',
-            f"<title>{escaped(_title(report))}</title>",
-            f"<style>{_STYLE}</style>",
-            *parts,
-            "</svg>\n",
-        ]
-    )
+    return document(_WIDTH, top, _title(report), _STYLE, *parts)
 
 
 def _title(report: ScalingReport) -> str:

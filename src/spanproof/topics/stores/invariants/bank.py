@@ -13,7 +13,6 @@ from spanproof.topics.stores.decision import Answer, holds, unknown, violated
 from spanproof.topics.stores.invariants.operations import answered, who
 
 BALANCES: Final = "balances added up"
-NO_NUMBERS: Final = "balances that are no numbers"
 
 
 def total_constant(history: History) -> Answer:

@@ -58,7 +58,6 @@ class Unordered(NamedTuple):
 CAS_FAILED: Final = (
     "a compare-and-set that found another value, which only tells what was not there"
 )
-CAS_DONE: Final = "a compare-and-set, which reads and writes at one moment"
 APPENDED: Final = "keys to which something was appended"
 
 

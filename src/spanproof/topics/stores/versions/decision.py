@@ -12,19 +12,29 @@ the judge of read/write transactions. O(operations + elements) for each level th
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from dataclasses import replace
 from typing import Final, NamedTuple
 
+import numpy as np
+
 from spanproof.findings import Verdict
-from spanproof.history import History, Transactions
+from spanproof.history import History, Outcome, Transactions
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown, violated
 from spanproof.topics.stores.lattice import settled
 from spanproof.topics.stores.versions.assumed import assumed
 from spanproof.topics.stores.versions.cycles import cycle_of
-from spanproof.topics.stores.versions.dependencies import DATA, RT, RW, SO, WR, WW, Dependencies
-from spanproof.topics.stores.versions.elsewhere import Elsewhere
+from spanproof.topics.stores.versions.dependencies import (
+    DATA,
+    RT,
+    RW,
+    SO,
+    WR,
+    WW,
+    Dependencies,
+    ended,
+)
 from spanproof.topics.stores.versions.faults import KINDS, shown_by
-from spanproof.topics.stores.versions.lacking import untold_order, untold_versions
-from spanproof.topics.stores.versions.observed import versions_of
+from spanproof.topics.stores.versions.observed import Versions, versions_of
 from spanproof.topics.stores.versions.sentences import Teller
 from spanproof.topics.stores.versions.serial import Explained, by_dependencies, serial
 from spanproof.topics.stores.versions.snapshots import by_snapshots
@@ -170,3 +180,100 @@ class _Judge:
         if kinds not in self._asked:
             self._asked[kinds] = by_snapshots(self._dependencies, kinds, self._budget)
         return self._asked[kinds]
+
+
+# -- What a history does not tell, and what would help: the reasons for "unknown".
+
+
+def untold_order(versions: Versions, kinds: int) -> str:
+    """Why sessions, or times, cannot be respected; "" if they can or need not be."""
+    history = versions.history
+    rows = np.flatnonzero(versions.counted)
+    if kinds & RT:
+        timed = history.begin.size or len(history) < 2
+        return "" if timed else "no transaction has a time; record begin and commit"
+    if not kinds & SO:
+        return ""
+    if rows.size > 1 and (history.session[rows] < 0).any():
+        row = int(rows[np.argmax(history.session[rows] < 0)])
+        return f"nobody knows whose session T{row} belongs to; record a session for each"
+    if history.begin.size:
+        rows = rows[history.outcome[rows] == Outcome.OK]
+        rows = rows[np.argsort(history.session[rows], kind="stable")]
+        before, after = rows[:-1], rows[1:]
+        meet = ended(history)[before] > history.begin[after]
+        meet &= history.session[before] == history.session[after]
+        if meet.any():
+            at = int(np.argmax(meet))
+            return (
+                f"T{after[at]} began before T{before[at]} of the same session had returned: "
+                "these are several sessions under one name"
+            )
+    return ""
+
+
+def untold_versions(versions: Versions) -> str:
+    """Why nobody can tell which write was read; "" if somebody can."""
+    tell = Teller(versions)
+    if fault := versions.faults.get("ambiguous"):
+        again = "which is also what it holds at first"
+        if fault.other != fault.accused:
+            again = f"and so had T{tell.owner(fault.other)}"
+        return f"{tell.who(fault.accused)}, {again}; write every value once to a key"
+    if fault := versions.faults.get("thin air"):
+        return f"{tell.thin_air(fault)} as far as recorded; record every transaction"
+    return ""
+
+
+# -- What a partial order of versions leaves open, asked of the judge that needs none. Decides which
+# of its levels is the same one. There sessions are part of every level, so they are left out where
+# this one does not have them. But first it is asked for the stronger levels: the more order is
+# known, the less has to be searched, and what holds there holds here.
+
+
+class Same(NamedTuple):
+    """A level among those of read/write transactions, with or without sessions."""
+
+    level: str
+    sessions: bool = True
+
+
+_SERIAL: Final = (Same("strict-serializable"), Same("serializable"))
+_SNAPSHOTS: Final = (Same("strong-snapshot-isolation"), Same("snapshot-isolation"))
+SAME: Final[dict[str, tuple[Same, ...]]] = {  # the last one is the level, others are stronger
+    "strict-serializable": _SERIAL[:1],
+    "strong-session-serializable": _SERIAL,
+    "serializable": (*_SERIAL, Same("serializable", sessions=False)),
+    "strong-snapshot-isolation": _SNAPSHOTS[:1],
+    "strong-session-snapshot-isolation": _SNAPSHOTS,
+    "snapshot-isolation": (*_SNAPSHOTS, Same("snapshot-isolation", sessions=False)),
+    "repeatable-read": (*_SERIAL, Same("serializable", sessions=False)),
+    "read-committed": (Same("pl-2", sessions=False),),
+    "read-uncommitted": (Same("pl-2", sessions=False),),
+}
+
+
+class Elsewhere:
+    """Asks each question once."""
+
+    def __init__(self, history: Transactions, budget: Budget) -> None:
+        self._history, self._budget = replace(history, object="transactions"), budget
+        self._found: dict[Same, Answer] = {}
+
+    def answer(self, level: str) -> Answer:
+        """The answer for the same level of the same history as plain reads and writes."""
+        *stronger, same = SAME[level]
+        for other in stronger:
+            if self._asked(other).verdict is Verdict.HOLDS:
+                return replace(self._asked(other), level=level)
+        return replace(self._asked(same), level=level)
+
+    def _asked(self, same: Same) -> Answer:
+        from spanproof.topics.stores.levels import decide
+
+        if same not in self._found:
+            history = self._history
+            if not same.sessions:
+                history = replace(history, session=np.full(len(history), -1, np.int32))
+            self._found[same] = decide(history, [same.level], self._budget)[same.level]
+        return self._found[same]

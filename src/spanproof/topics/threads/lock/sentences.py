@@ -106,10 +106,4 @@ def _finding(
     row = times.execution.row
     events = times.holds.asked[holds[:_ROWS_MOST]]
     rows = dict.fromkeys(int(row[e]) for e in events if row.size and row[e] >= 0)
-    return Finding(
-        code=code,
-        severity=CODES[code].severity,
-        message=message,
-        rows=tuple(rows),
-        evidence=evidence,
-    )
+    return Finding.of(CODES, code, message, tuple(rows), evidence)

@@ -38,12 +38,12 @@ class RaceFindings:
             f"{self._thread(row)} {SPELLED[Op(execution.op[row])]} it{self._at(row)}"
             for row in both
         ]
-        return Finding(
-            code=code,
-            severity=CODES[code].severity,
-            message=f"{location}: {told[0]}, and {told[1]}",
-            rows=tuple(int(execution.row[row]) for row in both) if execution.row.size else (),
-            evidence={
+        return Finding.of(
+            CODES,
+            code,
+            f"{location}: {told[0]}, and {told[1]}",
+            tuple(int(execution.row[row]) for row in both) if execution.row.size else (),
+            {
                 "event": event,
                 "earlier_event": earlier,
                 "location": location,
