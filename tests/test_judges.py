@@ -434,6 +434,7 @@ def test_what_was_covered_and_what_was_missing_is_said():
         "absent_link_targets": 1,
         "without_start": 0,
         "dropped": {},
+        "left_out": 0,
     }
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -27,7 +28,11 @@ SMALL = {"clients": 4, "operations": 200}
 def verdict(name: str, level: str, **options: object) -> Verdict:
     """What the only history says of one level."""
     (judged,) = workload(name, **{**SMALL, **options})
-    assert len(judged.history) == (options.get("operations") or SMALL["operations"])
+    # A read that was interrupted says nothing, and is left out.
+    lost = re.findall(r"(\d+) spans? left out: observations without", " ".join(judged.notes))
+    assert len(judged.history) + sum(map(int, lost)) == (
+        options.get("operations") or SMALL["operations"]
+    )
     return judged.answers[level].verdict
 
 

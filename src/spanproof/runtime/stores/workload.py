@@ -64,6 +64,8 @@ class Workload:
         ]
         nemesis = Thread(target=self._guarded, args=(self._nemesis,))
         try:
+            if self.faults:  # clients may be done before another thread has its turn
+                self.store.fault(self.faults[0], 0)
             for thread in threads:
                 thread.start()
             nemesis.start()
