@@ -99,7 +99,7 @@ def _options(group: Any) -> Iterator[tuple[str, str, str]]:
 def findings() -> str:
     """Every code in a table, then its page as `spanproof explain` prints it."""
     from spanproof.report.pages import page
-    from spanproof.report.registry import CODES
+    from spanproof.topics.registry import CODES
 
     rows = (
         (f"[`{name}`](#{name.replace('.', '')})", row.severity.label, row.title)
@@ -118,7 +118,7 @@ def findings() -> str:
 
 
 def checks() -> str:
-    from spanproof.report.registry import CHECKS, CODES
+    from spanproof.topics.registry import CHECKS, CODES
 
     text = "# Checks\n"
     for check in CHECKS.values():
@@ -574,7 +574,7 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
 
 
 def questions() -> str:
-    from spanproof.report.registry import CHECKS
+    from spanproof.topics.registry import CHECKS
 
     return table(("check", "asks"), ((code(name), row.question) for name, row in CHECKS.items()))
 

@@ -20,7 +20,7 @@ from tests.test_actor_pages import PROGRAM, program_of
 
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.report.pages import page
-from spanproof.report.registry import CODES
+from spanproof.topics.registry import CODES
 
 FOLDER = Path(__file__).parent / "data" / "concurrency" / "actors"
 LARGE = 100_000

@@ -18,7 +18,7 @@ from tests.test_channel_pages import PROGRAM
 
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.report.pages import page
-from spanproof.report.registry import CODES
+from spanproof.topics.registry import CODES
 
 FOLDER = Path(__file__).parent / "data" / "concurrency" / "channels"
 FILE = "shop.py"

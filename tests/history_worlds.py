@@ -16,7 +16,7 @@ from spanproof.history import (
     transactions_of,
 )
 from spanproof.report.pages import page
-from spanproof.report.registry import CODES
+from spanproof.topics.registry import CODES
 
 EXAMPLE: Final = re.compile(r"```text\n(.+?)```", re.DOTALL)
 _LINE: Final = re.compile(r"(\w+): (.+?) +(\d+)-(\d+)")

@@ -9,7 +9,7 @@ from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.findings import Verdict
 from spanproof.recording.inputs import Input
 from spanproof.report.model import CheckResult, NamedFinding, Report
-from spanproof.report.registry import CODES
+from spanproof.topics.registry import CODES
 
 T0 = 1_700_000_000_000_000_000
 CHECKOUT = "5b8efff798038103d269b633813fc60c"

@@ -15,7 +15,6 @@ from tests.channel_worlds import Own, Sdk
 
 from spanproof import order
 from spanproof.recording import Recording
-from spanproof.report.registry import CODES
 from spanproof.runtime.actors import (
     Actor,
     ActorDeadError,
@@ -30,6 +29,7 @@ from spanproof.runtime.actors import branch as branches
 from spanproof.runtime.actors.supervision import Supervision
 from spanproof.runtime.recorder import Recorder
 from spanproof.topics.messages.actor.judge import judge
+from spanproof.topics.registry import CODES
 from spanproof.vocabulary import concurrency as names
 
 

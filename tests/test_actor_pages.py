@@ -11,8 +11,8 @@ from tests.actor_worlds import Clock, Program, recorded
 from spanproof.order import build
 from spanproof.recording import Recording
 from spanproof.report.pages import page
-from spanproof.report.registry import CODES
 from spanproof.topics.messages.actor.judge import judge
+from spanproof.topics.registry import CODES
 
 PROGRAM = re.compile(r"^```python\n(.+?)^```$", re.MULTILINE | re.DOTALL)
 ALSO = {  # what comes with it

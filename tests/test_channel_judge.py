@@ -20,11 +20,11 @@ from tests.channel_worlds import Own, Sdk, recorded, settled
 
 from spanproof.order import build
 from spanproof.recording import Recording
-from spanproof.report.registry import CODES
 from spanproof.runtime.channels import Channel, ClosedError, Topic, in_order, request, select
 from spanproof.table import Table
 from spanproof.topics.messages.channel.judge import judge
 from spanproof.topics.messages.channel.waits import End, Waits
+from spanproof.topics.registry import CODES
 from spanproof.vocabulary import concurrency as vocabulary
 
 

@@ -10,8 +10,8 @@ from tests.channel_worlds import recorded
 from spanproof.order import build
 from spanproof.recording import Recording
 from spanproof.report.pages import page
-from spanproof.report.registry import CODES
 from spanproof.topics.messages.channel.judge import judge
+from spanproof.topics.registry import CODES
 
 PROGRAM = re.compile(r"^```python\n(.+?)^```$", re.MULTILINE | re.DOTALL)
 

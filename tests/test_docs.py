@@ -17,8 +17,8 @@ from tests.transcript import ROOT, Folder, Rewriting, check, renewed_page
 import spanproof
 from spanproof.cli import COMMANDS, systems
 from spanproof.recording.rules import RULES
-from spanproof.report.registry import CHECKS, CODES
 from spanproof.table.schema import SCHEMAS
+from spanproof.topics.registry import CHECKS, CODES
 
 PAGES = sorted(
     [

@@ -15,8 +15,8 @@ import pytest
 from tests.recorded import execution, instrumented
 
 from spanproof.findings.verdicts import Severity
-from spanproof.report.registry import CODES
 from spanproof.runtime import TracedCell
+from spanproof.topics.registry import CODES
 from spanproof.topics.threads.race import judge as race
 
 Act = Callable[[], object]

@@ -23,8 +23,8 @@ from spanproof.formats.readers import read_file
 from spanproof.order import build
 from spanproof.recording import Recording
 from spanproof.recording.rules import normalise
-from spanproof.report.registry import CHECKS, CODES
 from spanproof.table import Table
+from spanproof.topics.registry import CHECKS, CODES
 
 DATA = Path(__file__).parent / "data" / "otel"
 GRAPHS = DATA / "synthetic" / "graphs"

@@ -15,11 +15,11 @@ import pytest
 import spanproof
 from spanproof.errors import TraceError, UsageError
 from spanproof.report.pages import page
-from spanproof.report.registry import CODES
 from spanproof.topics.metrics import report as told
 from spanproof.topics.metrics.answer import metric_report
 from spanproof.topics.metrics.ranks import Estimate
 from spanproof.topics.metrics.svg import svg
+from spanproof.topics.registry import CODES
 
 ROOT = Path(__file__).parent.parent
 SHOP = ROOT / "examples/metrics/shop.jsonl"

@@ -18,8 +18,8 @@ import spanproof as package
 from spanproof import LimitError, Verdict, cli
 from spanproof.formats.how import How
 from spanproof.formats.readers import read_file
-from spanproof.report.registry import CHECKS
 from spanproof.table.identity import identify
+from spanproof.topics.registry import CHECKS
 from spanproof.topics.threads.race import search
 
 ROOT = Path(__file__).parent.parent

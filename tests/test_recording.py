@@ -17,9 +17,9 @@ from tests.transcript import ROOT
 import spanproof
 from spanproof import Mixed, Recording, UsageError
 from spanproof.findings import Judgement
-from spanproof.report.registry import CHECKS, Key
 from spanproof.report.run import verdict_of
 from spanproof.runtime import Recorder
+from spanproof.topics.registry import CHECKS, Key
 
 EXAMPLES, DATA = ROOT / "examples", ROOT / "tests/data"
 RACE = DATA / "concurrency/races/told/schedulable.std"

@@ -18,8 +18,8 @@ from spanproof.findings import Severity, Verdict
 from spanproof.report import json_report, junit, sarif
 from spanproof.report.model import SCHEMA
 from spanproof.report.pages import page
-from spanproof.report.registry import CODES
 from spanproof.report.schema import schema
+from spanproof.topics.registry import CODES
 
 
 def _strict(text: str) -> dict:

@@ -14,7 +14,7 @@ from tests.oracles import skew
 
 from spanproof.formats.std.reader import execution_of
 from spanproof.report.pages import page
-from spanproof.report.registry import CODES
+from spanproof.topics.registry import CODES
 from spanproof.topics.threads.deadlock import judge as deadlock
 from spanproof.topics.threads.race import judge as race
 

@@ -32,11 +32,11 @@ from spanproof.order.vouched import Vouched
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import vouched_for
 from spanproof.report.picture import waterfall
-from spanproof.report.registry import CHECKS
 from spanproof.table import Table
 from spanproof.topics.clocks import report
 from spanproof.topics.clocks import svg as skew_svg
 from spanproof.topics.clocks.axis import axis_of
+from spanproof.topics.registry import CHECKS
 
 DATA = Path(__file__).parent / "data" / "otel"
 MADE = DATA / "synthetic" / "skew"

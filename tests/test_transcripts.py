@@ -19,7 +19,7 @@ from tests.transcript import (
 )
 
 from spanproof.cli import COMMANDS
-from spanproof.report.registry import CODES
+from spanproof.topics.registry import CODES
 
 TRANSCRIPTS = sorted((ROOT / "tests/transcripts").glob("*.txt"))
 # Interpreted kernels read the larger examples in minutes.

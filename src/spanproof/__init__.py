@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from spanproof.recording.tables import read, read_mixed
     from spanproof.report.model import Report
     from spanproof.report.picture import draw
-    from spanproof.report.registry import CODES
     from spanproof.report.run import check
     from spanproof.runtime import CausalConsistencyTracker, LamportClock, VectorClock
     from spanproof.table import Table
@@ -35,6 +34,7 @@ if TYPE_CHECKING:
     from spanproof.topics.causality.order.answer import causal_order
     from spanproof.topics.clocks.answer import skew
     from spanproof.topics.metrics.answer import metric_report
+    from spanproof.topics.registry import CODES
     from spanproof.topics.speed.critical.answer import critical_path
     from spanproof.topics.speed.scaling.answer import scaling
     from spanproof.topics.stores.answer import consistency
@@ -45,7 +45,7 @@ __version__: Final = "0.1.0"
 
 _HOME: Final = {
     "Budget": "spanproof.topics.stores.decision",
-    "CODES": "spanproof.report.registry",
+    "CODES": "spanproof.topics.registry",
     "CausalConsistencyTracker": "spanproof.runtime",
     "EventOrder": "spanproof.order.event_order",
     "Finding": "spanproof.findings",

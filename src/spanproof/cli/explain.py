@@ -18,7 +18,7 @@ def parser() -> argparse.ArgumentParser:
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.report.pages import page
-    from spanproof.report.registry import CODES
+    from spanproof.topics.registry import CODES
 
     if args.code is None:
         for code, row in CODES.items():

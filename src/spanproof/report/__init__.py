@@ -1,1 +1,1 @@
-"""One run over all checks (`registry.py`), and its verdict as text, JSON, SARIF, JUnit, HTML."""
+"""One run over all checks, and its verdict as text, JSON, SARIF, JUnit, HTML."""

@@ -9,7 +9,7 @@ from spanproof.findings import Code, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.report.model import CheckResult, NamedFinding, Report
-from spanproof.report.registry import CODES
+from spanproof.topics.registry import CODES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

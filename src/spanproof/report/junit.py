@@ -16,7 +16,7 @@ from spanproof.findings import Verdict
 from spanproof.findings.printable import printable, words
 from spanproof.report.groups import Group, groups, met
 from spanproof.report.model import CheckResult, Report
-from spanproof.report.registry import CODES
+from spanproof.topics.registry import CODES
 
 _FINDINGS_MAX: Final = 100  # listed in one failure
 _MESSAGE_MAX: Final = 1000

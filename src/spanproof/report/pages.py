@@ -8,7 +8,7 @@ from importlib.resources import files
 from typing import Final
 
 from spanproof.errors import UsageError
-from spanproof.report.registry import CHECKS, CODES
+from spanproof.topics.registry import CHECKS, CODES
 
 _EXAMPLES: Final = "\n## Before and after\n"
 _NOTATION: Final = """

@@ -15,8 +15,8 @@ from spanproof.findings import Finding
 from spanproof.findings.durations import unread
 from spanproof.recording import Options, Recording, Source
 from spanproof.report.page import along
-from spanproof.report.registry import CHECKS, CODES
 from spanproof.report.run import judged, worst_first
+from spanproof.topics.registry import CHECKS, CODES
 from spanproof.topics.speed.critical import Until, critical_rows
 
 

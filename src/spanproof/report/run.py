@@ -13,7 +13,7 @@ from spanproof.recording import Options, Recording, Source
 from spanproof.recording.assumptions import NOTHING_KNOWN, Groups, Threads, vouched_for
 from spanproof.report.model import CheckResult, NamedFinding, Report
 from spanproof.report.page import drawings
-from spanproof.report.registry import CHECKS, CODES, chosen
+from spanproof.topics.registry import CHECKS, CODES, chosen
 from spanproof.topics.threads.pictures.selection import drawings_of
 
 

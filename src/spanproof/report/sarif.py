@@ -20,7 +20,7 @@ from spanproof.findings.printable import printable
 from spanproof.report.groups import groups
 from spanproof.report.model import NamedFinding, Report
 from spanproof.report.pages import page
-from spanproof.report.registry import CODES
+from spanproof.topics.registry import CODES
 
 RESULTS_MAX: Final = 25_000  # per run; GitHub refuses the file beyond
 _SPANS_MAX: Final = 100  # logical locations of one result
