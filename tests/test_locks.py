@@ -116,8 +116,12 @@ def test_an_interrupt_leaves_no_half_state(world: World) -> None:
     lock = world.make("Lock", "a")
     lock.acquire()
 
-    def interrupt(*_signal: object) -> None:
-        raise KeyboardInterrupt
+    handled = []
+
+    def interrupt(_signal: int, frame) -> None:
+        if not handled and frame.f_code.co_filename.endswith("mutex.py"):  # where it waits
+            handled.append(True)
+            raise KeyboardInterrupt
 
     before = signal.signal(signal.SIGUSR1, interrupt)
 
@@ -125,15 +129,16 @@ def test_an_interrupt_leaves_no_half_state(world: World) -> None:
         try:
             until(lambda: "request a" in world.told())
         finally:  # else a lock that says nothing would hang the test
-            os.kill(os.getpid(), signal.SIGUSR1)
+            # Again and again: one that comes just before the wait does not interrupt it.
+            until(lambda: os.kill(os.getpid(), signal.SIGUSR1) or handled)
 
     thread = world.thread("T", strike)
     try:
         with pytest.raises(KeyboardInterrupt):
             lock.acquire()
     finally:
+        thread.join()
         signal.signal(signal.SIGUSR1, before)
-    thread.join()
     lock.release()
     assert not lock.locked()
     assert spans(world.recorder, names.LOCK_ACQUIRE)[-1][names.LOCK_OUTCOME] == names.CANCELLED

@@ -38,7 +38,11 @@ def start(program: str, path: Path) -> subprocess.Popen[str]:
 
 def finished(process: subprocess.Popen[str], status: int = 0) -> str:
     """What it said on standard error."""
-    _out, told = process.communicate(timeout=100)
+    with process:
+        try:
+            _out, told = process.communicate(timeout=100)
+        finally:
+            process.kill()
     assert process.returncode == status, told
     return told
 
@@ -71,7 +75,8 @@ def test_sigterm_ends_the_process_as_ever_and_loses_nothing(tmp_path: Path) -> N
         with tracer.start_as_current_span("open"):
             tracer.start_span("done").end()
             print("ready", flush=True)
-            threading.Event().wait()
+            while True:  # CPython handles a signal that comes just before a wait only after it
+                threading.Event().wait(0.05)
     """
     process = start(program, tmp_path / "a.pb")
     assert process.stdout is not None
@@ -155,7 +160,8 @@ HANGS = """
     threading.Thread(target=work, args=("left", first, second), daemon=True).start()
     thread = threading.Thread(target=work, args=("right", second, first), daemon=True)
     thread.start()
-    thread.join()
+    while True:
+        thread.join(0.05)
 """
 
 

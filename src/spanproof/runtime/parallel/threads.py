@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from contextlib import suppress
 from contextvars import Context, copy_context
 from queue import Empty, SimpleQueue
 from time import monotonic
@@ -66,7 +67,7 @@ class Threads:
             self._asked.put(_Shift(worker, tickets, ended, ledger))
         try:
             for _ in range(workers):
-                ended.get(timeout=None if deadline is None else max(deadline - monotonic(), 0))
+                _await(ended, deadline)
         except Empty:
             return False
         finally:
@@ -79,6 +80,14 @@ class Threads:
             while (ticket := _next(shift.tickets)) is not None:
                 ticket.context.run(_do, ticket, shift)
             shift.ended.put(shift.worker)
+
+
+def _await(ended: SimpleQueue[int], deadline: float | None) -> int:
+    """The next worker that is done. Raises Empty at the deadline."""
+    while deadline is None:
+        with suppress(Empty):  # a Ctrl-C just before a wait is handled only when that ends
+            return ended.get(timeout=1.0)
+    return ended.get(timeout=max(deadline - monotonic(), 0))
 
 
 def _next(tickets: SimpleQueue[_Ticket]) -> _Ticket | None:
