@@ -473,6 +473,8 @@ def hand_on(n_threads, n_messages, capacity, tracer=None):
         ways[0].send(None)
     for receiver in receivers:
         receiver.join()
+    while ways[1].depth:  # the signals to stop may have overtaken what lies in the other channel
+        received[0].append(ways[1].receive())
     return received
 
 
