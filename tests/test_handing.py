@@ -90,6 +90,7 @@ def to_the_action_of_a_barrier(write: Act, read: Act) -> None:
     while not barrier.n_waiting:
         time.sleep(0.001)
     barrier.wait()
+    thread.join()  # after the read, which it therefore does not order
 
 
 def into_an_event_loop(write: Act, read: Act) -> None:

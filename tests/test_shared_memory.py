@@ -184,7 +184,9 @@ def test_an_access_is_an_event_of_the_current_span() -> None:
     cell = TracedCell(0, name="x", tracer=tracer)
     with tracer.start_as_current_span("work"):
         cell.value = 1
-    threading.Thread(target=lambda: cell.value).start()  # where no span is
+    thread = threading.Thread(target=lambda: cell.value)  # where no span is
+    thread.start()
+    thread.join()
     work, alone = exporter.get_finished_spans()
     (event,) = work.events
     assert event.name == alone.name == names.MEMORY_ACCESS
