@@ -107,15 +107,11 @@ def spanproof(arguments: list[str], **options: object) -> subprocess.CompletedPr
 
 @pytest.mark.parametrize("command", [["check"], ["show"], ["info"]])
 def test_a_closed_pipe_is_no_verdict(command):
-    process = subprocess.Popen(
-        [sys.executable, "-m", "spanproof", *command, SKEW],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-    )
-    process.stdout.close()
-    assert process.stderr.read() == b""
-    assert process.wait() == 141
-    process.stderr.close()
+    reading, writing = os.pipe()
+    os.close(reading)  # before the command starts, however quick it is
+    with os.fdopen(writing, "wb") as pipe:
+        done = spanproof([*command, SKEW], stdout=pipe, stderr=subprocess.PIPE)
+    assert (done.returncode, done.stderr) == (141, b"")
 
 
 @pytest.mark.compiled
