@@ -34,14 +34,10 @@ until redis-cli -p $((port + 1)) info replication | grep -q master_link_status:u
 url=redis://127.0.0.1:$port/0
 echo "== one server"
 "$spanproof" workload redis --url "$url" "$@"
-printf '\n== writes to it, reads from its replica, which is cut off now and then\n'
-while :; do
-  redis-cli -p $((port + 1)) replicaof 127.0.0.1 1 # where nobody listens
-  sleep 0.3
-  redis-cli -p $((port + 1)) replicaof 127.0.0.1 "$port"
-  sleep 0.3
-done >/dev/null 2>&1 &
-pids="$! $pids"
+printf '\n== writes to it, reads from its replica, which is cut off\n'
+# It catches up, and then follows no more: a short run could fall between cuts that come and go.
+printf 'publish spanproof cut\nwait 1 0\n' | redis-cli -p "$port" >/dev/null
+redis-cli -p $((port + 1)) replicaof no one >/dev/null
 status=0
 "$spanproof" workload redis --url "$url" --replica "redis://127.0.0.1:$((port + 1))/0" "$@" || status=$?
 [ "$status" = 1 ] || { echo "expected to see an old value" >&2; exit 1; }
