@@ -60,7 +60,7 @@ class Store:
             if len(self.spans) < self._spans_max:
                 return True
         self._waiting_pays = False
-        return False
+        return len(self.spans) < self._spans_max  # room may have been made since the last look
 
     def drop(self, n: int) -> None:
         """Count spans that there was no room for, or that could not be sent."""

@@ -7,12 +7,27 @@ from contextlib import suppress
 from pathlib import Path
 from shutil import rmtree
 from tempfile import mkdtemp
+from threading import Lock
 
 from spanproof.errors import UsageError
 from spanproof.runtime.stores.connection import Calls
 from spanproof.runtime.stores.sql import CREATE, DROP, Sql
 
 _WAIT_S = 1.0  # for another writer
+
+
+class _Driver(sqlite3.Connection):
+    """Is not interrupted while it closes, which is unsafe (sqlite.org/c3ref/interrupt.html)."""
+
+    _one_or_the_other = Lock()
+
+    def interrupt(self) -> None:
+        with self._one_or_the_other:
+            super().interrupt()
+
+    def close(self) -> None:
+        with self._one_or_the_other:
+            super().close()
 
 
 class Sqlite:
@@ -53,7 +68,11 @@ class Sqlite:
 
     def _driver(self) -> sqlite3.Connection:
         return sqlite3.connect(
-            self._path, timeout=_WAIT_S, isolation_level=None, check_same_thread=False
+            self._path,
+            timeout=_WAIT_S,
+            isolation_level=None,
+            check_same_thread=False,
+            factory=_Driver,
         )
 
     def fault(self, _name: str, number: int, /) -> None:
