@@ -11,7 +11,6 @@ import time
 from collections.abc import Callable
 
 PYTHON = sys.executable
-BARE = "import numpy, pyarrow, numba"
 # Byte code is kept between runs, as an installed package has it.
 ENVIRONMENT = {k: v for k, v in os.environ.items() if k != "PYTHONDONTWRITEBYTECODE"}
 

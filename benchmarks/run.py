@@ -2,7 +2,8 @@
 
     python benchmarks/run.py [--spans 200000] [--repeats 5] [--keep] [NAME …]
 
-Names: protobuf, json, memory, start, order, graphs, pairs, critical_path, deadlocks, races,
+Names: protobuf, json, memory, start, first_run, large, kernel_call,
+order, graphs, pairs, critical_path, deadlocks, races,
 actors, channels, locks, recording, encoding, fastotel, history_logs, history_appends, isolation,
 levels, linear_logs, linear_together, linear_register, linear_rules, linear_specification,
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
@@ -28,7 +29,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).parents[1]))
 sys.path.insert(0, str(Path(__file__).parent))
 
-from measuring import BARE, ENVIRONMENT, PYTHON, ROWS, Ratio, cpu, row, wall
+from measuring import ENVIRONMENT, PYTHON, ROWS, Ratio, cpu, row
 
 FIGURES = Path(__file__).with_name("figures.json")
 
@@ -72,7 +73,7 @@ def json(n_spans: int, repeats: int) -> None:
         f"OTLP/JSON lines, the same spans ({len(data) / 1e6:.0f} MB) → Arrow tables",
         f"{n_spans / r.piece / 1e6:.2f} M spans/s; baseline {n_spans / r.baseline / 1e6:.2f} M",
         f"{r.of(lambda a, b: b / a)} × orjson + loop",
-        "≥ 1.2",
+        "≥ 1.5",
     )
 
 
@@ -124,65 +125,6 @@ except OSError:
     return int(told.stdout) * (1 if platform.system() == "Darwin" else 1024)
 
 
-def start(_n_spans: int, repeats: int) -> None:
-    import corpus
-
-    spanproof = str(Path(PYTHON).with_name("spanproof"))
-    n = max(repeats, 9)
-    for name, data in (("protobuf", corpus.protobuf(1000)), ("OTLP/JSON", corpus.otlp_json(1000))):
-        with tempfile.NamedTemporaryFile(suffix=".traces") as file:
-            file.write(data)
-            file.flush()
-            command = [spanproof, "check", "--format", "json", file.name]
-            r = Ratio(lambda c=command: wall(c), lambda: wall([PYTHON, "-c", BARE]), n)
-            row(
-                f"`spanproof check`, 1,000 spans of {name}, whole process",
-                f"{r.piece:.2f} s; {_shares(file.name)}",
-                f"{r.of(lambda a, b: a / b)} × a process that imports numpy, pyarrow, numba",
-                "≤ 2",
-            )
-    r = Ratio(lambda: wall([spanproof, "--help"]), lambda: wall([PYTHON, "-c", "pass"]), n)
-    row(
-        "`spanproof --help`, whole process",
-        f"{r.piece * 1000:.0f} ms",
-        f"{r.of(lambda a, b: a / b)} × `python -c pass`",
-        "≤ 8",
-    )
-
-
-def _shares(path: str) -> str:
-    """How the time of a check divides: libraries, kernels from the cache, the rest."""
-    code = f"""
-import io, sys, time
-from importlib import import_module
-times = [time.perf_counter()]
-{BARE}
-times.append(time.perf_counter())
-for name in {{kernels!r}}:
-    import_module(name)
-times.append(time.perf_counter())
-from spanproof.cli import main
-sys.stdout = io.TextIOWrapper(io.BytesIO())
-main(["check", "--format", "json", {path!r}])
-times.append(time.perf_counter())
-sys.stdout = sys.__stdout__
-print(*(b - a for a, b in zip(times, times[1:])))
-print(*(name for name in sys.modules if name.startswith("spanproof.kernels.")))
-"""
-    kernels: list[str] = []
-    for _ in range(2):  # the first run tells which kernels are needed
-        told = subprocess.run(
-            [PYTHON, "-c", code.replace("{kernels!r}", repr(kernels))],
-            capture_output=True,
-            text=True,
-            check=True,
-            env=ENVIRONMENT,
-        ).stdout.splitlines()
-        kernels = told[1].split()
-    libraries, loading, rest = map(float, told[0].split())
-    return f"libraries {libraries:.2f}, kernels {loading:.2f}, the rest {rest:.2f} s"
-
-
 def _parts() -> dict[str, Callable[[int, int], None]]:
     import actors
     import aggregation
@@ -201,11 +143,12 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import recorder
     import rules
     import signals
+    import starting
     import turing
     import universal
     import versions
 
-    own = {"protobuf": protobuf, "json": json, "memory": memory, "start": start}
+    own = {"protobuf": protobuf, "json": json, "memory": memory} | starting.PARTS
     for module in (
         actors,
         aggregation,

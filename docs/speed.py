@@ -23,9 +23,8 @@ class Chapter(NamedTuple):
 CHAPTERS: Final = (
     Chapter(
         "Reading, and starting",
-        ("protobuf", "json", "signals", "memory", "start"),
-        "Numba loads SciPy with the first kernel where that is installed, as here; without it a "
-        "check takes 1.9 times\nthe process beside it.",
+        ("protobuf", "json", "signals", "memory", "start", "first_run", "large", "kernel_call"),
+        "Whole processes write their text to no terminal; on one, loading rich adds some 25 ms.",
     ),
     Chapter("The causal order", ("order", "graphs", "pairs", "critical_path")),
     Chapter(

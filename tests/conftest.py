@@ -2,25 +2,27 @@
 
 from __future__ import annotations
 
+import gc
 import signal
 from typing import Any
 
 import pytest
 from tests import steady
+from tests.kernel_calls import EveryKernel
 from tests.transcript import Rewriting
 
 _KEY = pytest.StashKey[Rewriting]()
-# Modules whose tests run programs, threads and tasks, with no kernels but those that others test
-# as well, so that one run of them is enough.
-LIVE = frozenset(
+# Modules that hold kernels and their callers against oracles, or feed them hostile input. CI runs
+# them again, interpreted and with bounds checks; `--every-kernel` says if one is missing here.
+OF_KERNELS = frozenset(
     f"test_{name}.py"
     for name in (
-        "actor_judge", "actor_pages", "actors", "channel_pages", "channels",
-        "channels_model", "channels_spans", "docs", "handing", "instrument", "locks",
-        "locks_asyncio", "meta", "parallel", "pi", "recorder", "recorder_process",
-        "recorder_sending", "self_reference", "shared_memory", "stores", "supervisor",
-        "thread_examples", "transcripts", "vector_clock",
-        "add_a_check", "imports", "recording", "released",
+        "aggregates", "critical_path", "deadlocks", "deciders", "diff", "distributions", "emit",
+        "event_order", "execution", "generated_histories", "history_formats", "identity",
+        "isolation", "kernels", "levels", "linearizable", "linearizable_rules", "malformed",
+        "order", "otlp_json", "otlp_protobuf", "programs", "races", "rules", "scaling", "signals",
+        "skew", "skew_drift", "stale_clocks", "std", "turing", "turing_pictures", "turing_traces",
+        "versions",
     )
 )  # fmt: skip
 
@@ -32,6 +34,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="write the answers into transcripts and pages; fails if that changed any",
     )
     parser.addoption("--random", action="store_true", help="property-based tests draw new examples")
+    parser.addoption("--every-kernel", action="store_true", help="fail unless each one is called")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -39,18 +42,27 @@ def pytest_configure(config: pytest.Config) -> None:
         # As in a shell's background job. Programs under test inherit it, and would never end.
         signal.signal(signal.SIGINT, signal.default_int_handler)
     config.addinivalue_line("markers", "compiled: too slow where kernels are interpreted")
-    config.addinivalue_line("markers", "live: runs programs, and no kernel that others do not")
+    config.addinivalue_line("markers", "kernels: tests kernels and their callers")
     patch = pytest.MonkeyPatch()
     config.add_cleanup(patch.undo)
     steady.examples(patch, random=config.getoption("--random"))
     patch.setattr("asyncio.events.new_event_loop", steady.PatientLoop)
+    patch.setenv("SPANPROOF_PROGRESS", "off")  # else a slow machine would say more than a fast one
+    if config.getoption("--every-kernel"):
+        if not steady.INTERPRETED:
+            raise pytest.UsageError("--every-kernel needs SPANPROOF_KERNELS=python")
+        config.pluginmanager.register(EveryKernel(patch))
     config.stash[_KEY] = Rewriting(asked=config.getoption("--rewrite"))
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
-        if item.path.name in LIVE:
-            item.add_marker("live")
+        if item.path.name in OF_KERNELS:
+            item.add_marker("kernels")
+
+
+def pytest_collection_finish() -> None:
+    gc.freeze()  # thousands of tests and their data stay, and need not be searched for garbage
 
 
 @pytest.fixture(scope="session")

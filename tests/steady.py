@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import selectors
 
 import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
+
+INTERPRETED = os.environ.get("SPANPROOF_KERNELS") == "python"  # tests draw fewer examples then
 
 
 def examples(patch: pytest.MonkeyPatch, *, random: bool) -> None:

@@ -14,7 +14,7 @@ from textwrap import indent
 from tests.transcript import ROOT
 
 STEP = re.compile(r"`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-LINKED = ("benchmarks", "examples", "tests/data", "src/spanproof/kernels")  # with their cache
+LINKED = ("benchmarks", "building", "examples", "tests/data", "src/spanproof/kernels")
 END_OF_CHECKS = "    )\n}\n"
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import re
 import statistics
 
 import numpy as np
@@ -14,7 +13,6 @@ from numpy.testing import assert_array_equal
 from tests.oracles import metrics as plain
 
 from spanproof.errors import UsageError
-from spanproof.kernels import metric_lanes
 from spanproof.topics.metrics import tree, vectors
 from spanproof.topics.metrics.aggregator import FUNCTIONS, one_by_one
 from spanproof.topics.metrics.api import SimdMetricAggregator, aggregate
@@ -175,39 +173,6 @@ def test_what_is_not_a_row_of_numbers_is_refused():
         aggregate([1.0, 2.0], [0, 2], n_series=2)
     with pytest.raises(UsageError, match="between 0 and 1"):
         aggregate([1.0], quantiles=[50])
-
-
-# -- the machine's code
-
-
-def test_sums_and_extremes_use_vector_instructions_of_the_width_that_is_told():
-    numba = pytest.importorskip("numba")
-    if numba.config.DISABLE_JIT:
-        pytest.skip("interpreted: there is no code")
-    if vectors.simd_width() is None:
-        pytest.skip("this machine's instructions are not known to us")
-    fold = metric_lanes.fold
-    (code,) = numba.njit(fold.signatures[0])(fold.py_func).inspect_asm().values()
-    assert vectors.width_of(code) == vectors.simd_width() > 1
-    for of_both in (r"v?minpd|fminn?m?\s|fcmgt", r"v?maxpd|fmaxn?m?\s|fcmgt"):
-        assert re.search(rf"^\s*(?:{of_both})", code, re.MULTILINE)
-
-
-@pytest.mark.parametrize(
-    ("code", "width"),
-    [
-        ("\tvaddpd\t%ymm1, %ymm2, %ymm3\n\taddsd\t%xmm0, %xmm1\n", 4),
-        ("\tvaddpd\t(%rax), %zmm2, %zmm3\n", 8),
-        ("\taddpd\t%xmm1, %xmm2\n", 2),
-        ("\tvaddsd\t%xmm1, %xmm2, %xmm3\n", 1),
-        ("\tfadd\tv0.2d, v1.2d, v2.2d\n", 2),
-        ("\tfadd.2d\tv0, v1, v2\n", 2),
-        ("\tfadd\td0, d1, d2\n", 1),
-        ("\tvfadd.vv v8, v8, v10\n", None),
-    ],
-)
-def test_the_width_is_read_from_the_code(code, width):
-    assert vectors.width_of(code) == width
 
 
 # -- told of as spans

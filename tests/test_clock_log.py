@@ -9,7 +9,6 @@ from __future__ import annotations
 import csv
 import gzip
 import json
-import os
 import re
 from collections import Counter
 from pathlib import Path
@@ -18,6 +17,7 @@ import numpy as np
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from tests.steady import INTERPRETED
 
 import spanproof
 from spanproof import cli
@@ -32,7 +32,7 @@ from spanproof.runtime import VectorClock
 from spanproof.table import Table
 
 FOLDER = Path(__file__).parent / "data" / "otel" / "shiviz"
-EXAMPLES = 5 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 40
+EXAMPLES = 5 if INTERPRETED else 40
 with (FOLDER / "formats.csv").open(encoding="utf-8") as rows:
     REGEXES = {row["file"]: row["regex"] for row in csv.DictReader(rows)}
 with (FOLDER / "golden.csv").open(encoding="utf-8") as rows:

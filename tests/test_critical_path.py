@@ -5,7 +5,6 @@ from __future__ import annotations
 import csv
 import itertools
 import json
-import os
 from collections import defaultdict
 from pathlib import Path
 from xml.etree import ElementTree as ET
@@ -18,6 +17,7 @@ from hypothesis import strategies as st
 from tests.notation import Sketch, table_of
 from tests.oracles import critical_path as oracle
 from tests.oracles.critical_path import Span
+from tests.steady import INTERPRETED
 
 from spanproof import read
 from spanproof.errors import LimitError, UsageError
@@ -39,7 +39,6 @@ from spanproof.topics.speed.critical.answer import critical_path
 DATA = Path(__file__).parent / "data"
 CRISP = DATA / "otel" / "crisp"
 MADE = DATA / "concurrency" / "critical-path"
-INTERPRETED = os.environ.get("NUMBA_DISABLE_JIT") == "1"
 EXAMPLES = 25 if INTERPRETED else 150
 MODERN_NS = 1_700_000_000_000_000_000
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
@@ -13,6 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.notation import Sketch, parse, table_of, trace_id
 from tests.oracles import comparison as oracle
+from tests.steady import INTERPRETED
 
 from spanproof.errors import UsageError
 from spanproof.order import build
@@ -23,7 +23,7 @@ from spanproof.topics.causality.diff.answer import diff
 from spanproof.topics.causality.diff.report import DiffReport
 
 GRAPHS = Path(__file__).parent / "data" / "otel" / "synthetic" / "graphs"
-EXAMPLES = 15 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 60
+EXAMPLES = 15 if INTERPRETED else 60
 NAMES = "abcdefghij"
 MODERN_NS = 1_700_000_000_000_000_000
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import json
-import os
 from itertools import product
 from pathlib import Path
 
@@ -18,6 +17,7 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from tests.notation import Sketch, parse, table_of
 from tests.oracles import event_order as oracle
+from tests.steady import INTERPRETED
 from tests.test_order import sketches
 
 import spanproof
@@ -30,7 +30,7 @@ from spanproof.order.relations import Relation
 from spanproof.runtime import CausalConsistencyTracker
 
 DATA = Path(__file__).parent / "data/otel"
-EXAMPLES = 10 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 100
+EXAMPLES = 10 if INTERPRETED else 100
 KINDS = ("within", "parent_start", "sync_end", "internal_end", "link_start", "link_end")
 USUAL_KINDS = ("within", "parent_start", "sync_end", "link_start", "link_end")
 BY_NAME = {relation.name.lower(): relation for relation in Relation}

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import os
-
 import numpy as np
 import pytest
 from benchmarks.histories import generate, make
 from benchmarks.history_faults import FAULTS
 from tests.oracles.linearizable import in_time, replays
+from tests.steady import INTERPRETED
 
 from spanproof.history import NEVER, Outcome, operation
 from spanproof.topics.stores.linearizable.rules import RULES
 from spanproof.vocabulary.consistency import OBJECTS
 
-INTERPRETED = os.environ.get("NUMBA_DISABLE_JIT") == "1"
 RULED = [kind for kind in RULES if kind != "kv"]
 KINDS = [*RULES, "deque", "semaphore"]
 N = 1500 if INTERPRETED else 3000

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import json
-import os
 import pickle
 from collections import Counter
 from pathlib import Path
@@ -14,6 +13,7 @@ import pytest
 from hypothesis import example, given, settings
 from tests.notation import Sketch, parse, span_id, table_of
 from tests.oracles import order as oracle
+from tests.steady import INTERPRETED
 from tests.test_order import sketches
 
 from spanproof.findings import Finding, Judgement, Severity
@@ -28,8 +28,7 @@ from spanproof.topics.registry import CHECKS, CODES
 
 DATA = Path(__file__).parent / "data" / "otel"
 GRAPHS = DATA / "synthetic" / "graphs"
-SLOW = os.environ.get("NUMBA_DISABLE_JIT") == "1"
-EXAMPLES = 10 if SLOW else 80
+EXAMPLES = 10 if INTERPRETED else 80
 SEVERITIES = {
     "causality.reversed_edge": Severity.WARNING,
     "causality.stale_clock": Severity.WARNING,
@@ -341,7 +340,7 @@ def test_a_large_cycle_names_some_and_holds_all():
 
 
 def test_thousands_of_cycles_are_counted_and_some_told():
-    n = 300 if SLOW else 5000
+    n = 300 if INTERPRETED else 5000
     trace = "; ".join(f"a{i}@x 1-2 <b{i}; b{i}@x 1-2 <a{i}" for i in range(n))
     judgement = judged(trace, 2)["causality"]
     assert judgement.counts == {"causality.cycle": n}
@@ -584,7 +583,7 @@ def test_one_real_trace_is_violated_on_one_clock():
 def test_real_traces_have_as_many_early_children_as_a_plain_reader_counts():
     """FACTS.csv, `child_starts_before_parent`, where no id is given twice."""
     with (DATA / "FACTS.csv").open(encoding="utf-8") as rows:
-        most = 60 if SLOW else 3000
+        most = 60 if INTERPRETED else 3000
         facts = [r for r in csv.DictReader(rows) if r["spans"] and int(r["spans"]) < most]
     compared = 0
     for row in facts:

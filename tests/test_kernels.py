@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import importlib
 import random
 import re
 import sys
@@ -24,6 +23,7 @@ from spanproof.kernels import (
     otlp_protobuf,
     reachability,
 )
+from spanproof.table.interning import Interner
 
 FOLDER = Path(kernels.__file__).parent
 FILES = sorted(p for p in FOLDER.glob("*.py") if not p.name.startswith("_"))
@@ -31,7 +31,7 @@ DTYPES = {
     "u1": "uint8", "u2": "uint16", "u4": "uint32", "u8": "uint64",
     "i1": "int8", "i4": "int32", "i8": "int64", "f8": "float64",
 }  # fmt: skip
-NUMBA = {"_jit.py": {"numba"}, "_lanes.py": {"numba", "llvmlite"}}
+NUMBA = dict.fromkeys(("_numba.py", "_numba_lanes.py"), frozenset({"numba", "llvmlite"}))
 GUARD = 64
 
 
@@ -89,19 +89,6 @@ def test_a_kernel_says_what_each_array_is(name):
         assert line, f"no line for {parameter}"
         assert re.search(DTYPES[array[2]] + r"\b", line[0]), line[0]
         assert re.search("written|both|scratch" if array[1] == "out" else "read", line[0])
-
-
-@pytest.mark.parametrize("name", KERNELS)
-def test_what_the_signature_says_is_what_is_compiled(name):
-    module, _dot, function = name.partition(".")
-    compiled = getattr(importlib.import_module(f"spanproof.kernels.{module}"), function)
-    if not hasattr(compiled, "signatures"):
-        pytest.skip("kernels are interpreted")
-    assert len(compiled.signatures) == 1
-    for argument, said in zip(compiled.nopython_signatures[0].args, KERNELS[name][1], strict=True):
-        if said.startswith("ro"):
-            assert not argument.mutable
-            assert argument.layout == "C"
 
 
 def test_a_kernel_calls_only_functions_of_its_own_file():
@@ -189,7 +176,7 @@ def test_interning_is_a_dict_whatever_the_sizes_of_its_tables(seed):
     room = chance.choice((1, 2, 5, 64))
     hashes, slots = guard.out(room, I4), guard.out(1 << (2 * room - 1).bit_length(), I4, -1)
     ends, blob = guard.out(room + 1, I8), guard.out(chance.choice((1, 8, 200)), U1)
-    state, codes = guard.out(3, I8), guard.out(40, I4, -5)
+    state, codes = guard.out(4, I8), guard.out(40, I4, -5)
     arrays = ro(list(data), U1), ro(at, I4), ro(size, I4)
     for _ in range(100):
         status = dictionary.intern(
@@ -207,6 +194,16 @@ def test_interning_is_a_dict_whatever_the_sizes_of_its_tables(seed):
     assert guard.whole()
     assert codes.tolist() == codes_wanted
     assert [bytes(blob[ends[i] : ends[i + 1]]) for i in range(state[0])] == list(wanted)
+
+
+def test_a_dictionary_beyond_the_cache_is_a_dict_too():
+    chance = random.Random(1)
+    words = [str(chance.randrange(10 ** chance.randrange(1, 11))).encode() for _ in range(12_000)]
+    size = np.array([len(word) for word in words], I4)
+    codes = Interner().codes(ro(list(b"".join(words)), U1), size.cumsum(dtype=I4) - size, size)
+    wanted: dict[bytes, int] = {}
+    assert codes.tolist() == [wanted.setdefault(word, len(wanted)) for word in words]
+    assert len(wanted) > dictionary._NEAR
 
 
 def python_fault(data: bytes) -> int:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import csv
-import os
 import random
 from pathlib import Path
 
 import pytest
 from tests.linear_worlds import INITIAL, KINDS, operations
 from tests.oracles.linearizable import in_time, linearizable, replays
+from tests.steady import INTERPRETED
 
 import spanproof
 from spanproof.errors import UsageError
@@ -25,7 +25,6 @@ from spanproof.topics.stores.linearizable.question import question
 from spanproof.topics.stores.linearizable.search import Search
 
 DATA = Path(__file__).parent / "data" / "consistency"
-INTERPRETED = os.environ.get("NUMBA_DISABLE_JIT") == "1"
 WORD = {"yes": Verdict.HOLDS, "no": Verdict.VIOLATED}
 
 

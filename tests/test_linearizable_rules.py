@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import csv
-import os
 import random
 from pathlib import Path
 
@@ -13,6 +12,7 @@ from benchmarks.histories import generate
 from tests.oracles import rules as naive
 from tests.oracles.linearizable import in_time, linearizable, replays
 from tests.rule_worlds import history as world
+from tests.steady import INTERPRETED
 
 from spanproof.formats.histories import read_histories
 from spanproof.history import Operation, history_of, operation
@@ -20,7 +20,6 @@ from spanproof.topics.stores.linearizable.rules import RULES
 from spanproof.vocabulary.consistency import OBJECTS
 
 DATA = Path(__file__).parent / "data" / "consistency"
-INTERPRETED = os.environ.get("NUMBA_DISABLE_JIT") == "1"
 KINDS = list(naive.RULES)
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -11,6 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from opentelemetry.proto.logs.v1.logs_pb2 import LogsData
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
+from tests.steady import INTERPRETED
 
 from spanproof.findings import Judgement
 from spanproof.formats.otlp.protobuf_reader import decode, decode_logs
@@ -19,7 +19,6 @@ from spanproof.recording import Recording
 from spanproof.table.mixed import Mixed
 from spanproof.topics.causality.logs.judge import judge
 
-SLOW = os.environ.get("NUMBA_DISABLE_JIT") == "1"
 T0 = 1_780_000_000_000_000_000
 MS = 10**6
 
@@ -94,7 +93,7 @@ spans_of = st.lists(
 )
 
 
-@settings(max_examples=5 if SLOW else 60)
+@settings(max_examples=5 if INTERPRETED else 60)
 @given(spans_of, st.data())
 def test_what_is_counted_is_the_definition(spans, data):
     batches = []

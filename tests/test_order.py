@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import os
 from pathlib import Path
 
 import networkx as nx
@@ -14,6 +13,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from tests.notation import Sketch, parse, table_of
 from tests.oracles import order as oracle
+from tests.steady import INTERPRETED
 
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire, block, key_value
@@ -27,7 +27,7 @@ from spanproof.order.tree import reading_order
 from spanproof.table import Table
 
 GRAPHS = Path(__file__).parent / "data" / "otel" / "synthetic" / "graphs"
-EXAMPLES = 15 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 120
+EXAMPLES = 15 if INTERPRETED else 120
 RELATIONS = {
     "causal": CAUSAL,
     "every": EVERY,

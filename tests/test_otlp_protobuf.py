@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import random
 import re
 from pathlib import Path
@@ -15,6 +14,7 @@ from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from tests import fuzz_otlp_protobuf as fuzz
 from tests.oracles.tables import table_of
+from tests.steady import INTERPRETED
 from tests.strategies import UNKNOWN, traces_data
 
 from spanproof.errors import LimitError, TraceError
@@ -28,9 +28,8 @@ from spanproof.table import Table, interning
 from spanproof.vocabulary.otlp import DIALECT_FIELD, Message, ValueType
 
 DATA = Path(__file__).parent / "data" / "otel"
-SLOW = os.environ.get("NUMBA_DISABLE_JIT") == "1"
-CASES = 150 if SLOW else 2000
-EXAMPLES = 10 if SLOW else 40
+CASES = 150 if INTERPRETED else 2000
+EXAMPLES = 10 if INTERPRETED else 40
 MESSAGES = fuzz.corpus(random.Random(11), 20)
 
 

@@ -135,9 +135,25 @@ def test_a_limit_bounds_the_list_and_never_the_counts():
     assert early == sorted(early, reverse=True)
 
 
-def test_every_kernel_is_warmed(capsys):
+def test_there_is_nothing_to_warm_up(capsys):
     assert cli.main(["warmup"]) == 0
-    told = capsys.readouterr().out
-    folder = ROOT / "src" / "spanproof" / "kernels"
-    names = {path.stem for path in folder.glob("*.py") if not path.stem.startswith("_")}
-    assert {line.split()[0] for line in told.splitlines()} == names
+    assert capsys.readouterr().out.startswith("nothing to do")
+
+
+@pytest.mark.parametrize("suffix", ["pb", "jsonl", ""])
+@pytest.mark.parametrize("name", ["skew.json", "messaging-kafka.json"])
+def test_a_check_loads_what_its_file_needs(name, suffix, tmp_path):
+    path = ROOT / "examples" / name
+    if suffix:
+        spanproof.convert(path, path := str(tmp_path / f"trace.{suffix}"))
+    (tmp_path / "pandas.py").write_text("raise SystemExit('Arrow has looked for pandas')")
+    code = (
+        "import sys, numpy, pyarrow\nbefore = set(sys.modules)\nfrom spanproof.cli import main\n"
+        f"main(['check', {str(path)!r}])\nprint(*set(sys.modules) - before)"
+    )
+    loaded = python(code, PYTHONPATH=str(tmp_path)).splitlines()[-1].split()
+    others = {"numba", "llvmlite", "rich", "jinja2", "yaml", "highspy", "opentelemetry"}
+    others |= {"pyarrow.compute", "numpy.ma", "tomllib", "tempfile", "asyncio"}
+    rooms = ("history", "execution", "runtime", "drawing.waterfall", "topics.threads")
+    assert not {*others, *(f"spanproof.{room}" for room in rooms)} & set(loaded)
+    assert sum(module.startswith("spanproof") for module in loaded) <= 150

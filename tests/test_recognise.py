@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-import os
 from pathlib import Path
 
 import numpy as np
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from tests.steady import INTERPRETED
 from tests.strategies import traces_data
 
 from spanproof.errors import TraceError
@@ -21,7 +21,7 @@ from spanproof.formats.readers import read_file
 from spanproof.formats.recognition import recognise
 
 DATA = Path(__file__).parent / "data" / "otel"
-EXAMPLES = 10 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 60
+EXAMPLES = 10 if INTERPRETED else 60
 
 
 def of(data: bytes) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 from random import Random
 from typing import Any
 from xml.etree import ElementTree as ET
@@ -14,6 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.oracles import parallelism as oracle
 from tests.span_worlds import Span, traced
+from tests.steady import INTERPRETED
 
 from spanproof import check
 from spanproof.errors import UsageError
@@ -31,7 +31,6 @@ from spanproof.topics.speed.scaling.runs import Run, Series, runs_of
 from spanproof.topics.speed.scaling.svg import svg
 from spanproof.topics.speed.scaling.text import text
 
-INTERPRETED = os.environ.get("NUMBA_DISABLE_JIT") == "1"
 EXAMPLES = 20 if INTERPRETED else 100
 MS = 10**6
 

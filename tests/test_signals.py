@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import gzip
 import json
-import os
 import random
 from io import BytesIO
 from pathlib import Path
@@ -20,6 +19,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import MetricsData
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from tests import fuzz_otlp_protobuf as fuzz
 from tests.oracles import signals as oracle
+from tests.steady import INTERPRETED
 from tests.strategies import parts
 
 import spanproof
@@ -42,8 +42,7 @@ from spanproof.vocabulary.otlp import Message, Type
 ROOT = Path(__file__).parent.parent
 COVERAGE = ROOT / "tests" / "data" / "otel" / "synthetic" / "coverage"
 DEMO = ROOT / "examples" / "otel-demo.jsonl.gz"
-SLOW = os.environ.get("NUMBA_DISABLE_JIT") == "1"
-EXAMPLES = 3 if SLOW else 40
+EXAMPLES = 3 if INTERPRETED else 40
 OFFICIAL = {"resourceSpans": TracesData, "resourceMetrics": MetricsData, "resourceLogs": LogsData}
 CLASSES = {"metrics": MetricsData, "logs": LogsData}
 IDS = {"traceId", "spanId", "parentSpanId"}
@@ -243,7 +242,7 @@ def test_requests_of_several_files_run_on(tmp_path):
 def test_broken_messages_are_read_as_the_official_parser_reads_them(signal):
     chance = random.Random(7)
     messages = fuzz.corpus(chance, 20, signal)
-    for case in range(5 if SLOW else 150):
+    for case in range(5 if INTERPRETED else 150):
         data = fuzz.mutated(chance, messages)
         stretch = fuzz.STRETCHES[case % len(fuzz.STRETCHES)]
         assert fuzz.disagreement(data, stretch, signal)[1] == "", data.hex()

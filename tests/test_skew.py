@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import itertools
-import os
 import random
 from dataclasses import replace
 from fractions import Fraction
@@ -19,6 +18,7 @@ from tests import skew_worlds as worlds
 from tests.notation import Sketch, table_of
 from tests.oracles import skew as oracle
 from tests.skew_worlds import MILLISECOND, MODERN_NS, SECOND, Clock, world
+from tests.steady import INTERPRETED
 
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings import Verdict
@@ -49,7 +49,6 @@ OTEL = Path(__file__).parent / "data" / "otel"
 SKEW = OTEL / "synthetic" / "skew"
 TRUTH = list(csv.DictReader((SKEW / "truth.csv").read_text("utf-8").splitlines()))
 OFFSETS = list(csv.DictReader((SKEW / "offsets.csv").read_text("utf-8").splitlines()))
-INTERPRETED = os.environ.get("NUMBA_DISABLE_JIT") == "1"
 EXAMPLES = 15 if INTERPRETED else 150
 FACE = {"resolution": False}
 

@@ -6,7 +6,6 @@ Whether offsets exist, and which, is tested in test_skew.py.
 from __future__ import annotations
 
 import json
-import os
 import random
 import re
 import xml.etree.ElementTree as ET
@@ -19,6 +18,7 @@ from hypothesis import strategies as st
 from tests.notation import Sketch, span_id, table_of
 from tests.oracles import skew as oracle
 from tests.skew_worlds import Clock, world
+from tests.steady import INTERPRETED
 from tests.test_skew import systems
 
 import spanproof
@@ -40,8 +40,7 @@ from spanproof.topics.registry import CHECKS
 
 DATA = Path(__file__).parent / "data" / "otel"
 MADE = DATA / "synthetic" / "skew"
-SLOW = os.environ.get("NUMBA_DISABLE_JIT") == "1"
-EXAMPLES = 10 if SLOW else 80
+EXAMPLES = 10 if INTERPRETED else 80
 ODD_NS = 90_001  # so that no times look as if they were whole microseconds
 HOSTILE = '</title><script>\x1b[31m\u202e"&\x00'
 
@@ -115,7 +114,7 @@ def test_constraints_in_the_evidence_can_be_redone_by_hand(spans):
         assert total == finding.evidence.get("weight_ns", total)
 
 
-@pytest.mark.parametrize("seed", range(3 if SLOW else 12))
+@pytest.mark.parametrize("seed", range(3 if INTERPRETED else 12))
 def test_every_pair_of_clocks_that_an_offset_explains_is_told(seed):
     """Hosts that stand apart by seconds and call each other: each pair that is mistimed, once."""
     chance = random.Random(seed)

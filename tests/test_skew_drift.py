@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import random
 from fractions import Fraction
 
@@ -12,12 +11,13 @@ from tests import skew_worlds as worlds
 from tests.notation import table_of
 from tests.oracles import skew as oracle
 from tests.skew_worlds import MILLISECOND, SECOND, Clock, World, world
+from tests.steady import INTERPRETED
 
 from spanproof.order.skew import Model, Skew, solve
 from spanproof.order.skew.affine import Affine
 from spanproof.order.skew.drift import fit
 
-SEEDS = 10 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 100
+SEEDS = 10 if INTERPRETED else 100
 
 
 def drifting(seed: int) -> tuple[World, Skew]:

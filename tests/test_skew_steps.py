@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import random
 
 import pytest
@@ -12,12 +11,12 @@ from tests import skew_worlds as worlds
 from tests.notation import table_of
 from tests.oracles import order as oracle
 from tests.skew_worlds import MILLISECOND, SECOND, stepped, world
+from tests.steady import INTERPRETED
 
 from spanproof.order.skew import Step, solve
 from spanproof.order.skew.steps import in_order
 from spanproof.table.identity import identify
 
-INTERPRETED = os.environ.get("NUMBA_DISABLE_JIT") == "1"
 SEEDS = 10 if INTERPRETED else 120
 
 

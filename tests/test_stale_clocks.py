@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 from itertools import permutations, product
 
 import networkx as nx
@@ -12,13 +11,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.notation import Sketch, parse, table_of
 from tests.oracles import event_order as oracle
+from tests.steady import INTERPRETED
 
 import spanproof
 from spanproof.order.event_order import build_events
 from spanproof.order.stale_clocks import How, Stale, stale_clocks
 from spanproof.table.identity import identify
 
-EXAMPLES = 10 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 150
+EXAMPLES = 10 if INTERPRETED else 150
 
 
 def found(spans: list[Sketch] | str) -> tuple[Stale, ...]:

@@ -54,8 +54,7 @@ def test_every_code_is_explained(code: str, tmp_path: Path) -> None:
 def test_every_command_and_every_exit_status_occurs() -> None:
     texts = "".join(path.read_text("utf-8") for path in TRANSCRIPTS)
     for command in COMMANDS:
-        if command != "warmup":  # prints times; tests/test_docs.py runs its help
-            assert f"$ spanproof {command}" in texts, command
+        assert f"$ spanproof {command}" in texts, command
     for status in (0, 1, 2, 3):
         assert f"[exit {status}]\n" in texts
 

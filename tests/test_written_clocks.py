@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import json
-import os
 
 from hypothesis import given, settings
 from tests.notation import table_of
+from tests.steady import INTERPRETED
 from tests.test_order import sketches
 
 from spanproof.order.event_order import build_events
 from spanproof.order.relations import Relation
 from spanproof.order.written_clocks import with_vector_clocks
 
-EXAMPLES = 10 if os.environ.get("NUMBA_DISABLE_JIT") == "1" else 80
+EXAMPLES = 10 if INTERPRETED else 80
 
 
 def test_a_call_counts_the_caller():

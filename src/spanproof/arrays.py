@@ -1,4 +1,4 @@
-"""The types of NumPy arrays, a name each."""
+"""The types of NumPy arrays, a name each; and their distinct values."""
 
 from typing import Any
 
@@ -14,3 +14,8 @@ Integers = npt.NDArray[np.integer]
 Floats = npt.NDArray[np.floating]
 Numbers = npt.NDArray[Any]
 Nanoseconds = Int64
+
+
+def distinct(values: Numbers, axis: int | None = None) -> Numbers:
+    """`np.unique`, which imports `numpy.ma` unless it is asked for more than the values."""
+    return np.unique(values, return_counts=True, axis=axis)[0]

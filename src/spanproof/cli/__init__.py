@@ -31,8 +31,8 @@ COMMANDS: Final = {  # name: what it does; its code is the module of that name h
     "workload": "let clients ask a store, and judge it from their traces",
     "explain": "explain a finding's code",
     "schema": "print the JSON Schema of the report",
-    "warmup": "compile every kernel now, so that later commands start fast",
 }
+_UNLISTED: Final = ("warmup",)  # released, and no longer needed
 
 _HELP: Final = """\
 usage: spanproof COMMAND …
@@ -47,6 +47,7 @@ try:
   spanproof check --format html -o report.html 'exports/*.jsonl.gz'
   spanproof show traces.json             the worst trace, drawn
   spanproof COMMAND --help               what a command takes
+  spanproof --version --verbose          what is installed, for a report of a bug
 
 exit status: 0 holds, 1 violated, 2 usage or unreadable input, 3 unknown
 """
@@ -60,7 +61,7 @@ def command() -> NoReturn:
     """
     _hold_closed_streams()
     try:
-        status = main()
+        status = _main_showing_life()
     except SystemExit as end:  # of a parser, or a signal
         status = end.code if isinstance(end.code, int) else int(bool(end.code))
     except OSError as error:  # of the help text
@@ -78,6 +79,16 @@ def command() -> NoReturn:
         except OSError:  # closed at the other end
             status = status or 2
     os._exit(status)
+
+
+def _main_showing_life() -> int:
+    name = "".join(sys.argv[1:2])
+    if name not in COMMANDS or name == "record":  # streams and threads are the program's then
+        return main()
+    from spanproof.cli.progress import shown
+
+    with shown(" ".join(sys.argv[1 : 3 if name == "run" else 2])):
+        return main()
 
 
 def _hold_closed_streams() -> None:
@@ -101,14 +112,18 @@ def main(argv: list[str] | None = None) -> int:
         rows = (f"  {name:<{max(map(len, COMMANDS))}} {what}" for name, what in COMMANDS.items())
         sys.stdout.write(_HELP.format(commands="\n".join(rows)))
         return 0
-    if command in ("-V", "--version"):
+    if command in ("-V", "--version") or arguments == ["--verbose", "--version"]:
         from spanproof import __version__
 
         sys.stdout.write(f"spanproof {__version__}\n")
+        if "--verbose" in arguments:
+            from spanproof.cli.version import details
+
+            sys.stdout.write(details())
         return 0
     if command == "help":
         command, rest = rest[0], ["--help"]
-    if command not in COMMANDS:
+    if command not in (*COMMANDS, *_UNLISTED):
         return _unknown(command)
     try:
         return _run(command, rest)
@@ -124,6 +139,7 @@ def _run(command: str, arguments: list[str]) -> int:
     from io import TextIOWrapper
 
     from spanproof.errors import SpanproofError
+    from spanproof.kernels import KernelsError
 
     # Libraries make some 10^5 objects while they load, all of which stay: looking through
     # them for garbage again and again would cost a tenth of a second.
@@ -132,10 +148,6 @@ def _run(command: str, arguments: list[str]) -> int:
         sys.stdout.reconfigure(errors="backslashreplace")  # whatever the pipe's encoding
     if threading.current_thread() is threading.main_thread():
         signal.signal(signal.SIGTERM, _terminated)
-    if sys.stderr.isatty():
-        from spanproof import kernels
-
-        kernels.compiling.append(_say_once)
     try:
         module = import_module(f"spanproof.cli.{command.replace('-', '_')}")
         options = module.parser().parse_args(arguments)
@@ -144,7 +156,7 @@ def _run(command: str, arguments: list[str]) -> int:
     except BrokenPipeError:  # the reader of a pipe has gone: nothing is left to say
         _forget(sys.stdout)
         return 141
-    except SpanproofError as error:
+    except (SpanproofError, KernelsError) as error:
         sys.stderr.write(f"spanproof: {error}\n")
         return 2
     except MemoryError:
@@ -166,13 +178,6 @@ def _forget(stream: TextIO) -> None:
 def _terminated(_signal: int, _frame: object) -> NoReturn:
     """An end from outside unwinds as an interrupt does: nothing half-written stays."""
     raise SystemExit(143)
-
-
-def _say_once() -> None:
-    from spanproof import kernels
-
-    kernels.compiling.clear()
-    sys.stderr.write("compiling kernels: this happens once and takes some seconds …\n")
 
 
 def _unknown(command: str) -> int:

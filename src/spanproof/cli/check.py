@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
@@ -112,10 +113,13 @@ def run(args: argparse.Namespace) -> int:
             **how,
         )
     if form == "text" and args.output == "-":
-        from spanproof.cli.terminal import console
+        from spanproof.cli.terminal import console, is_plain
         from spanproof.report import text
 
-        text.print_report(report, console(), every=args.all)
+        if is_plain():
+            sys.stdout.write(text.render(report, every=args.all))
+        else:
+            text.print_report(report, console(), every=args.all)
         return report.verdict.exit_status
     from spanproof.report.groups import headline
 

@@ -147,7 +147,7 @@ def run(args: argparse.Namespace) -> int:
 
     form = options.output_form(args, FORMATS, args.paths)
     levels = _names(args.levels)
-    with options.reading(args, *args.paths, search=True) as how:
+    with options.reading(args, *args.paths) as how:
         histories = consistency(
             args.paths,
             kind=args.object,

@@ -9,6 +9,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
+from spanproof.cli.progress import doing
+
 if TYPE_CHECKING:
     from spanproof.recording import Options
 
@@ -115,17 +117,16 @@ def add_trace(parser: argparse.ArgumentParser) -> None:
 
 
 @contextmanager
-def reading(args: argparse.Namespace, *paths: str, search: bool = False) -> Iterator[Options]:
+def reading(args: argparse.Namespace, *paths: str) -> Iterator[Options]:
     """What the options of `add_reading` or `add_limits` say; meanwhile progress is shown."""
-    from spanproof.cli.progress import progress
-
-    with progress(paths, search=search) as told:
-        yield {
-            "keep_going": args.keep_going,
-            "max_bytes": args.max_bytes,
-            "log_regex": getattr(args, "log_regex", None),
-            "told": told,
-        }
+    doing(f"reading {', '.join('standard input' if path == '-' else path for path in paths)}")
+    yield {
+        "keep_going": args.keep_going,
+        "max_bytes": args.max_bytes,
+        "log_regex": getattr(args, "log_regex", None),
+        "told": doing,
+    }
+    doing("writing the answer")
 
 
 def add_reading(parser: argparse.ArgumentParser) -> argparse._ArgumentGroup:

@@ -2,22 +2,30 @@
 
 from __future__ import annotations
 
+import os
 import sys
-from typing import NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
-from rich.console import Console
-
-
-class _Console(Console):
-    """Leaves a closed pipe to the one who knows the exit status."""
-
-    def on_broken_pipe(self) -> NoReturn:
-        raise BrokenPipeError
+if TYPE_CHECKING:
+    from rich.console import Console
 
 
 def console() -> Console:
     """Standard output as rich writes to it; plain where it is no terminal."""
+    from rich.console import Console
+
+    class _Console(Console):
+        """Leaves a closed pipe to the one who knows the exit status."""
+
+        def on_broken_pipe(self) -> NoReturn:
+            raise BrokenPipeError
+
     return _Console(file=sys.stdout)
+
+
+def is_plain() -> bool:
+    """Whether the console would surely write plain text, so that it need not be loaded."""
+    return not (sys.stdout.isatty() or {"FORCE_COLOR", "TTY_COMPATIBLE"} & os.environ.keys())
 
 
 def speaks_unicode() -> bool:

@@ -1,31 +1,19 @@
-"""`spanproof warmup`: every kernel compiled and cached, so that the next command starts fast."""
+"""`spanproof warmup`: kept for the scripts that call it. Kernels come compiled."""
 
 from __future__ import annotations
 
 import argparse
-import pkgutil
 import sys
-import time
-from importlib import import_module
 
 from spanproof.cli import options
 
+_NOTHING = "nothing to do: kernels are compiled when spanproof is built"
+
 
 def parser() -> argparse.ArgumentParser:
-    return options.parser(
-        "warmup",
-        "Compile every kernel now. They are cached beside the package, or, where that cannot\n"
-        "be written, in the user's cache; NUMBA_CACHE_DIR names another place.",
-    )
+    return options.parser("warmup", f"There is {_NOTHING}.")
 
 
 def run(_args: argparse.Namespace) -> int:
-    from spanproof import kernels
-
-    for module in pkgutil.iter_modules(kernels.__path__):
-        if module.name.startswith("_"):
-            continue
-        begun = time.perf_counter()
-        import_module(f"spanproof.kernels.{module.name}")
-        sys.stdout.write(f"{module.name:<16} {time.perf_counter() - begun:6.2f} s\n")
+    sys.stdout.write(f"{_NOTHING}\n")
     return 0

@@ -7,6 +7,7 @@ from typing import Final
 
 from spanproof.cli import options
 from spanproof.cli.consistency import FORMATS, add_telling, report
+from spanproof.cli.progress import doing
 
 STORES: Final = ("sqlite", "postgresql", "redis", "replicas")
 _EPILOG: Final = """\
@@ -71,27 +72,25 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.topics.stores.workload import workload
 
     form = options.output_form(args, FORMATS, args.traces or [])
-    with progress(["-"]) as told:
-        histories = workload(
-            args.store,
-            url=args.url,
-            replica=args.replica,
-            kind=args.object,
-            isolation=args.isolation,
-            level=args.level,
-            interleaved=args.interleaved,
-            clients=args.clients,
-            operations=args.operations,
-            keys=args.keys,
-            faults=[name for name in args.faults.split(",") if name],
-            seed=args.seed,
-            output=args.traces,
-            progress=told or (lambda _what: None),
-        )
+    histories = workload(
+        args.store,
+        url=args.url,
+        replica=args.replica,
+        kind=args.object,
+        isolation=args.isolation,
+        level=args.level,
+        interleaved=args.interleaved,
+        clients=args.clients,
+        operations=args.operations,
+        keys=args.keys,
+        faults=[name for name in args.faults.split(",") if name],
+        seed=args.seed,
+        output=args.traces,
+        progress=doing,
+    )
     if args.interleaved and form == "text" and not args.why:
         from spanproof.runtime.stores.interleavings import INTERLEAVINGS
         from spanproof.topics.stores.report import interleaved

@@ -14,8 +14,6 @@ from rich.cells import cell_len, set_cell_size
 from rich.console import Console
 from rich.text import Text
 
-from spanproof.findings import Severity, Verdict
-
 WIDTH_PIPED: Final = 100
 # In the order of first appearance; none is red, which means a violation.
 SERVICE_STYLES: Final = ("blue", "green", "magenta", "cyan", "yellow", "bright_blue", "white")
@@ -74,16 +72,6 @@ def service_styles(services: Iterable[str]) -> dict[str, str]:
     """A colour for each service, in the order of first appearance."""
     known = dict.fromkeys(services)
     return {s: SERVICE_STYLES[i % len(SERVICE_STYLES)] for i, s in enumerate(known)}
-
-
-VERDICT_STYLE: Final = {
-    Verdict.HOLDS: "bold green",
-    Verdict.VIOLATED: "bold red",
-    Verdict.UNKNOWN: "bold yellow",
-}
-
-
-SEVERITY_STYLE: Final = {Severity.ERROR: "red", Severity.WARNING: "yellow", Severity.NOTE: "cyan"}
 
 
 def short(text: str, n_cells: int) -> str:

@@ -17,10 +17,9 @@ from dataclasses import dataclass, field
 from typing import Final
 
 import numpy as np
-import pyarrow as pa
 
 from spanproof.formats.otlp.wire import block, fixed32, fixed64, key_value, number, text
-from spanproof.table import Table
+from spanproof.table import Table, views
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import DIALECT_FIELD, SpanKind, StatusCode
 
@@ -254,7 +253,7 @@ def _error(span: Span, value: Value, has_text: bool) -> bool:
 def in_microseconds(table: Table) -> Table:
     """With `Dialect.MICROSECONDS` on every span: the format counts so."""
     dialect = table.numbers("spans", "dialect") | np.uint16(Dialect.MICROSECONDS)
-    return table.with_columns("spans", {"dialect": pa.array(dialect, pa.uint16())})
+    return table.with_columns("spans", {"dialect": views.column(dialect.astype(np.uint16))})
 
 
 class Grouped:

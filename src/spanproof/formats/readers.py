@@ -10,12 +10,11 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from io import BytesIO
-from typing import Any, Final, Self
+from typing import TYPE_CHECKING, Any, Final, Self
 
 import numpy as np
 
 from spanproof.errors import TraceError
-from spanproof.execution import Execution
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.otlp import frames
 from spanproof.formats.otlp.protobuf_reader import collect
@@ -28,6 +27,9 @@ from spanproof.table.batches import Batches
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 from spanproof.table.mixed import Mixed
+
+if TYPE_CHECKING:
+    from spanproof.execution import Execution
 
 _TABLES: Final[dict[str, Any]] = {"traces": Table, "metrics": Metrics, "logs": Logs}
 

@@ -1,10 +1,9 @@
 """The compiled inner loops: arrays in, arrays out, one explicit signature each.
 
-Nothing here knows the rest of the package. Import a kernel inside the function that needs
-it: each module costs its compilation once and a few milliseconds from the cache after that.
+Nothing here knows the rest of the package. Building the package compiles every kernel into one
+library (`building/`); importing a module of kernels binds its functions to that library's.
 """
 
-from collections.abc import Callable
 
-# Called before anything is compiled, which takes seconds, once: a face may say so.
-compiling: list[Callable[[], None]] = []
+class KernelsError(ImportError):
+    """Kernels cannot run as they are installed, or as SPANPROOF_KERNELS asks."""

@@ -41,7 +41,9 @@ def clocks_before(thread, cause, forked, chosen, uses, slot, now, kept, clocks):
                     free = place
             c = int(cause[e])
         if at < chosen.size and chosen[at] == e:
-            clocks[at * t_all : (at + 1) * t_all] = mine
+            clock = clocks[at * t_all : (at + 1) * t_all]
+            for u in range(t_all):
+                clock[u] = mine[u]
             at += 1
         mine[t] = e
         if uses[e] > 0:
@@ -50,7 +52,8 @@ def clocks_before(thread, cause, forked, chosen, uses, slot, now, kept, clocks):
             slot[e] = free
             past = kept[free * t_all : (free + 1) * t_all]
             free = int(past[0])
-            past[:] = mine
+            for u in range(t_all):
+                past[u] = mine[u]
     return 1
 
 

@@ -9,7 +9,9 @@ from numpy import uint64
 
 from spanproof.kernels._jit import b1, i4, i8, inline, kernel, out, ro, u1
 
-STATE_COUNT, STATE_BYTES, STATE_ROW = 0, 1, 2
+STATE_COUNT, STATE_BYTES, STATE_ROW, STATE_TOUCHED = 0, 1, 2, 3
+_AHEAD = 64  # rows that are hashed before any is looked up
+_NEAR = 4096  # entries of a dictionary that stays in the processor's cache
 DONE, FULL = -1, -2
 
 
@@ -28,10 +30,12 @@ def word_at(data, k):
 @inline
 def same_bytes(a, at, b, where, size):
     k = 0
-    while k + 4 <= size:
+    while k + 4 < size:
         if word_at(a, at + k) != word_at(b, where + k):
             return False
         k += 4
+    if size >= 4:  # the last four, whatever is left of them
+        return word_at(a, at + size - 4) == word_at(b, where + size - 4)
     while k < size:
         if a[at + k] != b[where + k]:
             return False
@@ -45,18 +49,32 @@ def hash_of(data, at, size, seed):
     h = seed ^ size
     k = at
     end = at + size
-    while k + 4 <= end:
+    while k + 4 < end:
         h = ((h ^ word_at(data, k)) & 0xFFFFFFFF) * 0x2C1B3C6D
         h = (h ^ (h >> 29)) & 0xFFFFFFFF
         k += 4
     word = 0
-    while k < end:
-        word = word << 8 | int(data[k])
-        k += 1
+    if size >= 4:  # the last four, whatever is left of them
+        word |= word_at(data, end - 4)
+    else:
+        for k in range(at, end):
+            word = word << 8 | int(data[k])
     h = ((h ^ word) & 0xFFFFFFFF) * 0x297A2D39
     h = (h ^ (h >> 31)) & 0xFFFFFFFF
     h = h * 0x2C1B3C6D
     return (h ^ (h >> 29)) & 0x7FFFFFFF
+
+
+@inline
+def touch(wanted, slots, hashes, ends):
+    """Read what these hashes will need, all at once, so that the misses of the cache overlap."""
+    total = 0
+    for k in range(wanted.size):
+        total += int(slots[wanted[k] & (slots.size - 1)])
+    for k in range(wanted.size):
+        entry = max(int(slots[wanted[k] & (slots.size - 1)]), 0)
+        total += int(hashes[entry]) + int(ends[entry])
+    return total
 
 
 @inline
@@ -111,16 +129,23 @@ def intern(data, at, size, text, seed, slots, hashes, ends, blob, state, codes):
     hashes  int32[m]    written  hash of each entry
     ends    int64[m+1]  written  where each entry ends in `blob`, [0] = 0
     blob    uint8[t]    written  the entries' bytes, one behind the other
-    state   int64[3]    written  entries, bytes of blob, rows done
+    state   int64[4]    written  entries, bytes of blob, rows done; a sum that says nothing
     codes   int32[n]    written
     Returns −1 when all rows are done; −2 when a table is full (grow it, call again); else
     the offset in `data` of what is no UTF-8. O(bytes) expected.
     """
     mask = slots.size - 1
+    hashed = 0
     for i in range(state[STATE_ROW], at.size):
+        if i >= hashed:
+            hashed = min(i + _AHEAD, at.size)
+            for k in range(i, hashed):
+                codes[k] = hash_of(data, int(at[k]), int(size[k]), seed)
+            if state[STATE_COUNT] > _NEAR:
+                state[STATE_TOUCHED] = touch(codes[i:hashed], slots, hashes, ends)
         begin = int(at[i])
         length = int(size[i])
-        h = hash_of(data, begin, length, seed)
+        h = int(codes[i])
         slot = h & mask
         code = -1
         while slots[slot] >= 0:
@@ -142,7 +167,7 @@ def intern(data, at, size, text, seed, slots, hashes, ends, blob, state, codes):
                     state[STATE_ROW] = i
                     return fault
             for k in range(length):
-                blob[used + k] = data[begin + k]
+                blob[uint64(used + k)] = data[uint64(begin + k)]
             slots[slot] = code
             hashes[code] = h
             ends[code + 1] = used + length

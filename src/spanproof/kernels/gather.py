@@ -1,5 +1,7 @@
 """Slices of bytes put one behind the other. Oracle: NumPy fancy indexing in the tests."""
 
+from numpy import uint64  # of an index: no wrap-around is tested for
+
 from spanproof.kernels._jit import i4, i8, kernel, out, ro, u1
 
 
@@ -20,7 +22,7 @@ def gather_fixed(data, at, size, width, column, valid):
             base = i * width
             begin = int(at[i])
             for k in range(width):
-                column[base + k] = data[begin + k]
+                column[uint64(base + k)] = data[uint64(begin + k)]
             valid[i] = 1
         else:
             valid[i] = 0 if size[i] == 0 else 2
@@ -42,5 +44,5 @@ def gather(data, at, size, offsets, column):
         begin = int(at[i])
         base = offsets[i]
         for k in range(int(size[i])):
-            column[base + k] = data[begin + k]
+            column[uint64(base + k)] = data[uint64(begin + k)]
     return -1

@@ -23,23 +23,9 @@ def place_of(words, at, width, seed):
     return (h ^ (h >> 31)) & _MOST
 
 
-@kernel(i8(ro(i8), ro(u1), i8, i8, out(i4), out(i8), out(i8), out(i4), out(i4)))
-def number(words, valid, width, seed, slots, known, state, ahead, numbers):
-    """Give every id the number of its words, adding those not met before.
-
-    words    int64[n·width]  read     the ids
-    valid    uint8[n]        read     0: there is none
-    width    int64                    words an id
-    seed     int64                    31 bits
-    slots    int32[2^k]      written  hash table of numbers, −1 where empty
-    known    int64[m·width]  written  the ids by number
-    state    int64[3]        written  how many are known; rows done; a sum that says nothing
-    ahead    int32[64]       written  scratch: slots of the next ids
-    numbers  int32[n]        written  −1 where there is none, or nothing but zeros
-    Returns −1 when all rows are done, −2 when a table is full (grow it, call again). O(n).
-    What an id will need is looked at for many ids at once, before any is decided: the misses
-    then overlap, which halves the time.
-    """
+@inline
+def numbered(words, valid, width, seed, slots, known, state, ahead, numbers):
+    """What `number` does."""
     mask = slots.size - 1
     touched = 0
     for block in range(state[1], valid.size, ahead.size):
@@ -85,6 +71,28 @@ def number(words, valid, width, seed, slots, known, state, ahead, numbers):
     return DONE
 
 
+@kernel(i8(ro(i8), ro(u1), i8, i8, out(i4), out(i8), out(i8), out(i4), out(i4)))
+def number(words, valid, width, seed, slots, known, state, ahead, numbers):
+    """Give every id the number of its words, adding those not met before.
+
+    words    int64[n·width]  read     the ids
+    valid    uint8[n]        read     0: there is none
+    width    int64                    words an id
+    seed     int64                    31 bits
+    slots    int32[2^k]      written  hash table of numbers, −1 where empty
+    known    int64[m·width]  written  the ids by number
+    state    int64[3]        written  how many are known; rows done; a sum that says nothing
+    ahead    int32[64]       written  scratch: slots of the next ids
+    numbers  int32[n]        written  −1 where there is none, or nothing but zeros
+    Returns −1 when all rows are done, −2 when a table is full (grow it, call again). O(n).
+    What an id will need is looked at for many ids at once, before any is decided: the misses
+    then overlap, which halves the time.
+    """
+    if width == 2:  # trace ids; with a constant, the loops over words are unrolled
+        return numbered(words, valid, 2, seed, slots, known, state, ahead, numbers)
+    return numbered(words, valid, width, seed, slots, known, state, ahead, numbers)
+
+
 @kernel(i8(ro(i8), i8, i8, i8, out(i4)))
 def refill(known, count, width, seed, slots):
     """Fill a new, empty hash table with the first `count` ids.
@@ -116,7 +124,7 @@ def parents_within(bounds, rows, ids, valid, named, named_valid, seed, slots, pa
     named        int64[n]    read     the parents' ids
     named_valid  uint8[n]    read     0: there is none
     seed         int64                31 bits
-    slots        int32[2^k]  written  scratch, at least twice as many as a trace has spans
+    slots        int32[s]    written  scratch, at least four times as many as a trace has spans
     parent       int32[n]    both     written where the parent is there; else left as it is
     Returns −1, or −2 where two spans of a trace share an id: `parent` means nothing then.
     O(n): a trace's table is small, and so near.
@@ -125,7 +133,7 @@ def parents_within(bounds, rows, ids, valid, named, named_valid, seed, slots, pa
         low = int(bounds[t])
         high = int(bounds[t + 1])
         size = 2
-        while size < 2 * (high - low):
+        while size < 16 * (high - low) and 2 * size <= slots.size:  # sparse: probes seldom collide
             size *= 2
         mask = size - 1
         for k in range(size):

@@ -7,7 +7,6 @@ own process. Source: docs/explanation/skew.md.
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
@@ -17,6 +16,7 @@ from spanproof.arrays import Int32, Int64
 from spanproof.errors import UsageError
 from spanproof.order import recorded
 from spanproof.table.identity import Identity
+from spanproof.table.resources import same_resource
 from spanproof.vocabulary.attributes import CLOCK_DOMAIN, LOCAL_ADDRESS, PROCESS_PID, SERVICE_NAME
 
 _NAMELESS: Final = "no service name"
@@ -54,6 +54,8 @@ def domain_number(numbers: dict[str, int], name: str) -> int:
     """The number of the domain of that name. Raises UsageError, with names that are close."""
     if name in numbers:
         return numbers[name]
+    import difflib
+
     close = difflib.get_close_matches(name, numbers, n=3) or list(numbers)[:5]
     raise UsageError(
         f"no clock domain is called {name!r}",
@@ -78,19 +80,21 @@ def _named(identity: Identity) -> Domains:
         table.attribute("resources", key) for key in (SERVICE_NAME, LOCAL_ADDRESS, PROCESS_PID)
     )
     numbers: dict[_Name, int] = {}
-    codes = np.zeros(table.resources.num_rows, np.int32)
+    alike = same_resource(table)  # exporters repeat a resource with every batch
+    _known, firsts = np.unique(alike, return_index=True)
+    codes = np.zeros(firsts.size, np.int32)
     guessed = np.zeros(codes.size, np.bool_)
-    for row in range(codes.size):
+    for at, row in enumerate(firsts.tolist()):
         told = ((key, _told(values[row])) for key, values in columns if _told(values[row]))
         key, value = next(told, ("", ""))
         name = _Name(key, value)
         if not key:
-            guessed[row] = True
+            guessed[at] = True
             of_service = (_told(column[row]) for column in (services, addresses, processes))
             name = _Name(SERVICE_NAME, *of_service)
-        codes[row] = numbers.setdefault(name, len(numbers))
-    domain = codes[identity.resource]
-    rows = np.flatnonzero(guessed[identity.resource])
+        codes[at] = numbers.setdefault(name, len(numbers))
+    domain = codes[alike][identity.resource]
+    rows = np.flatnonzero(guessed[alike][identity.resource])
     for key in reversed(CLOCK_DOMAIN) if rows.size else ():  # the most telling one stays
         own, values = recorded.codes(table, key)
         told_by = np.array([bool(value) for value in values] + [False], np.bool_)[own]

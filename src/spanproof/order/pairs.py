@@ -84,8 +84,9 @@ def _in_forest(order: Order, parent: Int32, among: Mask) -> int:
     """Pairs of an ancestor and a descendant timed the wrong way, among whole trees."""
     from spanproof.kernels.forest import reversed_pairs as kernel
 
-    if not among.any():
-        return 0
+    child = np.flatnonzero(among & (parent >= 0))
+    if order.timed[among].all() and (order.start[child] >= order.start[parent[child]]).all():
+        return 0  # starts rise along every edge, and so along every path
     walk, _last, depth = forest(parent, among)
     start = order.start[among]
     starts, rank = np.unique(start, return_inverse=True)

@@ -11,6 +11,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.table import Table, views
+from spanproof.vocabulary.attributes import VECTOR_CLOCK
 
 _DIGITS = 18  # of a text that is read as a number: always an int64
 
@@ -22,6 +23,8 @@ def numbers(table: Table, key: str) -> tuple[Int64, Mask]:
     """
     found, there = np.zeros(len(table), np.int64), np.zeros(len(table), np.bool_)
     batch = _rows(table, key)
+    if not batch.num_rows:
+        return found, there
     owner = views.values(batch.column("parent_id"))
     ints = batch.column("int")
     value, valid = views.values(ints).copy(), views.valid(ints)
@@ -64,9 +67,17 @@ def texts(table: Table, key: str) -> tuple[Int32, list[str]]:
     """(int32[n]: number of the span's text, −1 where it has none; the texts)."""
     found = np.full(len(table), -1, np.int32)
     batch = _rows(table, key)
+    if not batch.num_rows:
+        return found, []
     code, distinct = _texts(batch)
     found[views.values(batch.column("parent_id"))] = code
     return found, distinct
+
+
+def has_clocks(table: Table) -> bool:
+    """Whether any span or event has the attribute. O(keys)."""
+    names = (table.codes(batch, "key")[1] for batch in ("span_attributes", "event_attributes"))
+    return any(views.code_of(texts, VECTOR_CLOCK) >= 0 for texts in names)
 
 
 def _rows(table: Table, key: str) -> pa.RecordBatch:
@@ -84,7 +95,7 @@ def _texts(batch: pa.RecordBatch) -> tuple[Int32, list[str]]:
     used, number = np.unique(code[code >= 0], return_inverse=True)
     dense = np.full(code.size, -1, np.int32)
     dense[code >= 0] = number.reshape(-1)
-    return dense, column.dictionary.take(pa.array(used)).to_pylist() if used.size else []
+    return dense, views.taken(column.dictionary, used).to_pylist()
 
 
 def _number(text: str) -> int | None:

@@ -80,16 +80,10 @@ class RecordedClocks:
         return first != second and all(second.get(n, 0) >= count for n, count in first.items())
 
 
-def has_clocks(table: Table) -> bool:
-    """Whether any span or event has the attribute. O(keys)."""
-    names = (table.codes(batch, "key")[1] for batch in ("span_attributes", "event_attributes"))
-    return any(views.code_of(texts, VECTOR_CLOCK) >= 0 for texts in names)
-
-
 def recorded_clocks(identity: Identity, points: Points) -> RecordedClocks | None:
     """The clocks of a table, or None where no span has one. O(clocks · nodes)."""
     table = identity.table
-    told = list(_told(table, points)) if has_clocks(table) else []
+    told = list(_told(table, points)) if recorded.has_clocks(table) else []
     if not told:
         return None
     nodes, named = recorded.texts(table, NODE)

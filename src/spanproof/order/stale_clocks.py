@@ -19,7 +19,8 @@ import numpy as np
 from spanproof.arrays import Int32
 from spanproof.errors import LimitError
 from spanproof.order.event_order import CERTAIN, build_events
-from spanproof.order.recorded_clocks import RecordedClocks, has_clocks, recorded_clocks
+from spanproof.order.recorded import has_clocks
+from spanproof.order.recorded_clocks import RecordedClocks, recorded_clocks
 from spanproof.order.relations import Relation
 from spanproof.table.identity import Identity
 

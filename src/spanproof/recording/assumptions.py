@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from spanproof.errors import UsageError, suggestion
-from spanproof.execution import Execution
 from spanproof.order.relations import Relation
 from spanproof.order.skew.answer import Model
 from spanproof.order.skew.system import TRUSTED
 from spanproof.order.vouched import Vouched
+
+if TYPE_CHECKING:
+    from spanproof.execution import Execution
 
 Groups = str | Iterable[str | Sequence[str]]
 """Clocks that are one: "web,db", or several such groups; a group may be a list of names."""

@@ -8,26 +8,28 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cached_property, partial
-from typing import Final, Literal, Unpack
+from typing import TYPE_CHECKING, Final, Literal, Unpack
 
 import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.errors import TraceError, UsageError
-from spanproof.execution import Execution
 from spanproof.formats.how import AS_USUAL, How, Options
-from spanproof.history.recorded import Mapping, Recorded, histories
 from spanproof.order import Order, build
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed
 from spanproof.recording.contents import Contents, Held, readings_of
-from spanproof.recording.history_mappings import read_mappings
 from spanproof.recording.inputs import Input
+from spanproof.recording.settings import settings
 from spanproof.table import Table
 from spanproof.table.identity import Identity
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
+
+if TYPE_CHECKING:
+    from spanproof.execution import Execution
+    from spanproof.history.recorded import Mapping, Recorded
 
 _NAMES: Final = (
     ("spans", "name"),
@@ -182,7 +184,11 @@ class Recording:
     @cached_property
     def mappings(self) -> list[Mapping]:
         """Internal: which spans are operations on stores, as far as the file of names says it."""
-        return [] if self.names is False else read_mappings(self.names)
+        if self.names is False or not (self.names or settings().told):
+            return []
+        from spanproof.recording.history_mappings import read_mappings
+
+        return read_mappings(self.names)
 
     @cached_property
     def histories(self) -> tuple[Recorded, ...]:
@@ -190,6 +196,7 @@ class Recording:
 
         Raises TraceError where spans name an object that nobody knows.
         """
+        from spanproof.history.recorded import histories
         from spanproof.history.recorded.accesses import accesses
 
         found = histories(self.identity, self.mappings, coarse_ns=self.resolution_ns)

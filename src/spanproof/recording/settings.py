@@ -7,7 +7,6 @@ history_mappings.py `[history.NAME]`.
 from __future__ import annotations
 
 import re
-import tomllib
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -50,6 +49,8 @@ def settings(path: str | None = None) -> Settings:
     """
     if path is None and not Path(FILE).is_file():
         return Settings(FILE, "", {})
+    import tomllib
+
     path = path or FILE
     try:
         with Path(path).open("rb") as file:

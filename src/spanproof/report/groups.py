@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from spanproof.findings import Code, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.report.model import CheckResult, NamedFinding, Report
-from spanproof.topics.registry import CODES
+from spanproof.topics.registry import about
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Group:
+class Group(NamedTuple):
     """One code with what the report holds of it; `n` is exact, `findings` may be fewer."""
 
     code: str
@@ -34,12 +32,10 @@ def groups(report: Report) -> list[Group]:
         told.setdefault(finding.code, []).append(finding)
     found = []
     for code, findings in told.items():
-        about = CODES.get(code) or Code(Severity.WARNING, code, "", "")
-        severity = max((f.severity for f in findings), default=about.severity)
+        row = about(code)
+        severity = max((f.severity for f in findings), default=row.severity)
         n = max(report.counts.get(code, 0), len(findings))
-        found.append(
-            Group(code=code, about=about, severity=severity, n=n, findings=tuple(findings))
-        )
+        found.append(Group(code=code, about=row, severity=severity, n=n, findings=tuple(findings)))
     return sorted(found, key=lambda g: (-g.severity, -g.n, g.code))
 
 

@@ -6,15 +6,13 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any, Literal, Unpack
 
-from spanproof.drawing.waterfall.bars import Drawer, SpanLines
+from spanproof.drawing.spans import SpanLines
 from spanproof.findings import FINDINGS_MAX, Finding, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural, unread
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.assumptions import NOTHING_KNOWN, Groups, Threads, vouched_for
 from spanproof.report.model import CheckResult, NamedFinding, Report
-from spanproof.report.page import drawings
-from spanproof.topics.registry import CHECKS, CODES, chosen
-from spanproof.topics.threads.pictures.selection import drawings_of
+from spanproof.topics.registry import CHECKS, about, chosen
 
 
 def check(
@@ -50,25 +48,38 @@ def check(
     inputs, order = recording.inputs, recording.order
     checks = checks or [name for name, row in CHECKS.items() if row.concerns(recording)]
     judgements = [_restricted(each, codes) for each in judged(recording, checks, limit)]
-    drawer = Drawer(order, CODES)
+    lines = SpanLines(order)
     findings = worst_first(judgements)
-    of_threads = any(CHECKS[finding.check].home.startswith("threads.") for finding in findings)
     results = tuple(_result(judgement, fail_on) for judgement in judgements)
     counts: dict[str, int] = {}
     for judgement in judgements:
         counts |= judgement.counts
-    return Report(
+    report = Report(
         verdict=Verdict.of([result.verdict for result in results]),
         inputs=inputs,
         normalisation=recording.repairs,
         checks=results,
         counts=counts,
         figures={k: v for judgement in judgements for k, v in judgement.figures.items()},
-        findings=tuple(_named(f, recording, drawer.lines) for f in findings),
-        drawings=drawings(drawer, findings) if draw else (),
-        threads=drawings_of(recording.executions, findings) if draw and of_threads else (),
+        findings=tuple(_named(f, recording, lines) for f in findings),
         n_traces=order.identity.n_traces,
         fail_on=fail_on,
+    )
+    return _drawn(report, recording, findings) if draw else report
+
+
+def _drawn(report: Report, recording: Recording, findings: list[Finding]) -> Report:
+    from spanproof.drawing.waterfall.bars import Drawer
+    from spanproof.report.page import drawings
+    from spanproof.topics.registry import CODES
+    from spanproof.topics.threads.pictures.selection import drawings_of
+
+    recording.how.progress("drawing")
+    of_threads = any(CHECKS[finding.check].home.startswith("threads.") for finding in findings)
+    return replace(
+        report,
+        drawings=drawings(Drawer(recording.order, CODES), findings),
+        threads=drawings_of(recording.executions, findings) if of_threads else (),
     )
 
 
@@ -104,13 +115,13 @@ def verdict_of(judgement: Judgement, fail_on: Severity = Severity.ERROR) -> Verd
 def _severity(judgement: Judgement, code: str) -> Severity:
     """The worst of the code's findings; where not all are listed, what the code says."""
     listed = [finding.severity for finding in judgement.findings if finding.code == code]
-    return max(listed) if len(listed) == judgement.counts[code] else CODES[code].severity
+    return max(listed) if len(listed) == judgement.counts[code] else about(code).severity
 
 
 def _result(judgement: Judgement, fail_on: Severity) -> CheckResult:
     verdict = verdict_of(judgement, fail_on)
     told = [
-        f"{plural(n, 'time')} {CODES[code].title}" for code, n in sorted(judgement.counts.items())
+        f"{plural(n, 'time')} {about(code).title}" for code, n in sorted(judgement.counts.items())
     ]
     match verdict:
         case Verdict.VIOLATED:

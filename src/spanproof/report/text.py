@@ -9,19 +9,18 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
-from rich.console import Console
-from rich.text import Text
-
-from spanproof.drawing.characters import SEVERITY_STYLE, VERDICT_STYLE, captured
 from spanproof.drawing.span_line import SpanLine
+from spanproof.drawing.styles import SEVERITY_STYLE, VERDICT_STYLE
 from spanproof.findings.durations import count, duration, plural
 from spanproof.findings.printable import label, printable, words
 from spanproof.report.groups import Group, groups, headline, judged_by, met
 from spanproof.report.model import CheckResult, NamedFinding, Report
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
+    from rich.console import Console
+
     from spanproof.recording.inputs import Input
 
 _SPANS_MAX: Final = 8  # named per finding; a cycle may have thousands
@@ -30,13 +29,24 @@ _MESSAGE_MAX: Final = 1000
 _FINDINGS_MAX: Final = 10
 
 
-class Line(NamedTuple):
-    indent: int
-    text: Text
+class Line:
+    """Parts of text, each bare or with its style. Only a terminal needs rich to show them."""
+
+    def __init__(self, indent: int, *parts: str | tuple[str, str]) -> None:
+        self.indent, self.parts = indent, parts
+
+    @property
+    def plain(self) -> str:
+        words = "".join(part if isinstance(part, str) else part[0] for part in self.parts)
+        return (" " * self.indent + words).rstrip()
 
 
 def render(report: Report, *, width: int = 100, colour: bool = False, every: bool = False) -> str:
     """The report as text; with `colour`, as a terminal of that width would show it."""
+    if not colour:
+        return "".join(f"{line.plain}\n" for line in _lines(report, every=every))
+    from spanproof.drawing.characters import captured
+
     return captured(
         lambda console: print_report(report, console, every=every), width=width, colour=colour
     )
@@ -47,50 +57,47 @@ def print_report(report: Report, console: Console, *, every: bool = False) -> No
 
     Of each code the first ten findings; `every`: all that the report holds.
     """
-    for line in _lines(report, None if every else _FINDINGS_MAX):
-        print_line(line, console)
+    from rich.text import Text
+
+    for line in _lines(report, every=every):
+        parts = [Text.assemble(*line.parts)]
+        if console.is_terminal and console.width - line.indent > 20:
+            parts = list(parts[0].wrap(console, console.width - line.indent)) or parts
+        for part in parts:
+            part.rstrip()
+            whole = Text.assemble(" " * line.indent, part) if part.plain else part
+            console.print(whole, soft_wrap=True, markup=False, highlight=False, emoji=False)
 
 
-def print_line(line: Line, console: Console) -> None:
-    """One line, wrapped behind its own indent on a terminal, unbroken elsewhere."""
-    parts = [line.text]
-    if console.is_terminal and console.width - line.indent > 20:
-        parts = list(line.text.wrap(console, console.width - line.indent)) or parts
-    for part in parts:
-        part.rstrip()
-        whole = Text.assemble(" " * line.indent, part) if part.plain else part
-        console.print(whole, soft_wrap=True, markup=False, highlight=False, emoji=False)
-
-
-def _lines(report: Report, most: int | None) -> Iterator[Line]:
+def _lines(report: Report, *, every: bool) -> Iterator[Line]:
     verdict = (report.verdict.value, VERDICT_STYLE[report.verdict])
-    yield Line(0, Text.assemble(verdict, f": {headline(report)}"))
-    yield _empty()
+    yield Line(0, verdict, f": {headline(report)}")
+    yield Line(0)
     for read in report.inputs:
         yield from _input(read)
     judged = judged_by(report)
     for group in groups(report):
-        yield _empty()
-        yield from _group(group, most, judged)
-    yield _empty()
+        yield Line(0)
+        yield from _group(group, None if every else _FINDINGS_MAX, judged)
+    yield Line(0)
     if report.normalisation:
-        yield Line(0, Text("normalised", "bold"))
+        yield Line(0, ("normalised", "bold"))
         for rule, n in report.normalisation.items():
-            yield Line(2, Text(f"{printable(label(rule))}: {plural(n, 'span')}"))
-    yield Line(0, Text("checks", "bold"))
+            yield Line(2, f"{printable(label(rule))}: {plural(n, 'span')}")
+    yield Line(0, ("checks", "bold"))
     covered: dict[str, Any] = {}
     for result in report.checks:
         yield from _check(result, covered)
         covered = met(result)
     if report.figures:
-        yield Line(0, Text("figures", "bold"))
+        yield Line(0, ("figures", "bold"))
         for name, value in report.figures.items():
-            yield Line(2, Text(f"{printable(name)}: {words(value, name)}"))
+            yield Line(2, f"{printable(name)}: {words(value, name)}")
     codes = [group.code for group in groups(report)]
     if codes:
-        yield _empty()
+        yield Line(0)
         command = f"spanproof explain {printable(codes[0])}"
-        yield Line(0, Text.assemble((command, "bold"), _hint(codes)))
+        yield Line(0, (command, "bold"), _hint(codes))
 
 
 def _hint(codes: list[str]) -> str:
@@ -100,14 +107,10 @@ def _hint(codes: list[str]) -> str:
     return f"{others} says what it means, how sure it is, and what to do"
 
 
-def _empty() -> Line:
-    return Line(0, Text())
-
-
 def _input(read: Input) -> Iterator[Line]:
     if not read.format:
         why = ": not read" if read.left_out else ": passed over, not a trace"
-        yield Line(0, Text.assemble((printable(read.path), "bold"), why))
+        yield Line(0, (printable(read.path), "bold"), why)
         yield from _left_out(read)
         return
     written = read.format + (f", {read.compression}" if read.compression else "")
@@ -118,24 +121,22 @@ def _input(read: Input) -> Iterator[Line]:
         sizes.append(plural(int(read.facts["services"]), "service"))
     sizes += [f"{count(n)} {printable(label(name))}" for name, n in read.signals.items()]
     path = (printable(read.path), "bold")
-    yield Line(0, Text.assemble(path, f": {written}; {', '.join(sizes)}"))
+    yield Line(0, path, f": {written}; {', '.join(sizes)}")
     for note, n in read.notes.items():
-        yield Line(2, Text(f"note: {printable(label(note))}" + (f", {n:,} times" if n > 1 else "")))
+        yield Line(2, f"note: {printable(label(note))}" + (f", {n:,} times" if n > 1 else ""))
     yield from _left_out(read)
 
 
 def _left_out(read: Input) -> Iterator[Line]:
     for sentence in read.left_out:
-        yield Line(2, Text.assemble(("left out: ", "yellow"), printable(sentence, _MESSAGE_MAX)))
+        yield Line(2, ("left out: ", "yellow"), printable(sentence, _MESSAGE_MAX))
 
 
 def inputs(read: Iterable[Input]) -> str:
     """What `spanproof info` says: each input with every fact, a line each."""
     lines = []
     for one in read:
-        lines += [
-            line.text.plain if not line.indent else f"  {line.text.plain}" for line in _input(one)
-        ]
+        lines += [line.plain for line in _input(one)]
         if not one.format:
             continue
         width = max(len(name) for name in one.facts)
@@ -148,33 +149,33 @@ def _group(group: Group, most: int | None, judged: dict[int, str]) -> Iterator[L
     severity = (group.severity.label, "bold " + style)
     code = (f" {printable(group.code)}", "bold")
     times = "once" if group.n == 1 else f"{group.n:,} times"
-    yield Line(0, Text.assemble(severity, code, f": {group.about.title}, {times}"))
+    yield Line(0, severity, code, f": {group.about.title}, {times}")
     if group.about.why:
-        yield Line(2, Text(group.about.why))
-        yield Line(2, Text.assemble(("what to do: ", "bold"), group.about.todo))
+        yield Line(2, group.about.why)
+        yield Line(2, ("what to do: ", "bold"), group.about.todo)
     listed = group.findings[:most]
     elsewhere = Counter(judged[id(told)] for told in listed if id(told) in judged)
     for told in listed:
         if id(told) not in judged:
             yield from _finding(told, style)
     for other, n in elsewhere.items():
-        yield Line(2, Text.assemble(("- ", style), f"{n:,} that {printable(other)} tells of"))
+        yield Line(2, ("- ", style), f"{n:,} that {printable(other)} tells of")
     if group.n > len(listed):
-        yield Line(2, Text(f"… {group.n - len(listed):,} more: --all shows them"))
+        yield Line(2, f"… {group.n - len(listed):,} more: --all shows them")
 
 
 def _finding(told: NamedFinding, style: str) -> Iterator[Line]:
-    yield Line(2, Text.assemble(("- ", style), printable(told.message, _MESSAGE_MAX)))
+    yield Line(2, ("- ", style), printable(told.message, _MESSAGE_MAX))
     place = _traces(told) if told.spans else ""
     source = told.evidence.get("input")
     if isinstance(source, str):
         place += f" in {printable(source)}"
     if place:
-        yield Line(4, Text(place.strip(), "dim"))
+        yield Line(4, (place.strip(), "dim"))
     for span in told.spans[:_SPANS_MAX]:
-        yield Line(4, _span(span))
+        yield _span(span)
     if len(told.spans) > _SPANS_MAX:
-        yield Line(4, Text(f"… and {plural(len(told.spans) - _SPANS_MAX, 'span')} more"))
+        yield Line(4, f"… and {plural(len(told.spans) - _SPANS_MAX, 'span')} more")
 
 
 def _traces(told: NamedFinding) -> str:
@@ -186,7 +187,7 @@ def _traces(told: NamedFinding) -> str:
     return f"{'trace' if len(ids) == 1 else 'traces'} {', '.join(shown)}"
 
 
-def _span(span: SpanLine) -> Text:
+def _span(span: SpanLine) -> Line:
     facts = [span.kind] if span.kind else []
     if span.start_ns is None:
         facts.append("no start")
@@ -195,12 +196,12 @@ def _span(span: SpanLine) -> Text:
     if span.duration_ns is not None:
         facts.append(duration(span.duration_ns))
     named = f"{printable(span.service) or '(no service)'} · {printable(span.name)}"
-    return Text.assemble(named, (f"  {printable(span.span_id)}  {', '.join(facts)}", "dim"))
+    return Line(4, named, (f"  {printable(span.span_id)}  {', '.join(facts)}", "dim"))
 
 
 def _check(result: CheckResult, told: dict[str, Any]) -> Iterator[Line]:
     verdict = (f"{result.verdict.value} ", VERDICT_STYLE[result.verdict])
     reason = f": {printable(result.reason, _MESSAGE_MAX)}" if result.reason else ""
-    yield Line(2, Text.assemble(verdict, (printable(result.check), "bold"), reason))
+    yield Line(2, verdict, (printable(result.check), "bold"), reason)
     if (covered := met(result)) and covered != told:  # else it stands above
-        yield Line(4, Text(f"covered: {words(covered)}", "dim"))
+        yield Line(4, (f"covered: {words(covered)}", "dim"))

@@ -17,6 +17,7 @@ from spanproof.table.schema import Signal
 from spanproof.vocabulary.otlp import Message
 
 _VALUES = ("str", "int", "double", "bool", "bytes", "ser")
+_EMPTY: dict[tuple[str, str], pa.RecordBatch] = {}
 
 
 class Batches:
@@ -63,8 +64,7 @@ class Batches:
 
     @classmethod
     def empty(cls) -> Self:
-        schemas = cls.signal.schemas.items()
-        return cls(**{name: pa.RecordBatch.from_pylist([], schema=s) for name, s in schemas})
+        return cls(**{name: no_rows(cls.signal, name) for name in cls.signal.schemas})
 
     # -- reading columns
 
@@ -90,9 +90,9 @@ class Batches:
         if code < 0:
             return values
         attributes = views.taken(getattr(self, name), np.flatnonzero(codes == code))
-        owners = attributes.column("parent_id").to_pylist()
+        owners = views.values(attributes.column("parent_id")).tolist()
         columns = [attributes.column(c) for c in _VALUES]
-        told = [column.to_pylist() for column in columns if column.null_count < len(column)]
+        told = [views.listed(column) for column in columns if column.null_count < len(column)]
         if len(told) == 1:  # all of one type, as most attributes are
             for owner, value in zip(owners, told[0], strict=True):
                 values[owner] = value
@@ -123,13 +123,13 @@ class Batches:
     def numbered(self, requests: Integers) -> Self:
         """The same rows, what was request i now with the number requests[i], which ascend."""
         request = requests[self.numbers("resources", "request")].astype(np.int32)
-        table = self.with_columns("resources", {"request": pa.array(request)})
+        table = self.with_columns("resources", {"request": views.column(request)})
         own = self.numbers("residue", "owner") == Message.TRACES
         if not own.any():
             return table
         row = self.numbers("residue", "row").copy()
         row[own] = requests[row[own]]
-        return table.with_columns("residue", {"row": pa.array(row)})
+        return table.with_columns("residue", {"row": views.column(row)})
 
     def with_columns(self, batch: str, columns: Mapping[str, pa.Array]) -> Self:
         """The same table with other columns in one batch."""
@@ -157,11 +157,11 @@ class Batches:
             for name, mask in kept.items()
         }
         for name, mask in kept.items():
-            batch = getattr(self, name).filter(pa.array(mask))
+            batch = views.computed("filter", getattr(self, name), views.column(mask))
             column, parent = parents.get(name, ("", ""))
             if parent in kept:
-                rows = renumber[parent][batch.column(column).to_numpy()]
-                batch = with_column(batch, column, pa.array(rows, pa.int32()))
+                rows = renumber[parent][views.values(batch.column(column))]
+                batch = with_column(batch, column, views.column(rows))
             batches[name] = batch
         if self.residue.num_rows:
             batches["residue"] = _kept_residue(self.residue, self.signal.owners, kept, renumber)
@@ -240,6 +240,15 @@ def offsets(parents: npt.NDArray[Any], n: int) -> Int64:
     return np.searchsorted(parents, np.arange(n + 1), side="left").astype(np.int64)
 
 
+def no_rows(signal: Signal, name: str) -> pa.RecordBatch:
+    """The empty batch of that name, made once: most of a small file's batches are."""
+    if (signal.name, name) not in _EMPTY:
+        schema = signal.schemas[name]
+        arrays = [pa.nulls(0, field.type) for field in schema]
+        _EMPTY[signal.name, name] = pa.RecordBatch.from_arrays(arrays, schema=schema)
+    return _EMPTY[signal.name, name]
+
+
 def _plain(batch: pa.RecordBatch) -> pa.RecordBatch:
     """Texts decoded, doubles as their bits: a NaN equals itself, and 0.0 is not -0.0."""
     arrays = [
@@ -262,7 +271,9 @@ def with_column(batch: pa.RecordBatch, column: str, array: pa.Array) -> pa.Recor
 def _shifted(batch: pa.RecordBatch, column: str, by: int) -> pa.RecordBatch:
     if by == 0 or not batch.num_rows:
         return batch
-    return with_column(batch, column, pa.array(batch.column(column).to_numpy() + np.int32(by)))
+    return with_column(
+        batch, column, views.column(views.values(batch.column(column)) + np.int32(by))
+    )
 
 
 def _moved_residue(
@@ -277,8 +288,8 @@ def _moved_residue(
     by = np.zeros(256, np.int32)
     for owner, table in owners.items():
         by[owner] = requests[part] if table is None else offsets[table][part]
-    rows = batch.column("row").to_numpy() + by[batch.column("owner").to_numpy()]
-    return with_column(batch, "row", pa.array(rows, pa.int32()))
+    rows = views.values(batch.column("row")) + by[views.values(batch.column("owner"))]
+    return with_column(batch, "row", views.column(rows))
 
 
 def _kept_residue(
@@ -287,14 +298,15 @@ def _kept_residue(
     kept: dict[str, Mask],
     renumber: dict[str, Int32],
 ) -> pa.RecordBatch:
-    owners, rows = residue.column("owner").to_numpy(), residue.column("row").to_numpy()
+    owners, rows = views.values(residue.column("owner")), views.values(residue.column("row"))
     mask, new = np.ones(rows.size, np.bool_), rows.copy()
     for owner, table in owned.items():
         if table in kept:
             own = owners == owner
             mask[own] = kept[table][rows[own]]
             new[own] = renumber[table][rows[own]]
-    return with_column(residue, "row", pa.array(new, pa.int32())).filter(pa.array(mask))
+    renumbered = with_column(residue, "row", views.column(new))
+    return views.computed("filter", renumbered, views.column(mask))
 
 
 def _one_batch(batches: list[pa.RecordBatch], schema: pa.Schema) -> pa.RecordBatch:

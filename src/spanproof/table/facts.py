@@ -52,7 +52,7 @@ def facts_of(identity: Identity) -> Facts:
     facts: Facts = {
         "spans": len(table),
         "traces": identity.n_traces,
-        "services": int(np.unique(identity.service).size),
+        "services": int(np.count_nonzero(np.bincount(identity.service + 1))),
         "roots": int((parent == NO_PARENT).sum()),
         "links": int(table.links.num_rows),
         "links_to_absent_span": int((identity.target == MISSING).sum()),

@@ -61,6 +61,12 @@ class Identity:
         """int32[m]: number of the bytes of the targets' span ids; −1 for none."""
         return self._numbers[2]
 
+    @property
+    def nameless(self) -> Mask:
+        """bool[n]: `span < 0`, mostly without numbering the ids."""
+        ids = _Ids(self.table, "spans", "span_id")
+        return self.span < 0 if ids.raw else ~ids.valid | (ids.words == 0)
+
     @cached_property
     def _numbers(self) -> list[Int32]:
         links = _Ids(self.table, "links", "span_id")
@@ -73,7 +79,7 @@ class Identity:
     @cached_property
     def n_traces(self) -> int:
         """Traces that have spans; spans without a trace id are in none."""
-        return int(np.unique(self.trace[self.trace >= 0]).size)
+        return int(np.count_nonzero(np.bincount(self.trace + 1)[1:]))
 
     @cached_property
     def resource(self) -> Int32:
@@ -139,7 +145,10 @@ class Identity:
     @cached_property
     def elsewhere(self) -> Mask:
         """bool[n]: the parent is missing here, but its id stands in another trace."""
-        return (self.parent == MISSING) & np.isin(self.named, self.span[self.span >= 0])
+        missing = self.parent == MISSING
+        if not missing.any():  # and no id needs a number
+            return missing
+        return missing & np.isin(self.named, self.span[self.span >= 0], kind="table")
 
     @cached_property
     def plain_parent(self) -> Int32:
@@ -171,7 +180,7 @@ class Identity:
         parent[named.valid & (named.words != 0)] = MISSING
         status = parents_within(
             bounds[:-1], rows, ids.words, ids.valid.view(np.uint8), named.words,
-            named.valid.view(np.uint8), SEED, np.empty(4 * most, np.int32), parent,
+            named.valid.view(np.uint8), SEED, np.empty(4 * most + 4096, np.int32), parent,
         )  # fmt: skip
         return parent if status == DONE else None
 

@@ -31,7 +31,7 @@ class Interner:
         self._hashes = np.zeros(64, np.int32)
         self._ends = np.zeros(65, np.int64)
         self._blob = np.zeros(1024, np.uint8)
-        self._state = np.zeros(3, np.int64)
+        self._state = np.zeros(4, np.int64)
 
     def codes(
         self,

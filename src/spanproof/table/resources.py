@@ -11,7 +11,7 @@ import numpy as np
 from spanproof.arrays import Int32
 from spanproof.table.batches import Batches, offsets
 from spanproof.table.interning import Interner
-from spanproof.table.views import values
+from spanproof.table.views import computed, values
 
 
 def same_resource(table: Batches) -> Int32:
@@ -47,7 +47,8 @@ def attribute_codes(table: Batches, name: str) -> Int32:
     columns[:, 3] |= values(batch.column("bool"))
     for k, column in ((4, "bytes"), (5, "ser")):
         if batch.column(column).null_count < n:
-            columns[:, k] = values(batch.column(column).dictionary_encode().indices, null=-1)
+            encoded = computed("dictionary_encode", batch.column(column))
+            columns[:, k] = values(encoded.indices, null=-1)
     width = np.int32(columns.shape[1] * 8)
     at = np.arange(n, dtype=np.int32) * width
     size = np.full(n, width, np.int32)

@@ -1,4 +1,8 @@
-"""NumPy views of Arrow arrays, without Arrow's compute functions: those take 30 ms to load."""
+"""Between Arrow's arrays and NumPy's, by the ways that load nothing.
+
+`pyarrow.compute` takes half as long to import as NumPy and Arrow together, and `pyarrow.array`
+imports `numpy.ma`, and pandas where that is installed. What every check runs uses these instead.
+"""
 
 from __future__ import annotations
 
@@ -8,17 +12,17 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
-from spanproof.arrays import Integers, Mask
+from spanproof.arrays import Integers, Mask, Numbers
 
 _FEW = 1000
 
 
 def valid(array: pa.Array) -> Mask:
     """bool[n]: where the array is not null."""
-    bitmap = array.buffers()[0]
-    if bitmap is None or not array.null_count:
+    packed = array.buffers()[0]
+    if packed is None or not array.null_count:
         return np.ones(len(array), np.bool_)
-    bits = np.unpackbits(np.frombuffer(bitmap, np.uint8), bitorder="little")
+    bits = np.unpackbits(np.frombuffer(packed, np.uint8), bitorder="little")
     return bits[array.offset : array.offset + len(array)].astype(np.bool_)
 
 
@@ -37,21 +41,52 @@ def values(array: pa.Array, null: float = 0) -> npt.NDArray[Any]:
     return np.where(valid(array), numbers, numbers.dtype.type(null))
 
 
-def taken(batch: pa.RecordBatch, rows: Integers) -> pa.RecordBatch:
+def column(numbers: Numbers, present: Mask | None = None) -> pa.Array:
+    """Numbers or booleans as an array, null where not `present`. Numbers are not copied."""
+    data = np.packbits(numbers, bitorder="little") if numbers.dtype == np.bool_ else numbers
+    buffers = [bitmap(present), pa.py_buffer(np.ascontiguousarray(data))]
+    return pa.Array.from_buffers(pa.from_numpy_dtype(numbers.dtype), numbers.size, buffers)
+
+
+def bitmap(present: Mask | None) -> pa.Buffer | None:
+    """The buffer that says which values of an array are not null."""
+    if present is None or present.all():
+        return None
+    return pa.py_buffer(np.packbits(present, bitorder="little"))
+
+
+def taken(whole: pa.RecordBatch | pa.Array, rows: Integers) -> Any:
     """The rows chosen, in their order."""
+    if not rows.size:
+        return whole.slice(0, 0)
     if rows.size > _FEW:
-        return batch.take(pa.array(rows))
-    parts = [batch.slice(row, 1) for row in rows.tolist()]
-    if not parts:
-        return batch.slice(0, 0)
+        return computed("take", whole, column(rows))
+    parts = [whole.slice(row, 1) for row in rows.tolist()]
+    if isinstance(whole, pa.Array):
+        return pa.concat_arrays(parts)
     return pa.Table.from_batches(parts).combine_chunks().to_batches()[0]
+
+
+def computed(function: str, *arguments: Any) -> Any:
+    """`pyarrow.compute.call_function`, without the three hundred wrappers made beside it."""
+    from pyarrow._compute import call_function
+
+    return call_function(function, arguments)
+
+
+def listed(array: pa.Array) -> list[Any]:
+    """`to_pylist`; a text of a dictionary becomes a string once, however often it stands."""
+    if not pa.types.is_dictionary(array.type) or len(array.dictionary) > len(array):
+        return array.to_pylist()
+    texts = [*array.dictionary.to_pylist(), None]
+    return [texts[code] for code in values(array.indices, null=-1).tolist()]
 
 
 def code_of(texts: pa.StringArray, text: str) -> int:
     """Where a text stands in a dictionary, or −1."""
     if len(texts) <= _FEW:
-        listed = texts.to_pylist()
-        return listed.index(text) if text in listed else -1
+        every = texts.to_pylist()
+        return every.index(text) if text in every else -1
     import pyarrow.compute as pc
 
     return int(pc.index(texts, text).as_py())

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from enum import Enum
+from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from spanproof.errors import UsageError, suggestion
-from spanproof.findings import Code, Judgement
+from spanproof.findings import Code, Judgement, Severity
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary import operations, parallel, pram, turing
 
@@ -33,6 +34,8 @@ def _of_traces(recording: Recording) -> bool:
 
 
 def _of_memory(recording: Recording) -> bool:
+    if not recording.event_files:
+        return recording.mentions(names.MEMORY_ACCESS)
     from spanproof.execution import Op
 
     accessed = ((events.op <= Op.WRITE).any() for _path, events in recording.event_files)
@@ -45,9 +48,11 @@ def _of_waits(recording: Recording) -> bool:
 
 
 def _of_stores(recording: Recording) -> bool:
+    own = (operations.FUNCTION, operations.TRANSACTION, operations.RESULT, names.MEMORY_VALUE)
+    if not recording.mappings:
+        return recording.mentions(*own)
     from spanproof.history.recorded import concerns
 
-    own = (operations.FUNCTION, operations.TRANSACTION, operations.RESULT, names.MEMORY_VALUE)
     return recording.mentions(*own) or concerns(recording.identity, recording.mappings)
 
 
@@ -81,6 +86,10 @@ class Check(NamedTuple):
     @property
     def package(self) -> str:
         return f"spanproof.topics.{self.home}"
+
+    @property
+    def codes(self) -> dict[str, Code]:
+        return import_module(f"{self.package}.codes").CODES
 
     def judge(self, recording: Recording, *, limit: int | None = None) -> Judgement:
         """Its answer, with how many parts of the input were not read. Imports the judge."""
@@ -267,11 +276,24 @@ CHECKS: Final = {
 
 # Codes keep the order in which they were released, since SARIF numbers its rules by it.
 _FIRST: Final = ("causality", "skew", "structure", "race", "deadlock", "lock", "log")
-CODES: Final[dict[str, Code]] = {
-    code: row
-    for name in (*_FIRST, *CHECKS)
-    for code, row in import_module(f"{CHECKS[name].package}.codes").CODES.items()
-}
+CODES: dict[str, Code]  # of all checks; made when it is first imported
+
+
+@cache
+def _codes() -> dict[str, Code]:
+    return {code: row for name in (*_FIRST, *CHECKS) for code, row in CHECKS[name].codes.items()}
+
+
+def __getattr__(name: str) -> dict[str, Code]:
+    if name != "CODES":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return _codes()
+
+
+def about(code: str) -> Code:
+    """What a code means, without loading the codes of other checks; a warning if it is unknown."""
+    check = CHECKS.get(code.partition(".")[0])
+    return (check.codes if check else {}).get(code) or Code(Severity.WARNING, code, "", "")
 
 
 def chosen(only: str | Iterable[str]) -> tuple[list[str], frozenset[str]]:
@@ -281,8 +303,8 @@ def chosen(only: str | Iterable[str]) -> tuple[list[str], frozenset[str]]:
     for name in filter(None, map(str.strip, names)):
         if name in CHECKS:
             checks.add(name)
-            codes |= {code for code in CODES if code.startswith(name + ".")}
-        elif name in CODES:
+            codes |= set(CHECKS[name].codes)
+        elif name in _codes():
             checks.add(name.partition(".")[0])
             codes.add(name)
         else:
@@ -290,8 +312,8 @@ def chosen(only: str | Iterable[str]) -> tuple[list[str], frozenset[str]]:
                 f"there is no check or finding code {name!r}",
                 suggestion(
                     name,
-                    [*CHECKS, *CODES],
-                    f"checks: {', '.join(CHECKS)}; codes: {', '.join(CODES)}",
+                    [*CHECKS, *_codes()],
+                    f"checks: {', '.join(CHECKS)}; codes: {', '.join(_codes())}",
                 ),
             )
     if only and not checks:

@@ -7,6 +7,7 @@ import re
 from typing import Final
 
 from spanproof.cli import options
+from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
@@ -51,15 +52,13 @@ def size(text: str) -> tuple[int, int]:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.recording.output import written
     from spanproof.topics.machines.deciders import report
     from spanproof.topics.machines.deciders.census import take
 
     form = options.output_form(args, FORMATS, [])
     n_states, n_symbols = args.size
-    with progress([], search=True) as told:
-        census = take(n_states, n_symbols, args.max_steps, told)
+    census = take(n_states, n_symbols, args.max_steps, doing)
     with written(args.output) as file:
         file.write((report.text if form == "text" else report.json)(census).encode())
     return 3 if census.undecided else 0

@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options
+from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
@@ -36,13 +37,11 @@ def parser() -> argparse.ArgumentParser:
 def run(args: argparse.Namespace) -> int:
     import json
 
-    from spanproof.cli.progress import progress
     from spanproof.drawing.tables import table
     from spanproof.runtime.meta.costs import costs
 
     form = options.output_form(args, FORMATS, [])
-    with progress([], search=True) as told:
-        found = costs(args.depth, max(args.repeats, 2), told)
+    found = costs(args.depth, max(args.repeats, 2), doing)
     if form == "json":
         options.write(args, "".join(json.dumps(cost._asdict()) + "\n" for cost in found))
         return 0

@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options
+from spanproof.cli.progress import doing
 from spanproof.cli.scaling import FORMATS, add_output, write
 
 EXECUTORS: Final = ("threads", "processes", "asyncio", "free-threads")
@@ -78,11 +79,10 @@ def parser() -> argparse.ArgumentParser:
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.cli.loading import aside
-    from spanproof.cli.progress import progress
     from spanproof.topics.speed.scaling.experiment import run_parallel
 
     form = options.output_form(args, FORMATS, [])
-    with aside(), progress([], search=True) as told:
+    with aside():
         report = run_parallel(
             args.workload,
             on=args.on,
@@ -93,7 +93,7 @@ def run(args: argparse.Namespace) -> int:
             timeout_s=args.timeout,
             output=args.traces,
             seed=args.seed,
-            progress=told,
+            progress=doing,
         )
     write(report, form, args)
     return report.exit_status

@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options
+from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json", "svg")
 MODELS: Final = ("erew", "crew", "crcw-common", "crcw-arbitrary", "crcw-priority")
@@ -73,7 +74,6 @@ def parser() -> argparse.ArgumentParser:
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.cli.loading import loaded, owned
-    from spanproof.cli.progress import progress
     from spanproof.errors import UsageError
     from spanproof.recording.conversion import write_traces
     from spanproof.topics.machines.pram import report
@@ -87,13 +87,13 @@ def run(args: argparse.Namespace) -> int:
     sizes = args.size.split(",")
     if not all(size.isdecimal() and int(size) for size in sizes):
         raise UsageError(f"{args.size!r} names no sizes", "numbers from 1 on, as in --size 4,16")
-    with owned(args.program), progress([], search=True) as told:
+    with owned(args.program):
         table, runs = played(
             program,
             [int(size) for size in sizes],
             model=Model(args.model) if args.model else None,
             seed=args.seed,
-            progress=told,
+            progress=doing,
         )
     if args.traces:
         write_traces(table, args.traces)

@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options
+from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json", "svg")
 _EPILOG: Final = """\
@@ -94,21 +95,19 @@ def _lengths(text: str) -> range:
 
 
 def _complexity(args: argparse.Namespace) -> int:
-    from spanproof.cli.progress import progress
     from spanproof.topics.machines.complexity import report
     from spanproof.topics.machines.complexity.answer import complexity
     from spanproof.topics.machines.turing.answer import machines
 
     form = options.output_form(args, FORMATS, _files(args))
     told_as = {"text": report.text, "json": report.json, "svg": report.svg}[form]
-    with progress([], search=True) as told:
-        found = [
-            complexity(
-                name, machine, args.inputs or range(1, 41), max_steps=args.max_steps, progress=told
-            )
-            for source in args.machines
-            for name, machine in machines(source)
-        ]
+    found = [
+        complexity(
+            name, machine, args.inputs or range(1, 41), max_steps=args.max_steps, progress=doing
+        )
+        for source in args.machines
+        for name, machine in machines(source)
+    ]
     options.write(args, ("" if form == "json" else "\n").join(map(told_as, found)))
     return 0
 
@@ -148,7 +147,6 @@ def run(args: argparse.Namespace) -> int:
         return _complexity(args)
     from itertools import chain, islice
 
-    from spanproof.cli.progress import progress
     from spanproof.recording.output import written
     from spanproof.topics.machines.turing import report
     from spanproof.topics.machines.turing.answer import answers, keep_traces, traced
@@ -159,8 +157,8 @@ def run(args: argparse.Namespace) -> int:
     pictures = [diagram(args.diagram)] if args.diagram else []
     pictures += [picture(args.picture)] if args.picture else []
     undecided, traces = False, []
-    with progress([], search=True) as told, written(args.output) as file:
-        found = answers(args.machines, tape=args.input, max_steps=args.max_steps, progress=told)
+    with written(args.output) as file:
+        found = answers(args.machines, tape=args.input, max_steps=args.max_steps, progress=doing)
         first = list(islice(found, 2))
         one = form == "text" and len(first) == 1
         for answer in chain(first, found):

@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options
+from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
@@ -55,7 +56,6 @@ def run(args: argparse.Namespace) -> int:
     from itertools import chain, islice
     from pathlib import Path
 
-    from spanproof.cli.progress import progress
     from spanproof.recording.output import written
     from spanproof.topics.machines.turing.answer import keep_traces
     from spanproof.topics.machines.turing.engine import Result
@@ -69,8 +69,8 @@ def run(args: argparse.Namespace) -> int:
         options.write(args, "".join(lines))
         return 0
     status, traces = 0, []
-    with progress([], search=True) as told, written(args.output) as file:
-        found = simulated(args.machines, tape=args.input, max_steps=args.max_steps, progress=told)
+    with written(args.output) as file:
+        found = simulated(args.machines, tape=args.input, max_steps=args.max_steps, progress=doing)
         first = list(islice(found, 2))
         one = form == "text" and len(first) == 1
         for answer in chain(first, found):

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from spanproof.drawing.spacetime.model import Message
 from spanproof.drawing.spacetime.places import Places
-from spanproof.drawing.waterfall.bars import SpanLines
+from spanproof.drawing.spans import SpanLines
 from spanproof.findings import Finding
 from spanproof.order.relations import Relation
 from spanproof.vocabulary.otlp import SpanKind

@@ -5,69 +5,22 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
-from spanproof.drawing.span_line import SpanLine
+from spanproof.drawing.spans import SpanLines
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.errors import UsageError
 from spanproof.findings import Code, Finding
 from spanproof.order import Order
-from spanproof.order.names import Names
 from spanproof.order.tree import reading_order
 from spanproof.table.identity import MISSING
-from spanproof.table.schema import TIME_MAX
-from spanproof.vocabulary.concurrency import STACK
-from spanproof.vocabulary.otlp import SpanKind, StatusCode
+from spanproof.vocabulary.otlp import StatusCode
 
 _REVERSED: Final = "causality.reversed_edge"
 _BETWEEN_STARTS: Final = {"parent_start": "parent", "link_start": "link"}  # kind: as arrows say
-
-
-class SpanLines:
-    """Spans as a reader wants to see them, by row."""
-
-    def __init__(self, order: Order) -> None:
-        self._order, self._names = order, Names(order.table)
-        self._end = order.table.numbers("spans", "end_time_unix_nano")
-        self._kind = order.table.numbers("spans", "kind")
-
-    def trace_id(self, row: int) -> str:
-        return self._names.id_of(row, "trace_id")
-
-    def stacks(self, rows: Sequence[int]) -> dict[str, list[str]]:
-        """By span id, who had called where the span stood, innermost first; as far as recorded."""
-        recorded = {row: self._stacks[row] for row in rows}
-        return {self._names.id_of(r): str(s).splitlines() for r, s in recorded.items() if s}
-
-    @cached_property
-    def _stacks(self) -> list[Any]:
-        return self._order.table.attribute("spans", STACK)
-
-    def extent(self, rows: Int32) -> tuple[int, int]:
-        """(when the first of the spans starts, how long it is to the last end or start), in ns."""
-        rows = rows[self._order.timed[rows]]
-        if not rows.size:
-            return 0, 0
-        start, end = self._order.start[rows], self._end[rows]
-        last = max(int(start.max()), int(end[end < TIME_MAX].max(initial=0)))
-        return int(start.min()), last - int(start.min())
-
-    def __call__(self, row: int) -> SpanLine:
-        start = int(self._order.start[row]) if self._order.timed[row] else None
-        end = int(self._end[row])
-        ended = start is not None and start <= end < TIME_MAX and end != 0
-        kind = int(self._kind[row])
-        return SpanLine(
-            span_id=self._names.id_of(row),
-            service=self._names.service(row),
-            name=self._order.table.spans.column("name")[row].as_py(),
-            kind=SpanKind(kind).name.lower() if 0 <= kind <= 5 else f"kind {kind}",
-            start_ns=start,
-            duration_ns=end - start if ended and start is not None else None,
-        )
 
 
 class TraceLine(NamedTuple):

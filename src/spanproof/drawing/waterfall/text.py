@@ -15,7 +15,6 @@ from rich.console import Console
 from rich.text import Text
 
 from spanproof.drawing.characters import (
-    SEVERITY_STYLE,
     WIDTH_PIPED,
     as_text,
     in_ascii,
@@ -23,6 +22,7 @@ from spanproof.drawing.characters import (
     width_of,
     write,
 )
+from spanproof.drawing.styles import SEVERITY_STYLE
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.findings import Code
 from spanproof.findings.durations import duration, moment, plural, unread

@@ -6,8 +6,8 @@ Refuses to know the wire format: it sees offsets, lengths and numbers. What fits
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import Any, Final
+from collections import defaultdict
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -15,15 +15,17 @@ import pyarrow as pa
 from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.formats.otlp import wire
 from spanproof.formats.otlp.layout import HAS, Layout
+from spanproof.table import views
+from spanproof.table.batches import no_rows
 from spanproof.table.interning import Interner
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.otlp import ValueType
 
 _SIGNED: Final = ("scale", "positive_offset", "negative_offset")  # zig-zag on the wire
+Taken = dict[tuple[str, str], Any]  # (batch, column): its array
 
 
-@dataclass(frozen=True, slots=True)
-class Stretch:
+class Stretch(NamedTuple):
     """What the kernel filled from one stretch of bytes."""
 
     plan: Layout
@@ -66,24 +68,34 @@ class Columns:
     def __init__(self, plan: Layout) -> None:
         self._signal = plan.signal
         self._parts: dict[tuple[str, str], list[pa.Array]] = {}
-        self._interners: dict[tuple[str, str], Interner] = {}
+        self._interners: dict[tuple[str, str], Interner] = defaultdict(Interner)
         self._rows = dict.fromkeys(plan.columns, 0)
 
-    def add(self, stretch: Stretch, message: int) -> None:
+    def without_texts(self, stretch: Stretch) -> Taken:
+        """The columns that depend on no other stretch. Changes nothing: any thread may ask."""
+        return self._columns(stretch, texts=False)
+
+    def _columns(self, stretch: Stretch, *, texts: bool) -> Taken:
+        return {
+            (name, field.name): self._column(stretch, name, field)
+            for name, schema in self._signal.schemas.items()
+            if stretch.rows[name]
+            for field in schema
+            if pa.types.is_dictionary(field.type) == texts
+        }
+
+    def add(self, stretch: Stretch, without_texts: Taken, message: int) -> None:
         """Take over a stretch whose first message is number `message` of all.
 
         Raises NotUtf8, and is unchanged then but for texts that no row points to.
         """
-        taken = {
-            (name, field.name): self._column(stretch, name, field)
-            for name, schema in self._signal.schemas.items()
-            for field in schema
-        }
+        taken = without_texts | self._columns(stretch, texts=True)
         parents = self._signal.parents
         by = {name: self._rows[parent] for name, (_column, parent) in parents.items()}
         for name, (column, _parent) in {**parents, "resources": ("request", "")}.items():
-            rows = stretch.column(name, column) + np.int32(by.get(name, message))
-            taken[name, column] = pa.array(rows, pa.int32())
+            if stretch.rows[name]:
+                rows = stretch.column(name, column) + np.int32(by.get(name, message))
+                taken[name, column] = views.column(rows)
         for column, array in self._residue(stretch, message).items():
             taken["residue", column] = array
         for key, array in taken.items():
@@ -95,20 +107,25 @@ class Columns:
         """Everything that was added, by the names of the signal's schemas."""
         batches = {}
         for name, schema in self._signal.schemas.items():
+            if (name, schema.names[0]) not in self._parts:
+                batches[name] = no_rows(self._signal, name)
+                continue
             arrays = [self._joined(name, field) for field in schema]
             batches[name] = pa.RecordBatch.from_arrays(arrays, schema=schema)
         return batches
 
     def _joined(self, name: str, field: pa.Field) -> pa.Array:
         is_text = pa.types.is_dictionary(field.type)
-        parts = self._parts.pop((name, field.name), [])
+        parts = self._parts.pop((name, field.name))
         storage = pa.int32() if is_text else field.type
-        array = parts[0] if len(parts) == 1 else pa.chunked_array(parts, storage).combine_chunks()
-        if isinstance(array, pa.ChunkedArray):  # what no chunk combines to, in some releases
-            array = pa.array([], storage)
+        if all(part.null_count == len(part) for part in parts):
+            array = _nulls(sum(map(len, parts)), storage)
+        else:
+            parts = [part if part.type == storage else _nulls(len(part), storage) for part in parts]
+            array = parts[0] if len(parts) == 1 else pa.concat_arrays(parts)
         if not is_text:
             return array
-        texts = self._interners.pop((name, field.name), Interner()).dictionary()
+        texts = self._interners.pop((name, field.name)).dictionary()
         return pa.DictionaryArray.from_arrays(array, texts, safe=False)
 
     def _column(self, stretch: Stretch, name: str, field: pa.Field) -> pa.Array | None:
@@ -120,16 +137,16 @@ class Columns:
         if field.name in ("int", "double"):
             member, bits = stretch.numbers(name, "value")
             of = ValueType.INT if field.name == "int" else ValueType.DOUBLE
-            return _numbers(bits, member == of, field)
+            return _numbers(bits, member == of.value, field)
         if pa.types.is_dictionary(kind):
-            return pa.array(
+            return views.column(
                 self._codes(stretch, name, field.name, stretch.slices(name, field.name))
             )
         if pa.types.is_fixed_size_binary(kind):
             return _ids(stretch, name, field.name, kind)
         if kind == pa.int64():
             times = stretch.wide_column(name, field.name)
-            return pa.array(np.where(times < 0, TIME_MAX, times), kind)
+            return views.column(np.where(times < 0, TIME_MAX, times))
         if kind.bit_width == 64:  # a count, or a double
             if field.nullable:
                 member, bits = stretch.numbers(name, field.name)
@@ -140,58 +157,63 @@ class Columns:
         if field.name in _SIGNED:
             cells = (cells.view(np.uint32) >> 1).view(np.int32) ^ -(cells & 1)
         if field.name in HAS:
-            return pa.array(cells.copy(), mask=stretch.column(name, HAS[field.name]) == 0)
-        return pa.array(cells.astype(kind.to_pandas_dtype()), kind)
+            return views.column(cells.copy(), stretch.column(name, HAS[field.name]) != 0)
+        return views.column(cells.astype(kind.to_pandas_dtype()))
 
     def _attribute_column(self, stretch: Stretch, name: str, field: pa.Field) -> pa.Array:
         types = stretch.column(name, "type")
         at, size = stretch.slices(name, "value")
         match field.name:
             case "key":
-                return pa.array(self._codes(stretch, name, "key", stretch.slices(name, "key")))
+                return views.column(self._codes(stretch, name, "key", stretch.slices(name, "key")))
             case "type":
-                return pa.array(types.astype(np.uint8))
+                return views.column(types.astype(np.uint8))
             case "str":
                 codes = np.zeros(types.size, np.int32)
-                rows = np.flatnonzero(types == ValueType.STR)
+                rows = np.flatnonzero(types == ValueType.STR.value)
                 codes[rows] = self._codes(stretch, name, "str", (at[rows], size[rows]))
-                return pa.array(codes, mask=types != ValueType.STR)
+                return views.column(codes, types == ValueType.STR.value)
             case "int":
-                return _numbers(stretch.wide_column(name, "bits"), types == ValueType.INT, field)
+                return _numbers(
+                    stretch.wide_column(name, "bits"), types == ValueType.INT.value, field
+                )
             case "double":
-                return _numbers(stretch.wide_column(name, "bits"), types == ValueType.DOUBLE, field)
+                return _numbers(
+                    stretch.wide_column(name, "bits"), types == ValueType.DOUBLE.value, field
+                )
             case "bool":
                 bits = stretch.wide_column(name, "bits") != 0
-                return pa.array(bits, mask=types != ValueType.BOOL)
+                return views.column(bits, types == ValueType.BOOL.value)
             case "bytes":
-                return _binaries(stretch.data, at, size, types == ValueType.BYTES)
+                return _binaries(stretch.data, at, size, types == ValueType.BYTES.value)
         at, size = stretch.slices(name, "ser")
         return _binaries(stretch.ser, at, size, size >= 0)
 
     def _codes(self, stretch: Stretch, name: str, column: str, slices: tuple[Any, Any]) -> Int32:
-        interner = self._interners.setdefault((name, column), Interner())
-        return interner.codes(stretch.data, *slices)
+        return self._interners[name, column].codes(stretch.data, *slices)
 
     def _residue(self, stretch: Stretch, message: int) -> dict[str, pa.Array]:
+        odd = _without_column(stretch)
+        if not odd and not stretch.rows["residue"]:
+            return {}
         owner = stretch.column("residue", "owner").astype(np.uint8)
         row = stretch.column("residue", "row")
         number = stretch.column("residue", "field")
         at, size = stretch.slices("residue", "wire")
         wires = _binaries(stretch.data, at, size, np.ones(at.size, np.bool_))
-        odd = _without_column(stretch)
         if odd:
             owners, rows, numbers, more = zip(*odd, strict=True)
             owner = np.concatenate([owner, np.array(owners, np.uint8)])
             row = np.concatenate([row, np.array(rows, np.int32)])
             number = np.concatenate([number, np.array(numbers, np.int32)])
-            wires = pa.concat_arrays([wires, pa.array(more, pa.binary())])
+            wires = pa.array([*wires.to_pylist(), *more], pa.binary())
         by = np.zeros(256, np.int32)
         for kind, table in self._signal.owners.items():
             by[kind] = message if table is None else self._rows[table]
         return {
-            "owner": pa.array(owner),
-            "row": pa.array(row + by[owner], pa.int32()),
-            "field": pa.array(number.copy(), pa.int32()),
+            "owner": views.column(owner),
+            "row": views.column(row + by[owner]),
+            "field": views.column(number.copy()),
             "wire": wires,
         }
 
@@ -203,19 +225,22 @@ def _ids(stretch: Stretch, name: str, column: str, kind: pa.DataType) -> pa.Arra
     ids = np.zeros(at.size * kind.byte_width, np.uint8)
     valid = np.zeros(at.size, np.uint8)
     gather_fixed(stretch.data, at, size, kind.byte_width, ids, valid)
-    return pa.Array.from_buffers(kind, at.size, [_bitmap(valid == 1), pa.py_buffer(ids)])
+    return pa.Array.from_buffers(kind, at.size, [views.bitmap(valid == 1), pa.py_buffer(ids)])
 
 
-def _bitmap(valid: Mask) -> pa.Buffer | None:
-    if valid.all():
-        return None
-    return pa.py_buffer(np.packbits(valid, bitorder="little"))
+def _nulls(n: int, kind: pa.DataType) -> pa.Array:
+    """Most columns of values hold none. Zeros that nobody writes to take no memory."""
+    width = 4 if kind == pa.binary() else max(kind.bit_width // 8, 1)
+    zeros = pa.py_buffer(np.zeros(width * (n + 1), np.uint8))
+    return pa.Array.from_buffers(kind, n, [zeros] * kind.num_buffers, null_count=n)
 
 
 def _numbers(bits: Int64, valid: Mask, field: pa.Field) -> pa.Array:
     if not valid.any():
-        return pa.nulls(bits.size, field.type)
-    return pa.Array.from_buffers(field.type, bits.size, [_bitmap(valid), pa.py_buffer(bits.copy())])
+        return pa.nulls(bits.size)
+    return pa.Array.from_buffers(
+        field.type, bits.size, [views.bitmap(valid), pa.py_buffer(bits.copy())]
+    )
 
 
 def _binaries(
@@ -227,13 +252,15 @@ def _binaries(
     """A nullable binary column of slices, null where `valid` is False."""
     from spanproof.kernels.gather import gather
 
+    if not valid.any():
+        return pa.nulls(at.size)
     lengths = np.where(valid, size, 0).astype(np.int32)
     offsets = np.zeros(at.size + 1, np.int64)
     np.cumsum(lengths, out=offsets[1:])
     column = np.empty(int(offsets[-1]), np.uint8)
     if column.size:
         gather(data, at, lengths, offsets, column)
-    buffers = [_bitmap(valid), pa.py_buffer(offsets.astype(np.int32)), pa.py_buffer(column)]
+    buffers = [views.bitmap(valid), pa.py_buffer(offsets.astype(np.int32)), pa.py_buffer(column)]
     return pa.Array.from_buffers(pa.binary(), at.size, buffers)
 
 
@@ -242,6 +269,8 @@ def _without_column(stretch: Stretch) -> list[tuple[int, int, int, bytes]]:
     odd, late = [], []
     signal = stretch.plan.signal
     for (kind, number), (name, column) in signal.shared().items():
+        if not stretch.rows[name]:
+            continue
         type_ = signal.schemas[name].field(column).type
         if type_ == pa.int64():
             times = stretch.wide_column(name, column)

@@ -8,9 +8,8 @@ known to the kernel (kernels/otlp_protobuf.py, KV_* and TABLE_*).
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cache
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -43,8 +42,7 @@ _STRINDEX: Final = 8  # AnyValue's member for profiles: a value we cannot read, 
 _DATA_OF: Final = {message: data for data, (message, _points) in DATA.items()}
 
 
-@dataclass(frozen=True, slots=True)
-class Layout:
+class Layout(NamedTuple):
     """The kernel's arrays, and the columns behind its slots.
 
     `columns`: of each table; "/" marks a slice, "!" a wide one, "?" a wide one with its member.

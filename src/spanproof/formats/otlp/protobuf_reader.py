@@ -1,19 +1,24 @@
 """OTLP protobuf → table: the one decoder that every format ends in.
 
 Decides what a malformed message is, and what of a broken one can still be read. Memory:
-the input, the table, and the cells of one stretch of 4 MiB.
+the input, the table, and the cells of two stretches of 4 MiB: while the texts of one are interned,
+another thread scans the next.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from typing import Final
+from collections.abc import Generator
+from contextlib import closing
+from itertools import cycle
+from threading import Thread
+from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats.otlp.columns import Columns, Stretch
+from spanproof.formats.otlp.columns import Columns, Stretch, Taken
 from spanproof.formats.otlp.layout import Layout, layout
 from spanproof.formats.otlp.wire import Wire
 from spanproof.table import Table
@@ -100,17 +105,19 @@ def collect(
     """
     plan = layout(signal)
     columns = Columns(plan)
-    scratch = _Scratch()
     starts, ends = wire.starts, wire.ends
     message, together = 0, False
     position = int(starts[0]) if starts.size else 0
     room = ROOM_BYTES if bounded else 2**63
     while message < starts.size:
         try:
-            stretch, after = _stretch(wire, plan, starts, ends, message, position, scratch, room)
-            if bounded:
-                room += ROOM_A_BYTE[signal] * stretch.n_bytes - stretch.nbytes
-            columns.add(stretch, message)
+            steps = _steps(wire, plan, columns, starts, ends, message, position, room)
+            with closing(_ahead(steps) if ends[-1] - position > STRETCH_BYTES else steps) as coming:
+                for step in coming:
+                    room = step.room
+                    columns.add(step.stretch, step.without_texts, message)
+                    wire.notes.update(step.notes)
+                    message, position = step.message, step.position
         except (_Broken, NotUtf8) as fault:
             cause = fault.cause if isinstance(fault, _Broken) else _UTF8
             offset = position + fault.offset
@@ -137,10 +144,65 @@ def collect(
             if len(wire.left_out) > LEFT_OUT_MAX:
                 raise TraceError(f"over {LEFT_OUT_MAX} broken parts", error.place) from None
             position = int(starts[message]) if message < starts.size else 0
-            continue
-        wire.notes.update(stretch_notes(after[2]))
-        message, position = after[0], after[1]
     return columns
+
+
+class _Step(NamedTuple):
+    """A stretch that was scanned; the last three are where the next one begins, and its room."""
+
+    stretch: Stretch
+    without_texts: Taken
+    notes: Counter[str]
+    message: int
+    position: int
+    room: int
+
+
+def _steps(
+    wire: Wire,
+    plan: Layout,
+    columns: Columns,
+    starts: Int64,
+    ends: Int64,
+    message: int,
+    position: int,
+    room: int,
+) -> Generator[_Step]:
+    """The stretches from there on. The cells of one last until the next but one is asked for."""
+    scratches = cycle((_Scratch(), _Scratch()))
+    while message < starts.size:
+        stretch, (message, position, counts) = _stretch(
+            wire, plan, starts, ends, message, position, next(scratches), room
+        )
+        room += ROOM_A_BYTE[plan.signal.name] * stretch.n_bytes - stretch.nbytes
+        plain = columns.without_texts(stretch)
+        yield _Step(stretch, plain, stretch_notes(counts), message, position, room)
+
+
+def _ahead(steps: Generator[_Step]) -> Generator[_Step]:
+    """The same steps and errors, each made by another thread while the one before it is used."""
+    made: list[_Step | BaseException | None] = []
+
+    def make() -> None:
+        try:
+            made.append(next(steps, None))
+        except BaseException as error:  # noqa: BLE001 - raised below, when its turn has come
+            made.append(error)
+
+    make()
+    while isinstance(step := made.pop(), _Step):
+        beside = Thread(target=make)
+        try:
+            beside.start()
+        except RuntimeError:  # Python is ending, or may start no more threads
+            make()
+        try:
+            yield step
+        finally:
+            if beside.ident is not None:
+                beside.join()
+    if step is not None:
+        raise step
 
 
 def stretch_notes(counts: Int64) -> Counter[str]:

@@ -21,7 +21,6 @@ from collections.abc import Set as AbstractSet
 from typing import Any, Final
 
 import numpy as np
-import pyarrow as pa
 
 from spanproof.errors import TraceError
 from spanproof.formats.foreign import (
@@ -49,7 +48,7 @@ from spanproof.formats.json_values import (
 )
 from spanproof.formats.otlp.wire import Wire, block, fixed64, text
 from spanproof.formats.timestamps import micros_ns, unix_ns
-from spanproof.table import Table
+from spanproof.table import Table, views
 from spanproof.table.identity import identify
 from spanproof.vocabulary.attributes import LOCAL_ADDRESS, SERVICE_NAME
 from spanproof.vocabulary.dialects import Dialect
@@ -112,7 +111,7 @@ def marked(table: Table) -> Table:
     clients = identity.key[(kind == SpanKind.CLIENT) & (identity.key >= 0)]
     halves = (kind == SpanKind.SERVER) & np.isin(identity.key, clients)
     return table.with_columns(
-        "spans", {"dialect": pa.array(dialect | (halves * np.uint16(Dialect.SHARED_ID)))}
+        "spans", {"dialect": views.column(dialect | (halves * np.uint16(Dialect.SHARED_ID)))}
     )
 
 

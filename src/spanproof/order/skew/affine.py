@@ -17,7 +17,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -33,8 +33,7 @@ class TooWideError(ArithmeticError):
     """Times so far apart that their differences do not fit int64."""
 
 
-@dataclass(frozen=True)
-class Point:
+class Point(NamedTuple):
     """Offsets and drifts, exact: o in whole ns at the origin, δ in multiples of 2⁻⁴⁸."""
 
     offset: Int64

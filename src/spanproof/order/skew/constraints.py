@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -42,8 +42,7 @@ ENDS: Final = {
 _TIME_LIMIT: Final = TIME_MAX - 2 * 10**6  # a resolution can still be added
 
 
-@dataclass(frozen=True, slots=True)
-class Clocked:
+class Clocked(NamedTuple):
     """What constraints are made of, by row.
 
     start, end          int64[n]  ns; `begun`, `ended`: where they can be compared

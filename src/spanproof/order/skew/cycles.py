@@ -14,7 +14,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, distinct
 from spanproof.errors import LimitError
 from spanproof.order.skew.offsets import Graph, Offsets
 
@@ -40,7 +40,7 @@ class _Component:
         edges = graph.edges_of(component)
         self.edge = np.arange(edges.start, edges.stop)
         source, target = graph.source[edges], graph.target[edges]
-        domains = np.unique(np.concatenate([source, target]))
+        domains = distinct(np.concatenate([source, target]))
         self.n = int(domains.size)
         self.source = np.searchsorted(domains, source).astype(np.int32)
         self.target = np.searchsorted(domains, target).astype(np.int32)
@@ -50,6 +50,7 @@ class _Component:
 
     def least(self, longest: int) -> tuple[int, int, int]:
         """(length, weight, start) of the least negative cycle."""
+        from spanproof.kernels._jit import interpreted
         from spanproof.kernels.cycles import least_cycle as kernel
 
         # Weights beyond what int64 can add up: the kernel's own source, on Python's integers.
@@ -58,7 +59,7 @@ class _Component:
         budget = _BUDGET
         dtype: Any = np.int64
         if not self.exact:
-            run = getattr(kernel, "py_func", kernel)
+            run = interpreted(kernel)
             budget, dtype = _BUDGET // 200, object
             weight = np.array(weight.tolist(), object)
         distance, fresh = np.zeros(self.n, dtype), np.zeros(self.n, dtype)

@@ -22,12 +22,12 @@ from spanproof.order.skew.answer import (
     Raw,
     Refutation,
     Skew,
+    Step,
 )
 from spanproof.order.skew.constraints import KINDS, Constraints
 from spanproof.order.skew.drift import Fit
 from spanproof.order.skew.grades import Grade, Setting
 from spanproof.order.skew.ranges import ranges
-from spanproof.order.skew.steps import step_of
 
 
 class Judged:
@@ -63,7 +63,7 @@ class Judged:
             how={told.value: int(n) for told, n in zip(How, how, strict=True)},
             cycles=tuple(self._cycles()),
             refutations=tuple(self._refutations()),
-            step=None if self.all.constant else step_of(self.all, self.definite),
+            step=self._step(),
             left_out=self.constraints.left_out,
             lacking=self._lacking(),
             raw=raw,
@@ -77,6 +77,13 @@ class Judged:
         if not self.definite.constant and self.definite.drifting is False:
             return Verdict.VIOLATED
         return Verdict.HOLDS if self.all.holds(self.setting.model) else Verdict.UNKNOWN
+
+    def _step(self) -> Step | None:
+        if self.all.constant:
+            return None
+        from spanproof.order.skew.steps import step_of
+
+        return step_of(self.all, self.definite)
 
     def _lacking(self) -> str:
         """What is not decided and would matter."""

@@ -8,9 +8,8 @@ exactly, *infeasible* only with weights that add constraints up to a contradicti
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
@@ -29,8 +28,7 @@ _OFF_US: Final = 1e-3  # a constraint broken by less is left to the exact check
 _WEIGHT: Final = 2**40  # what the weights of a refutation are rounded to
 
 
-@dataclass(frozen=True)
-class Fit:
+class Fit(NamedTuple):
     """What came out: a point that fits, a refutation, or neither (not known).
 
     rows, weight  constraints and whole-number weights that refute

@@ -7,9 +7,9 @@ offsets are decided without it. Refuses to know tables, and what follows for a v
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cached_property
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -25,8 +25,7 @@ _SHOWN: Final = 1000  # infeasible components of a grade whose cycle is looked f
 _DRIFT_TRIED: Final = 200  # and of those, how many are tried with drift
 
 
-@dataclass(frozen=True, kw_only=True)
-class Setting:
+class Setting(NamedTuple):
     """What is asked, and of whom. `reference` is a domain's number."""
 
     names: tuple[str, ...]
@@ -150,7 +149,7 @@ class Grade:
         except TooWideError:
             return Fit()
         found = by(system)
-        return replace(found, rows=tuple(rows[list(found.rows)].tolist()))
+        return found._replace(rows=tuple(rows[list(found.rows)].tolist()))
 
     @cached_property
     def circles(self) -> tuple[Circle, ...]:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, distinct
 from spanproof.order.skew.affine import DRIFT_MAX, Affine
 from spanproof.order.skew.offsets import graph_among, offsets_of
 
@@ -38,10 +38,11 @@ def loosened(system: Affine, more_ns: Int64) -> Loosened:
     instants = np.quantile(system.before, np.linspace(0, 1, _INSTANTS[0]), method="nearest")
     most, best = 0, int(instants[_INSTANTS[0] // 2])
     circle: tuple[int, ...] = ()
+    times = np.minimum(system.before, system.after), np.maximum(system.before, system.after)
     for n in (*_INSTANTS[1:], 0):
-        tried = np.unique(instants)
+        tried = distinct(instants)
         for instant in tried.tolist():
-            missing, ring = _missing(system, _seen_from(system, slack, instant))
+            missing, ring = _missing(system, _seen_from(*times, slack, instant))
             if missing > most:
                 most, best, circle = missing, instant, ring
         if not n or not most:
@@ -49,11 +50,11 @@ def loosened(system: Affine, more_ns: Int64) -> Loosened:
         place = int(np.searchsorted(tried, best))
         ends = tried[max(place - 1, 0)], tried[min(place + 1, tried.size - 1)]
         instants = np.linspace(*ends, n).astype(np.int64)
-    return Loosened(_seen_from(system, slack, best), circle)
+    return Loosened(_seen_from(*times, slack, best), circle)
 
 
-def _seen_from(system: Affine, slack: Int64, instant: int) -> Int64:
-    apart = np.maximum(np.abs(system.before - instant), np.abs(system.after - instant))
+def _seen_from(first: Int64, last: Int64, slack: Int64, instant: int) -> Int64:
+    apart = np.maximum(instant - first, last - instant)
     return slack + apart // _NS_A_NS + 1
 
 

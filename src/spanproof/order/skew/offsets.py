@@ -260,6 +260,7 @@ def _relax(
     graph: Graph, start: list[int], known: Bytes, *, back: bool
 ) -> tuple[list[int], Int32, Int32]:
     """(distances, knots, via); `known` is written."""
+    from spanproof.kernels._jit import interpreted
     from spanproof.kernels.skew import relax
 
     # Weights beyond what int64 can add up: the kernel's own source, on Python's integers.
@@ -267,7 +268,7 @@ def _relax(
     dtype: Any = np.int64
     within = graph.exact and max(map(abs, start), default=0) < _SUM_LIMIT
     if not within:
-        run, dtype = getattr(relax, "py_func", relax), object
+        run, dtype = interpreted(relax), object
     source, target = (graph.target, graph.source) if back else (graph.source, graph.target)
     distance = np.array(start, dtype)
     weight = graph.weight if within else np.array(graph.weight.tolist(), object)

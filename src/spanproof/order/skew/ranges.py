@@ -6,9 +6,8 @@ rounded outwards. Refuses to know which edges were chosen, and why.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from math import ceil, floor, isclose
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -24,8 +23,7 @@ _NEAR: Final = 1e-5  # µs or ppm: two rounds that differ by less are within 1e-
 _ROUNDS: Final = 20
 
 
-@dataclass(frozen=True)
-class Ranges:
+class Ranges(NamedTuple):
     """By domain's number; None where nothing fits, (None, None) where nothing bounds it."""
 
     offsets: list[Interval | None]

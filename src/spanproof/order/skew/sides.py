@@ -14,8 +14,7 @@ know drift, and which clock to suspect.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -45,8 +44,7 @@ class Effort:
             raise LimitError("too much for a search", hint="fewer files at a time")
 
 
-@dataclass(frozen=True)
-class Split:
+class Split(NamedTuple):
     """The suspect as two clocks: `domain` before it was set, number d after.
 
     rest            constraints between the other clocks, which have offsets

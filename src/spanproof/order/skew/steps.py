@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Int64, Mask, distinct
 from spanproof.errors import LimitError
 from spanproof.order.relations import DEFINITE, Relation
 from spanproof.order.skew.affine import TooWideError, affine
@@ -126,13 +126,15 @@ class _Search:
         found = self.constraints = grade.constraints
         self.setting = grade.setting
         self.inner = grade.inner[(found.slack_ns + more)[grade.inner] < 0]
-        parts = np.union1d(grade.infeasible, grade.graph.component[found.source[self.inner]])
+        parts = distinct(
+            np.append(grade.infeasible, grade.graph.component[found.source[self.inner]])
+        )
         rows = [grade.rows_of(part) for part in parts.tolist()]
         self.rows = np.sort(np.concatenate([np.zeros(0, np.int64), *rows]))
 
     def step(self) -> Step | None:
         found = self.constraints
-        clocks = np.unique(found.source[self.inner])
+        clocks = distinct(found.source[self.inner])
         if clocks.size > 1 or not self._orderly():
             return None
         if not self.rows.size:
@@ -232,8 +234,7 @@ class _Search:
             ends[later] = np.where(ends[later] == clock, after, ends[later])
         target[self.inner] = after
         two = replace(found, source=source, target=target)
-        setting = replace(
-            self.setting,
+        setting = self.setting._replace(
             names=(*self.setting.names, ""),
             n_spans=np.append(self.setting.n_spans, 0),
         )

@@ -78,9 +78,7 @@ def _column(array: pa.Array, *, nullable: bool) -> Words:
     if pa.types.is_fixed_size_binary(kind):
         content = np.where(valid[:, None], id_bytes(array), np.uint8(0))
     else:
-        if pa.types.is_boolean(kind):
-            array = array.cast(pa.uint8())
-        numbers = (array.fill_null(0) if array.null_count else array).to_numpy()
+        numbers = views.values(array)
         if numbers.itemsize < 4:
             numbers = numbers.astype(np.int32)
         content = numbers.copy().view(np.uint8).reshape(valid.size, numbers.itemsize)
@@ -91,8 +89,8 @@ def _column(array: pa.Array, *, nullable: bool) -> Words:
 
 def _texts(array: pa.DictionaryArray) -> Int32:
     """Codes by content: a dictionary may hold one text twice."""
-    codes = array.indices.fill_null(-1).to_numpy()
-    once = array.dictionary.dictionary_encode().indices.fill_null(-1).to_numpy()
+    codes = views.values(array.indices, null=-1)
+    once = views.values(views.computed("dictionary_encode", array.dictionary).indices, null=-1)
     return np.where(codes < 0, -1, np.append(once, np.int32(-1))[codes]).astype(np.int32)
 
 

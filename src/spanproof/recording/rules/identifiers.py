@@ -14,7 +14,7 @@ from spanproof.table.identity import MISSING, Identity, raw_ids
 
 def invalid_id(identity: Identity) -> Change | None:
     """Spans whose trace or span id is missing, all zero, or of another length."""
-    invalid = (identity.trace < 0) | (identity.span < 0)
+    invalid = (identity.trace < 0) | identity.nameless
     if identity.table.residue.num_rows:
         for column in ("trace_id", "span_id"):
             invalid[list(raw_ids(identity.table, "spans", column))] = True
@@ -32,6 +32,8 @@ def duplicate_conflict(identity: Identity) -> Change | None:
 def link_to_self(identity: Identity) -> Change | None:
     """Spans with a link to their own key."""
     owner = identity.table.numbers("links", "parent_id")
+    if not owner.size:
+        return None
     own = (identity.link_trace == identity.trace[owner]) & (
         identity.link_span == identity.span[owner]
     )
@@ -40,7 +42,7 @@ def link_to_self(identity: Identity) -> Change | None:
 
 def link_to_absent_span(identity: Identity) -> Change | None:
     """Spans with a link to a span that is not in the data."""
-    if not identity.link_span.size:
+    if not identity.link_trace.size:
         return None
     return _by_owner(identity, identity.target == MISSING)
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from spanproof.arrays import distinct
 from spanproof.recording.rules.change import Change, counted
 from spanproof.table.facts import parent_cycles
 from spanproof.table.identity import MISSING, Identity
@@ -33,4 +34,4 @@ def parent_cycle(identity: Identity) -> Change | None:
     """Spans on a cycle of at least two."""
     cycle, _n = parent_cycles(identity.parent)
     on = (cycle >= 0) & (identity.parent != np.arange(cycle.size))
-    return counted(on, cycles=int(np.unique(cycle[on]).size))
+    return counted(on, cycles=int(distinct(cycle[on]).size))

@@ -42,14 +42,13 @@ def with_ids(
     new = b"".join(nothing if raw is None else raw for raw in ids)
     content[rows] = np.frombuffer(new, np.uint8).reshape(-1, content.shape[1])
     valid[rows] = [raw is not None for raw in ids]
-    bitmap = None if valid.all() else pa.py_buffer(np.packbits(valid, bitorder="little"))
-    array = pa.Array.from_buffers(old.type, len(old), [bitmap, pa.py_buffer(content)])
+    array = pa.Array.from_buffers(old.type, len(old), [views.bitmap(valid), pa.py_buffer(content)])
     return _without_residue(table.with_columns(batch, {column: array}), batch, column, rows)
 
 
 def with_times(table: Table, batch: str, column: str, times_ns: Int64, rows: Int32) -> Table:
     """The table with other times; `rows` are those that changed."""
-    changed = table.with_columns(batch, {column: pa.array(times_ns, pa.int64())})
+    changed = table.with_columns(batch, {column: views.column(times_ns)})
     return _without_residue(changed, batch, column, rows)
 
 
@@ -76,6 +75,10 @@ def _without_residue(table: Table, batch: str, column: str, rows: Int32) -> Tabl
     )
     at = np.flatnonzero(gone)
     # The same number with another wire type is an unknown field, no value of this column.
-    wires = residue.column("wire").take(pa.array(at)).to_pylist()
+    wires = views.taken(residue.column("wire"), at).to_pylist()
     gone[at] = [wire[0] & 7 == wire_type for wire in wires]
-    return table.replacing(residue=residue.filter(pa.array(~gone))) if gone.any() else table
+    return (
+        table.replacing(residue=views.taken(residue, np.flatnonzero(~gone)))
+        if gone.any()
+        else table
+    )

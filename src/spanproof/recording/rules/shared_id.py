@@ -13,13 +13,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable
-from hashlib import blake2b
 from itertools import count
 from typing import Any, Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Int32, Mask, distinct
 from spanproof.recording.rules.change import Change
 from spanproof.recording.rules.pending_span import announcing
 from spanproof.recording.rules.rewriting import id_bytes, with_ids
@@ -63,7 +62,7 @@ def _split(identity: Identity, *, marked_only: bool) -> Change | None:
     follower_ids = [new_of[half] for half in half_of.tolist()]
     table = with_ids(table, "spans", "parent_span_id", following, follower_ids)
     table = with_ids(table, "spans", "parent_span_id", halves, old)
-    rows = np.union1d(halves, following).astype(np.int32)
+    rows = distinct(np.append(halves, following)).astype(np.int32)
     detail = {
         "halves": int(halves.size),
         "children": int(following.size),
@@ -159,6 +158,8 @@ def _derived_ids(identity: Identity, halves: Int32, old: list[bytes]) -> list[by
 
 
 def _digest(parts: Iterable[bytes]) -> bytes:
+    from hashlib import blake2b
+
     hashed = blake2b(digest_size=_ID_BYTES)
     for part in parts:
         hashed.update(len(part).to_bytes(8, "little"))

@@ -14,13 +14,12 @@ from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
-import pyarrow as pa
 
 from spanproof.arrays import Int32, Mask, Nanoseconds
 from spanproof.recording.rules.change import Change
 from spanproof.recording.rules.pending_span import labelled
 from spanproof.recording.rules.rewriting import with_times
-from spanproof.table import Table
+from spanproof.table import Table, views
 from spanproof.table.identity import Identity
 from spanproof.vocabulary.dialects import Dialect
 
@@ -72,7 +71,7 @@ def _noted(table: Table, used: dict[int, Mask]) -> Table:
     dialect = table.numbers("spans", "dialect").copy()
     for ns, spans in used.items():
         dialect[spans] |= np.uint16(_SAYS[ns])
-    return table.with_columns("spans", {"dialect": pa.array(dialect)})
+    return table.with_columns("spans", {"dialect": views.column(dialect)})
 
 
 def _factors(times: Nanoseconds) -> Nanoseconds | None:

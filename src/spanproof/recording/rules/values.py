@@ -23,7 +23,6 @@ _OWNERS: Final = {  # attribute table: its owner
     "event_attributes": "events",
     "link_attributes": "links",
 }
-_FEW: Final = 16  # attributes of one owner up to which all pairs are compared
 
 
 def unknown_enum(identity: Identity) -> Change | None:
@@ -63,28 +62,15 @@ def _spans_of(identity: Identity, owner: str, rows: Mask) -> Mask:
 
 def _twice(table: Table, name: str, owner: str) -> Mask | None:
     """bool by row of the owner: a key stands twice; None where none does. O(attributes)."""
+    from spanproof.kernels.attributes import repeated_keys
+
     parents = table.numbers(name, "parent_id")
     if parents.size < 2:
         return None
     keys = _keys(table, name)
-    n = getattr(table, owner).num_rows
-    size = np.bincount(parents, minlength=n)
-    found = [parents[:0]]
-    for lag in range(1, min(int(size.max()), _FEW)):
-        same = (parents[lag:] == parents[:-lag]) & (keys[lag:] == keys[:-lag])
-        found.append(parents[lag:][same])
-    many = size > _FEW
-    if many.any():
-        at = np.flatnonzero(many[parents])
-        pairs = (parents[at].astype(np.int64) << 32) | keys[at]
-        pairs.sort()
-        found.append((pairs[1:][pairs[1:] == pairs[:-1]] >> 32).astype(parents.dtype))
-    rows = np.concatenate(found)
-    if not rows.size:
-        return None
-    twice = np.zeros(n, np.bool_)
-    twice[rows] = True
-    return twice
+    last = np.full(int(keys.max()) + 2, -1, np.int32)
+    twice = np.zeros(getattr(table, owner).num_rows, np.bool_)
+    return twice if repeated_keys(parents, keys, last, twice.view(np.uint8)) else None
 
 
 def _keys(table: Table, name: str) -> Numbers:

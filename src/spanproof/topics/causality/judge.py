@@ -9,15 +9,17 @@ Source: Lamport 1978, Time, clocks, and the ordering of events in a distributed 
 
 from __future__ import annotations
 
-from spanproof.findings import Judgement
+from collections.abc import Sequence
+
+from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
 from spanproof.order import Order
 from spanproof.order.names import Names, covered
 from spanproof.order.pairs import reversed_pairs
+from spanproof.order.recorded import has_clocks
 from spanproof.recording import Recording
 from spanproof.topics.causality.cycles import cycle_findings
 from spanproof.topics.causality.reversals import reversal_findings
-from spanproof.topics.causality.stale_clocks import clock_findings, unread
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -29,7 +31,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     names = Names(order.table)
     reversals, n_reversed = reversal_findings(order, names, limit)
     cycles, n_cycles = cycle_findings(order, names, limit)
-    stale, n_stale, of_clocks = clock_findings(order, names, limit)
+    stale, n_stale, of_clocks = _of_clocks(order, names, limit)
     pairs, exact = reversed_pairs(order)
     counts = {
         "causality.reversed_edge": n_reversed,
@@ -48,8 +50,24 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             "order.temporal_pairs": order.precedence.pairs if order.precedence else 0,
             **of_clocks,
         },
-        lacking=_lacking(order) or unread(of_clocks),
+        lacking=_lacking(order) or _unread(of_clocks),
     )
+
+
+def _of_clocks(
+    order: Order, names: Names, limit: int | None
+) -> tuple[Sequence[Finding], int, dict[str, int]]:
+    if not has_clocks(order.table):  # as in most traces, which then load no order of events
+        return [], 0, {}
+    from spanproof.topics.causality.stale_clocks import clock_findings
+
+    return clock_findings(order, names, limit)
+
+
+def _unread(figures: dict[str, int]) -> str:
+    """Why clocks leave the question open, or ""."""
+    n = figures.get("causality.unreadable_clocks", 0)
+    return f"{plural(n, 'vector clock')} could not be read as an event of a node" if n else ""
 
 
 def _lacking(order: Order) -> str:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Int32, Mask, distinct
 from spanproof.findings import Finding
 from spanproof.findings.durations import duration
 from spanproof.order import EDGE_KINDS, Order, Relation
@@ -41,7 +41,9 @@ def reversal_findings(
         effects.append(edges.effect[wrong])
         kinds.append(np.full(int(wrong.sum()), int(edges.relation)))
     found = np.stack([np.concatenate(c) for c in (kinds, causes, effects)], axis=1)
-    found = np.unique(found, axis=0)
+    if not found.size and not order.vouched.same_clock:  # whose names are checked below
+        return [], 0
+    found = distinct(found, axis=0)
     early = start[found[:, 1]] - start[found[:, 2]]
     worst = np.lexsort((found[:, 0], found[:, 1], found[:, 2], -early))[:limit]
     domains = clock_domains(order.identity, order.vouched.same_clock)

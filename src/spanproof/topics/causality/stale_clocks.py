@@ -32,12 +32,6 @@ def clock_findings(
     return [_finding(names, stale) for stale in found.stale[:limit]], len(found.stale), figures
 
 
-def unread(figures: dict[str, int]) -> str:
-    """Why clocks leave the question open, or ""."""
-    n = figures.get("causality.unreadable_clocks", 0)
-    return f"{plural(n, 'vector clock')} could not be read as an event of a node" if n else ""
-
-
 def _message(stale: Stale, event: str, missed: str) -> str:
     counts = f"the vector clock of {event} counts {plural(stale.counted, 'event')} of {stale.node}"
     match stale.how:

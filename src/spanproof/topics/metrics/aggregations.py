@@ -17,7 +17,6 @@ from spanproof.runtime.recorder import Recorder
 from spanproof.runtime.recorder.sinks import form_of
 from spanproof.table.metrics import Metrics
 from spanproof.topics.metrics.aggregator import FUNCTIONS, SimdMetricAggregator
-from spanproof.topics.metrics.vectors import simd_width
 from spanproof.vocabulary import aggregation as names
 
 METRICS_MAX = 10_000
@@ -45,7 +44,6 @@ def record_aggregations(metrics: Metrics, output: str, *, only: Sequence[str] = 
     recorder = Recorder({"service.name": "spanproof"}, spans_max=20 * METRICS_MAX)
     tracer = recorder.get_tracer("spanproof.metrics")
     aggregator = SimdMetricAggregator(tracer)
-    simd_width()  # compiles something once, which belongs to no metric
     for name, own in held.items():
         with tracer.start_as_current_span(names.AGGREGATION, attributes={names.METRIC: name}):
             for function in FUNCTIONS:

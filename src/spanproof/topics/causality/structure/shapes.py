@@ -64,9 +64,10 @@ def missing_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
 def duplicate_span_id(order: Order, names: Names) -> tuple[Integers, Tell]:
     """One row, the first, for each id that several spans carry."""
     identity = order.identity
-    named = np.flatnonzero(identity.key >= 0)
-    by_key = named[np.argsort(identity.key[named], kind="stable")]
-    keys, first, size = np.unique(identity.key[by_key], return_index=True, return_counts=True)
+    key = identity.key if identity.duplicate.any() else np.zeros(0, np.int64)
+    named = np.flatnonzero(key >= 0)
+    by_key = named[np.argsort(key[named], kind="stable")]
+    keys, first, size = np.unique(key[by_key], return_index=True, return_counts=True)
     several = size > 1
     group = {
         int(by_key[at]): by_key[at : at + n]
@@ -100,7 +101,7 @@ def end_before_start(order: Order, names: Names) -> tuple[Integers, Tell]:
 
 def invalid_id(order: Order, names: Names) -> tuple[Integers, Tell]:
     table, identity = order.table, order.identity
-    nobody = {"trace id": identity.trace < 0, "span id": identity.span < 0}
+    nobody = {"trace id": identity.trace < 0, "span id": identity.nameless}
     odd = {
         what: ~valid(table.spans.column(column))
         for what, column in (("trace id", "trace_id"), ("span id", "span_id"))

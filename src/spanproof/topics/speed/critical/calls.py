@@ -130,7 +130,7 @@ def calls_of(identity: Identity) -> Calls:
     start = table.numbers("spans", "start_time_unix_nano")
     end = table.numbers("spans", "end_time_unix_nano")
     usable = _ended(identity) & (end >= start) & (identity.trace >= 0)
-    cycle, _count = parent_cycles(np.maximum(identity.parent, -1))
+    cycle, _count = parent_cycles(identity.parent)
     above, parent = np.empty(usable.size, np.int32), np.empty(usable.size, np.int32)
     rank = np.empty(usable.size, np.int64)
     kinds = table.numbers("spans", "kind"), MISSING, int(SpanKind.PRODUCER), int(SpanKind.CONSUMER)

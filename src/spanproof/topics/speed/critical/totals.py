@@ -58,7 +58,7 @@ class Totals:
     @cached_property
     def charged(self) -> Int32:
         """int32[s]: the operation that each segment is charged to; −1 in flight."""
-        return np.where(self.paths.waits == 0, self.label[self.paths.row], -1).astype(np.int32)
+        return np.where(self.paths.waits == 0, self.label[self.paths.row], np.int32(-1))
 
     @cached_property
     def exclusive_ns(self) -> list[int]:

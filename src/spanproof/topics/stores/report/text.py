@@ -14,13 +14,13 @@ from rich.console import Console
 from rich.text import Text
 
 from spanproof.drawing.characters import (
-    VERDICT_STYLE,
     WIDTH_PIPED,
     as_text,
     in_ascii,
     width_of,
     write,
 )
+from spanproof.drawing.styles import VERDICT_STYLE
 from spanproof.findings import Verdict
 from spanproof.findings.printable import printable, words
 from spanproof.topics.stores.decision import Answer

@@ -1,0 +1,6 @@
+"""Compiles the kernels into one library when the package is built. Not installed.
+
+    kernels/*.py ─ translating → LLVM IR ─ generating → objects ─ linking, with call.c → library
+
+`hook` is what pip and other installers call; `python -m building` does it by hand.
+"""

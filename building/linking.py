@@ -1,0 +1,49 @@
+"""Objects and call.c as one shared library, by the machine's C compiler or by Zig's from PyPI."""
+
+from __future__ import annotations
+
+import os
+import platform
+import shlex
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Final
+
+ZIG: Final = "ziglang>=0.14,<0.18"
+_CALL: Final = Path(__file__).with_name("call.c")
+
+
+def compiler() -> list[str] | None:
+    """The command of a C compiler that makes shared libraries here, if there is one."""
+    if sys.platform == "win32":  # call.c is not in the dialect of Microsoft's
+        return None
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "probe.c").write_text("int probe(void) { return 0; }\n", "utf-8")
+        for name in filter(None, (os.environ.get("CC"), "cc", "gcc", "clang")):
+            command = shlex.split(name)
+            probe = [*command, "-shared", "-fPIC", "-o", "probe.so", "probe.c"]
+            try:
+                subprocess.run(probe, cwd=folder, check=True, capture_output=True)
+            except (OSError, subprocess.CalledProcessError):
+                continue
+            return command
+    return None
+
+
+def link(objects: list[bytes], table: str, name: str) -> bytes:
+    """The library of that file name; `table` is the table.h that call.c includes."""
+    command = compiler() or [sys.executable, "-m", "ziglang", "cc", "-mcpu=baseline"]
+    command += ["-shared", "-O2", "-g0", "-fPIC", "-I.", "-o", name]
+    command += {
+        "Darwin": ["-mmacosx-version-min=11.0"],
+        "Windows": [],
+    }.get(platform.system(), ["-s", "-Wl,-z,defs", "-Wl,-z,noexecstack"])
+    files = {f"{i}.o": code for i, code in enumerate(objects)} | {"call.c": _CALL.read_bytes()}
+    with tempfile.TemporaryDirectory() as folder:
+        for file, content in (files | {"table.h": table.encode()}).items():
+            Path(folder, file).write_bytes(content)
+        homeless = os.environ | {"ZIG_GLOBAL_CACHE_DIR": folder, "ZIG_LOCAL_CACHE_DIR": folder}
+        subprocess.run([*command, *files, "-lm"], cwd=folder, env=homeless, check=True)
+        return Path(folder, name).read_bytes()
