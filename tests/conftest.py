@@ -34,6 +34,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="write the answers into transcripts and pages; fails if that changed any",
     )
     parser.addoption("--random", action="store_true", help="property-based tests draw new examples")
+    parser.addoption("--thorough", action="store_true", help="they draw all, not a third, as in CI")
     parser.addoption("--every-kernel", action="store_true", help="fail unless each one is called")
 
 
@@ -55,7 +56,9 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[_KEY] = Rewriting(asked=config.getoption("--rewrite"))
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if not config.getoption("--thorough"):
+        steady.fewer_examples(items)
     for item in items:
         if item.path.name in OF_KERNELS:
             item.add_marker("kernels")

@@ -30,6 +30,14 @@ def examples(patch: pytest.MonkeyPatch, *, random: bool) -> None:
         patch.setattr(providers, "_get_local_constants", providers.Constants)
 
 
+def fewer_examples(items: list[pytest.Item]) -> None:
+    """A third of what each property-based test asks for: they are half of the suite's time."""
+    for test in {getattr(item, "function", None) for item in items}:
+        if asked := getattr(test, "_hypothesis_internal_use_settings", None):
+            n = max(asked.max_examples // 3, min(asked.max_examples, 15))
+            test._hypothesis_internal_use_settings = settings(asked, max_examples=n)
+
+
 class _Waiting(selectors.DefaultSelector):
     """Counts the waits that ran out, and a microsecond for every other turn."""
 

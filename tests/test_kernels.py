@@ -23,7 +23,7 @@ from spanproof.kernels import (
     otlp_protobuf,
     reachability,
 )
-from spanproof.table.interning import Interner
+from spanproof.table.interning import Interner, Numbering
 
 FOLDER = Path(kernels.__file__).parent
 FILES = sorted(p for p in FOLDER.glob("*.py") if not p.name.startswith("_"))
@@ -204,6 +204,15 @@ def test_a_dictionary_beyond_the_cache_is_a_dict_too():
     wanted: dict[bytes, int] = {}
     assert codes.tolist() == [wanted.setdefault(word, len(wanted)) for word in words]
     assert len(wanted) > dictionary._NEAR
+
+
+@pytest.mark.parametrize("n_words", [1, 2, 3])
+def test_ids_are_numbered_as_by_a_dict_while_their_table_grows(n_words):
+    chance = np.random.default_rng(n_words)
+    ids = chance.integers(1, 2**63, (900, n_words))[chance.integers(0, 900, 2000)]
+    numbers = Numbering(8 * n_words).numbers(ids.ravel(), np.ones(len(ids), np.bool_))
+    wanted: dict[bytes, int] = {}
+    assert numbers.tolist() == [wanted.setdefault(each.tobytes(), len(wanted)) for each in ids]
 
 
 def python_fault(data: bytes) -> int:
