@@ -47,7 +47,8 @@ def _recipe(variants: list[str]) -> str:
 
 def _compile_all(folders: dict[str, Path], variants: list[str]) -> None:
     largest_first = sorted(folders, key=lambda m: -(_library.FOLDER / f"{m}.py").stat().st_size)
-    n_workers = min(os.cpu_count() or 1, _WORKERS_MAX)
+    n_cores = len(os.sched_getaffinity(0)) if sys.platform == "linux" else os.cpu_count()
+    n_workers = min(n_cores or 1, _WORKERS_MAX)
     pool = ProcessPoolExecutor(n_workers, get_context("spawn"), _prepare)
     try:
         tasks = [pool.submit(_compile, m, variants, folders[m]) for m in largest_first]

@@ -36,6 +36,20 @@ def test_a_log_gets_lines_and_the_answer_is_the_same():
     assert re.fullmatch(rb"spanproof: \[([2-9]|\d\d+) s\] reading standard input\n", line)
 
 
+def test_a_line_that_others_left_unfinished_does_not_silence_a_log():
+    dots = (
+        "import sys, spanproof.cli as cli\n"
+        "def main():\n"
+        "    print('...', end='', file=sys.stderr, flush=True)\n"
+        "    return len(sys.stdin.read())\n"
+        "cli.main = main\n"
+    )
+    with started("check", prelude=HASTY + dots) as process:
+        assert b"...\n" in process.stderr
+        assert next(process.stderr).endswith(b" s] check\n")
+        process.communicate()
+
+
 def test_a_name_stays_text(tmp_path):
     os.mkfifo(fifo := tmp_path / "a\x1bc\nb")
     with started("info", fifo) as process:

@@ -85,6 +85,8 @@ def _main_showing_life() -> int:
     name = "".join(sys.argv[1:2])
     if name not in COMMANDS or name == "record":  # streams and threads are the program's then
         return main()
+    if sys.stderr.isatty() and {"/dev/stdout", "/dev/stderr", "/dev/tty"} & {*sys.argv}:
+        return main()  # the answer would pass by the line that is to give way to it
     from spanproof.cli.progress import shown
 
     with shown(" ".join(sys.argv[1 : 3 if name == "run" else 2])):

@@ -39,6 +39,12 @@ def shown(what: str) -> Iterator[None]:
         yield
 
 
+def _in_background() -> bool:
+    with suppress(OSError, AttributeError):  # not our controlling terminal; Windows
+        return os.tcgetpgrp(2) != os.getpgrp()
+    return False
+
+
 class _Line:
     what = ""
 
@@ -46,15 +52,15 @@ class _Line:
         self._terminal = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
         self._begun, self._over, self._writing = monotonic(), Event(), RLock()
         self._n_drawn = 0
-        self._within_line = False  # somebody else's
+        self._unfinished: TextIO | None = None  # who has begun a line
 
     def keep_up(self) -> None:
         wait_s, again_s = _ON_TERMINAL_S if self._terminal else _IN_LOG_S
         while not self._over.wait(wait_s):
             wait_s = again_s
             with self._writing, suppress(OSError):
-                if not (self._over.is_set() or self._within_line):
-                    self._draw()
+                if not self._over.is_set() and self._unfinished in (None, sys.stderr):
+                    self._draw()  # never within a line of the answer
 
     def end(self) -> None:
         self._over.set()
@@ -71,7 +77,7 @@ class _Line:
             with self._writing:
                 self._erase()
                 if shared and data:
-                    self._within_line = bytes(data[-1:]) != b"\n"
+                    self._unfinished = None if bytes(data[-1:]) == b"\n" else stream
                 return write(data)
 
         raw.write = write_alone
@@ -81,6 +87,11 @@ class _Line:
             del raw.write
 
     def _draw(self) -> None:
+        if self._terminal and (self._unfinished or _in_background()):
+            return
+        if self._unfinished:
+            os.write(2, b"\n")
+            self._unfinished = None
         text = f"spanproof: [{monotonic() - self._begun:.0f} s] {self.what}"
         # Names come from the input. As escapes they move no cursor, and a byte is a column.
         line = "".join(c if " " <= c <= "~" else ascii(c)[1:-1] for c in text[:300]).encode()
