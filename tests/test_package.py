@@ -138,6 +138,8 @@ def test_a_limit_bounds_the_list_and_never_the_counts():
 def test_there_is_nothing_to_warm_up(capsys):
     assert cli.main(["warmup"]) == 0
     assert capsys.readouterr().out.startswith("nothing to do")
+    assert cli.main(["--help"]) == 0
+    assert "\n  warmup " in capsys.readouterr().out  # as released
 
 
 @pytest.mark.parametrize("suffix", ["pb", "jsonl", ""])

@@ -32,7 +32,7 @@ COMMANDS: Final = {  # name: what it does; its code is the module of that name h
     "explain": "explain a finding's code",
     "schema": "print the JSON Schema of the report",
 }
-_UNLISTED: Final = ("warmup",)  # released, and no longer needed
+_RETIRED: Final = {"warmup": "do nothing: kernels come compiled"}  # released; not in the manual
 
 _HELP: Final = """\
 usage: spanproof COMMAND …
@@ -111,7 +111,8 @@ def main(argv: list[str] | None = None) -> int:
     arguments = sys.argv[1:] if argv is None else argv
     command, *rest = arguments or ["--help"]
     if command in ("-h", "--help", "help") and not (command == "help" and rest):
-        rows = (f"  {name:<{max(map(len, COMMANDS))}} {what}" for name, what in COMMANDS.items())
+        listed = COMMANDS | _RETIRED
+        rows = (f"  {name:<{max(map(len, COMMANDS))}} {what}" for name, what in listed.items())
         sys.stdout.write(_HELP.format(commands="\n".join(rows)))
         return 0
     if command in ("-V", "--version") or arguments == ["--verbose", "--version"]:
@@ -125,7 +126,7 @@ def main(argv: list[str] | None = None) -> int:
         return 0
     if command == "help":
         command, rest = rest[0], ["--help"]
-    if command not in (*COMMANDS, *_UNLISTED):
+    if command not in (*COMMANDS, *_RETIRED):
         return _unknown(command)
     try:
         return _run(command, rest)
