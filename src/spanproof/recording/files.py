@@ -74,8 +74,6 @@ def read_files(paths: Paths, how: How = AS_USUAL) -> list[Reading]:
             if isinstance(result, Reading):
                 how.progress(f"read {path}: {len(result.table):,} spans")
                 readings.append(result)
-                if len(readings) < len(files):
-                    how.progress(f"reading {files[len(readings)][0]}")
                 continue
             other = found and isinstance(result, NotATraceError)
             if not isinstance(result, TraceError) or not (other or how.keep_going):
