@@ -24,7 +24,7 @@ CHAPTERS: Final = (
     Chapter(
         "Reading, and starting",
         ("protobuf", "json", "signals", "memory", "start", "first_run", "large", "kernel_call"),
-        "Whole processes write their text to no terminal; on one, loading rich adds some 25 ms.",
+        "Whole processes write their text to no terminal; on one, rich is loaded as well.",
     ),
     Chapter("The causal order", ("order", "graphs", "pairs", "critical_path")),
     Chapter(
