@@ -7,7 +7,7 @@ import signal
 from typing import Any
 
 import pytest
-from tests import steady
+from tests import shared, steady
 from tests.kernel_calls import EveryKernel
 from tests.transcript import Rewriting
 
@@ -93,6 +93,7 @@ def pytest_testnodedown(node: Any) -> None:
 def pytest_terminal_summary(
     terminalreporter: pytest.TerminalReporter, config: pytest.Config
 ) -> None:
+    shared.tell_skipped(terminalreporter)
     done = config.stash[_KEY]
     if done.asked:
         terminalreporter.section("rewritten")
