@@ -14,7 +14,7 @@ from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.report import html
 from spanproof.report.model import Report
 
-VOID = {"meta", "line", "rect", "path", "circle", "br"}
+VOID = {"meta", "br"}  # elements of SVG close themselves, or are closed
 
 
 class Page(HTMLParser):
