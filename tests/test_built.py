@@ -11,13 +11,14 @@ import weakref
 
 import numpy as np
 import pytest
+from tests.traces import LATE_CLOCK
 from tests.transcript import ROOT
 
 from spanproof.kernels import _jit, _library
 from spanproof.kernels.gather import gather_fixed
 
 KERNELS = "src/spanproof/kernels"
-CHECK = ("-m", "spanproof", "check", str(ROOT / "examples" / "skew.json"))
+CHECK = ("-m", "spanproof", "check", str(LATE_CLOCK))
 VERSION = ("-m", "spanproof", "--version", "--verbose")
 built = pytest.mark.skipif(_jit.engine("gather") != "library", reason="another engine runs")
 

@@ -6,7 +6,6 @@ whole text, a line `=== name ===` beginning an execution.
 
 from __future__ import annotations
 
-import csv
 import gzip
 import json
 import re
@@ -17,6 +16,7 @@ import numpy as np
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from tests.shared import data_file, rows_in, shared_cases
 from tests.steady import INTERPRETED
 
 import spanproof
@@ -31,16 +31,33 @@ from spanproof.formats.recognition import recognise
 from spanproof.runtime import VectorClock
 from spanproof.table import Table
 
-FOLDER = Path(__file__).parent / "data" / "otel" / "shiviz"
+MADE = "synthetic/vector-logs"
 EXAMPLES = 5 if INTERPRETED else 40
-with (FOLDER / "formats.csv").open(encoding="utf-8") as rows:
-    REGEXES = {row["file"]: row["regex"] for row in csv.DictReader(rows)}
-with (FOLDER / "golden.csv").open(encoding="utf-8") as rows:
-    GOLDEN = list(csv.DictReader(rows))
+
+
+def path_of(name: str) -> Path:
+    return data_file(f"otel/{name}")
+
+
+def logs_in(folder: str) -> list[str]:
+    return sorted(f"{folder}/{row['file']}" for row in rows_in(path_of(f"{folder}/formats.csv")))
+
+
+LOGS = logs_in(MADE) + shared_cases(lambda: logs_in("shiviz"))
+
+
+def known_of(name: str, table: str) -> list[dict[str, str]]:
+    """What a table beside the log says about it."""
+    path = path_of(name)
+    return [row for row in rows_in(path.with_name(table)) if row["file"] == path.name]
+
+
+def regex_of(name: str) -> str:
+    return known_of(name, "formats.csv")[0]["regex"]
 
 
 def text_of(name: str) -> str:
-    stored = (FOLDER / name).read_bytes()
+    stored = path_of(name).read_bytes()
     return (gzip.decompress(stored) if name.endswith(".gz") else stored).decode()
 
 
@@ -84,29 +101,29 @@ def log(text: str, tmp_path: Path, **options: object) -> Reading:
     return read_file(str(path), How(**options))
 
 
-# -- the published logs
+# -- our logs and the published ones
 
 
 @pytest.mark.parametrize("given_", [True, False], ids=["regex given", "recognised"])
-@pytest.mark.parametrize("name", sorted(REGEXES))
-def test_published_logs_are_read_whole(name, given_):
-    regex = REGEXES[name] if given_ else None
-    reading = read_file(str(FOLDER / name), How(log_regex=regex))
+@pytest.mark.parametrize("name", LOGS)
+def test_logs_are_read_whole(name, given_):
+    regex = regex_of(name) if given_ else None
+    reading = read_file(str(path_of(name)), How(log_regex=regex))
     assert reading.format == "vector-clock-log"
     assert reading.left_out == ()
     reading.table.validate()
-    wanted, got = events_of(text_of(name), REGEXES[name]), spans_of(reading.table)
+    wanted, got = events_of(text_of(name), regex_of(name)), spans_of(reading.table)
     assert [by_host(events) for events in got] == [by_host(events) for events in wanted]
-    golden = [row for row in GOLDEN if row["file"] == name]
+    golden = known_of(name, "golden.csv")
     assert [len(events) for events in got] == [int(row["events"]) for row in golden]
     assert [len(by_host(events)) for events in got] == [int(row["hosts"]) for row in golden]
 
 
-@pytest.mark.parametrize("name", sorted(REGEXES))
-def test_clocks_of_published_logs_order_as_many_pairs_as_their_table_says(name):
+@pytest.mark.parametrize("name", LOGS)
+def test_clocks_of_logs_order_as_many_pairs_as_their_table_says(name):
     for row, events in zip(
-        [row for row in GOLDEN if row["file"] == name],
-        spans_of(read_file(str(FOLDER / name)).table),
+        known_of(name, "golden.csv"),
+        spans_of(read_file(str(path_of(name))).table),
         strict=True,
     ):
         nodes = sorted({node for _host, counts, _event in events for node in counts})
@@ -124,40 +141,68 @@ def test_clocks_of_published_logs_order_as_many_pairs_as_their_table_says(name):
                 assert a.happens_before(b) == (i != j and bool(before[j, i]))
 
 
-def test_an_event_is_an_instant_at_its_time():
-    table = read_file(str(FOLDER / "facebook.log")).table
+@pytest.mark.parametrize(
+    ("name", "first_s", "ip"),
+    [
+        (f"{MADE}/requests.log", 1_773_087_300, "192.0.2.0"),  # 3/9/2026 8:15:00 PM
+        ("shiviz/facebook.log", 1_369_652_019, "24.22.130.14"),  # 5/27/2013 10:53:39 AM
+    ],
+)
+def test_an_event_is_an_instant_at_its_time(name, first_s, ip):
+    table = read_file(str(path_of(name))).table
     start = table.numbers("spans", "start_time_unix_nano")
     assert (start == table.numbers("spans", "end_time_unix_nano")).all()
-    assert start[0] == 1_369_652_019 * 10**9  # 5/27/2013 10:53:39 AM
+    assert start[0] == first_s * 10**9
     assert set(table.numbers("spans", "kind").tolist()) == {1}
     assert table.spans.column("parent_span_id").null_count == len(table)
     assert table.attribute("spans", "spanproof.instant") == [True] * len(table)
-    assert table.attribute("spans", "log.ip")[0] == "24.22.130.14"
-    actions = re.findall(r"[AP]M (INFO|GET|POST) ", text_of("facebook.log"))
+    assert table.attribute("spans", "log.ip")[0] == ip
+    actions = re.findall(r"[AP]M (INFO|GET|POST) ", text_of(name))
     assert Counter(table.attribute("spans", "log.action")) == Counter(actions)
     assert table.attribute("spans", "log.date") == [None] * len(table)
-    stamps = read_file(str(FOLDER / "tsviz_fslock_24t_4sp.log.gz")).table
-    assert stamps.numbers("spans", "start_time_unix_nano")[0] == 1_456_966_522_870_845_696
 
 
-@pytest.mark.parametrize("name", ["multiple-comparison.log", "ewd998-2.log"])
+@pytest.mark.parametrize(
+    ("name", "first_ns"),
+    [
+        (f"{MADE}/stamps.log", 1_773_044_100_123_456_789),
+        (f"{MADE}/actors.log", 1_773_044_100_250_000_000),
+        ("shiviz/tsviz_fslock_24t_4sp.log.gz", 1_456_966_522_870_845_696),
+    ],
+)
+def test_a_time_keeps_all_its_digits(name, first_ns):
+    stamps = read_file(str(path_of(name))).table
+    assert stamps.numbers("spans", "start_time_unix_nano")[0] == first_ns
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        f"{MADE}/requests.log",
+        f"{MADE}/event-first.log",
+        "shiviz/multiple-comparison.log",
+        "shiviz/ewd998-2.log",
+    ],
+)
 def test_a_log_survives_conversion_and_reads_alike_twice(name, tmp_path):
     for ending in ("json", "pb", "parquet"):
         out = tmp_path / f"out.{ending}"
-        mixed, _not_written = spanproof.convert(str(FOLDER / name), str(out))
+        mixed, _not_written = spanproof.convert(str(path_of(name)), str(out))
         table = mixed.traces
         assert spans_of(spanproof.read(out)) == spans_of(table)
         ids = [spanproof.read(out).spans.column(c).to_pylist() for c in ("trace_id", "span_id")]
         assert ids == [table.spans.column(c).to_pylist() for c in ("trace_id", "span_id")]
         assert len(set(ids[1])) == len(table)
-    assert spanproof.read(FOLDER / name).equals(spanproof.read(FOLDER / name))
+    assert spanproof.read(path_of(name)).equals(spanproof.read(path_of(name)))
 
 
 def test_a_log_can_be_checked_and_told_about(capsys):
-    report = spanproof.check(FOLDER / "simple-reliable-broadcast.log")
+    report = spanproof.check(path_of(f"{MADE}/actors.log"))
     assert report.verdict is spanproof.Verdict.HOLDS
-    assert cli.main(["info", str(FOLDER / "chord.log.gz")]) == 0
-    assert "vector-clock-log, gzip; 10,117 bytes, 1,235 spans" in capsys.readouterr().out
+    packed = path_of(f"{MADE}/clock-first.log.gz")
+    assert cli.main(["info", str(packed)]) == 0
+    size = packed.stat().st_size
+    assert f"vector-clock-log, gzip; {size:,} bytes, 130 spans" in capsys.readouterr().out
 
 
 # -- the shape of a log
@@ -284,10 +329,10 @@ def test_a_logs_own_expression_is_not_run(tmp_path):
 
 
 @pytest.mark.compiled
-@pytest.mark.parametrize("name", sorted(REGEXES))
+@pytest.mark.parametrize("name", LOGS)
 def test_line_ends_of_windows_change_nothing(name, tmp_path):
     text = text_of(name).replace("\r\n", "\n")
-    for regex in (None, REGEXES[name]):
+    for regex in (None, regex_of(name)):
         plain, windows = (
             log(t, tmp_path, log_regex=regex) for t in (text, text.replace("\n", "\r\n"))
         )
@@ -426,7 +471,7 @@ def test_a_folder_is_read_for_its_logs(tmp_path):
     mine = spanproof.read(tmp_path, log_regex=r"(?P<event>(?P<host>a)) (?P<clock>\{.*\})")
     assert mine.spans.column("name").to_pylist() == ["a"]
     with pytest.raises(NotATraceError):
-        spanproof.read(tmp_path / "LICENSE", log_regex=REGEXES["chord.log.gz"])
+        spanproof.read(tmp_path / "LICENSE", log_regex=regex_of(f"{MADE}/clock-first.log.gz"))
 
 
 # -- times

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import itertools
 import json
 from collections import defaultdict
@@ -17,7 +16,9 @@ from hypothesis import strategies as st
 from tests.notation import Sketch, table_of
 from tests.oracles import critical_path as oracle
 from tests.oracles.critical_path import Span
+from tests.shared import rows_in, shared, shared_cases
 from tests.steady import INTERPRETED
+from tests.traces import LATE_CLOCK
 
 from spanproof import read
 from spanproof.errors import LimitError, UsageError
@@ -37,7 +38,6 @@ from spanproof.topics.speed.critical.activities import WIDTH_MAX
 from spanproof.topics.speed.critical.answer import critical_path
 
 DATA = Path(__file__).parent / "data"
-CRISP = DATA / "otel" / "crisp"
 MADE = DATA / "concurrency" / "critical-path"
 EXAMPLES = 25 if INTERPRETED else 150
 MODERN_NS = 1_700_000_000_000_000_000
@@ -49,9 +49,8 @@ def cases(name: str) -> list[dict]:
 
 def published(name: str) -> dict[str, list[dict[str, str]]]:
     found = defaultdict(list)
-    with (CRISP / name).open(encoding="utf-8") as file:
-        for row in csv.DictReader(file):
-            found[row["file"]].append(row)
+    for row in rows_in(shared(f"otel/crisp/{name}")):
+        found[row["file"]].append(row)
     return found
 
 
@@ -63,9 +62,9 @@ def operations(identity) -> dict[str, int]:
 # -- published and made cases, exactly
 
 
-@pytest.mark.parametrize("file", published("totals.csv"))
+@pytest.mark.parametrize("file", shared_cases(lambda: published("totals.csv")))
 def test_crisp(file):
-    identity = identify(read(CRISP / file))
+    identity = identify(read(shared(f"otel/crisp/{file}")))
     paths = critical_paths(identity)
     (trace,) = paths.traces
     want = {
@@ -621,7 +620,14 @@ def test_a_flame_graph_has_a_limit_and_says_what_it_leaves_out(monkeypatch):
     assert "15 frames too narrow or too deep to draw" in svg
 
 
-@pytest.mark.parametrize("path", sorted((DATA / "otel" / "jaeger-ui").glob("*.json")), ids=str)
+@pytest.mark.parametrize(
+    "path",
+    [
+        DATA / "otel/synthetic/dialects/renewal.jaeger-ui.json",
+        *shared_cases(lambda: sorted(shared("otel/jaeger-ui").glob("*.json"))),
+    ],
+    ids=lambda path: path.name,
+)
 def test_recorded_traces_have_paths_of_the_definition(path):
     identity = identify(read(path))
     calls = calls_of(identity)
@@ -670,7 +676,7 @@ def test_late_clocks_are_told_and_can_be_corrected():
 
 @pytest.mark.compiled
 def test_one_trace_among_many_is_told_as_if_it_were_alone():
-    path = str(DATA / "otel" / "otel-demo" / "otel-demo.jsonl.gz")
+    path = str(DATA / "otel" / "synthetic" / "skew" / "tree-mixed.jsonl.gz")
     every = critical_path(path)
     assert not every.path
     wanted = every.traces[3]
@@ -683,7 +689,5 @@ def test_one_trace_among_many_is_told_as_if_it_were_alone():
 
 
 def test_what_was_corrected_is_said():
-    (moved,) = critical_path(
-        str(DATA / "otel" / "zipkin" / "skew.json"), correct_skew=True
-    ).corrected
-    assert "65.922 ms" in moved
+    (moved,) = critical_path(str(LATE_CLOCK), correct_skew=True).corrected
+    assert " 40 ms" in moved

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 from dataclasses import replace
 from itertools import product
 from pathlib import Path
@@ -10,6 +9,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 from tests.oracles import deciders as oracle
+from tests.shared import rows_in, shared, shared_cases
 from tests.turing_worlds import machines, machines_with_inputs
 
 from spanproof import UsageError
@@ -257,16 +257,11 @@ def test_a_size_beyond_reach_is_refused():
         take(5, 2)
 
 
-def rows(name):
-    """Machines with verdicts; where they come from: tests/data/machines/README.md."""
-    return [*csv.DictReader((DATA / name).read_text("utf-8").splitlines())]
-
-
 @pytest.mark.compiled
 @pytest.mark.parametrize("verdict", ["halts", "undefined", "cycles", "translated_cycle", "unknown"])
 def test_random_machines_with_verdicts(verdict):
     kinds, effort = {"cycles": Cycle, "translated_cycle": TranslatedCycle}, Effort(budget=10**6)
-    for row in rows("small_random.csv"):
+    for row in rows_in(DATA / "small_random.csv"):
         if row["verdict"] == verdict:
             found = decide(parse(row["tm"]).arrays, BLANK, effort)
             assert (found is None) == (verdict in ("halts", "undefined")), row
@@ -276,7 +271,7 @@ def test_random_machines_with_verdicts(verdict):
 @pytest.mark.compiled
 @pytest.mark.parametrize(
     "row",
-    rows("machines.csv"),
+    shared_cases(lambda: rows_in(shared("machines/machines.csv"))),
     ids=lambda row: row["name"],
 )
 def test_famous_machines_are_decided_or_open(row):

@@ -18,6 +18,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import Span, TracesData
 from tests.oracles.tables import table_of
+from tests.shared import shared
 from tests.strategies import UNKNOWN, parts, traces_data
 
 from spanproof.errors import LimitError, TraceError
@@ -263,7 +264,7 @@ def test_what_no_protobuf_could_hold_is_a_limit():
 
 
 def test_a_real_trace_comes_back():
-    packed = (DATA / "otel-demo" / "otel-demo.jsonl.gz").read_bytes()
+    packed = shared("otel/otel-demo/otel-demo.jsonl.gz").read_bytes()
     lines = gzip.decompress(packed).splitlines()
     messages = [parsed(line) for line in lines if "resourceSpans" in json.loads(line)]
     table = table_of(*messages)

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import csv
 import json
 from itertools import product
-from pathlib import Path
 
 import networkx as nx
 import numpy as np
@@ -18,6 +16,7 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from tests.notation import Sketch, parse, table_of
 from tests.oracles import event_order as oracle
 from tests.steady import INTERPRETED
+from tests.test_clock_log import LOGS, known_of, path_of, regex_of
 from tests.test_order import sketches
 
 import spanproof
@@ -29,7 +28,6 @@ from spanproof.order.index import index_of
 from spanproof.order.relations import Relation
 from spanproof.runtime import CausalConsistencyTracker
 
-DATA = Path(__file__).parent / "data/otel"
 EXAMPLES = 10 if INTERPRETED else 100
 KINDS = ("within", "parent_start", "sync_end", "internal_end", "link_start", "link_end")
 USUAL_KINDS = ("within", "parent_start", "sync_end", "link_start", "link_end")
@@ -237,18 +235,11 @@ def test_building_an_order_can_be_traced(builder):
 # -- vector clocks that were recorded
 
 
-def golden() -> list[dict[str, str]]:
-    with (DATA / "shiviz/golden.csv").open() as rows:
-        return list(csv.DictReader(rows))
-
-
 @pytest.mark.compiled
-@pytest.mark.parametrize("file", sorted({row["file"] for row in golden()}))
+@pytest.mark.parametrize("file", LOGS)
 def test_logs_are_ordered_as_their_clocks_say_on_every_pair(file):
-    with (DATA / "shiviz/formats.csv").open() as rows:
-        regex = {row["file"]: row["regex"] for row in csv.DictReader(rows)}[file]
-    order = build_events(spanproof.read(DATA / "shiviz" / file, log_regex=regex))
-    rows = [row for row in golden() if row["file"] == file]
+    order = build_events(spanproof.read(path_of(file), log_regex=regex_of(file)))
+    rows = known_of(file, "golden.csv")
     found = order.statistics()
     assert len(found) == len(rows)
     for row, shape in zip(rows, found, strict=True):

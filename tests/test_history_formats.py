@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import gzip
 import random
 import re
@@ -16,6 +15,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.oracles import notation as plain
+from tests.shared import data_file, rows_in
 
 from spanproof.errors import LimitError, NotATraceError, TraceError, UsageError
 from spanproof.formats.histories import read_histories
@@ -31,9 +31,7 @@ CORPORA = ("awdit", "elle", "elle-cli", "formats", "knossos", "porcupine", "viol
 
 
 def path(name: str) -> Path:
-    """The file, packed or not."""
-    found = FOLDER / name
-    return found if found.exists() else FOLDER / f"{name}.gz"
+    return data_file(f"consistency/{name}")
 
 
 @cache
@@ -44,9 +42,8 @@ def content(name: str) -> bytes:
 
 def table(corpus: str) -> list[dict[str, str]]:
     """The rows of a corpus, one a file that a reader of histories takes."""
-    with (FOLDER / corpus / "verdicts.csv").open(encoding="utf-8", newline="") as file:
-        rows = {row["file"]: row for row in csv.DictReader(file) if ".otlp." not in row["file"]}
-    return list(rows.values())
+    rows = rows_in(path(f"{corpus}/verdicts.csv"))
+    return list({row["file"]: row for row in rows if ".otlp." not in row["file"]}.values())
 
 
 def asked(row: dict[str, str]) -> dict[str, Any]:
@@ -133,19 +130,38 @@ def test_transactions_are_the_same_in_text_and_in_binary():
     assert [transaction(awdit, row).ops for row in range(1, len(awdit))] == told[0]
 
 
-def test_jepsens_two_notations_tell_the_same():
-    for name in ("elle/paper-example", "elle/rw-register", "jepsen/counter"):
-        one, other = (read(f"elle-cli/{name}.{form}") for form in ("edn", "json"))
-        tell = operation if isinstance(one, History) else transaction
-        assert one.object == other.object
-        assert len(one) == len(other)
-        assert all(
-            tell(one, row)._replace(row=0) == tell(other, row)._replace(row=0)
-            for row in range(len(one))
-        )
+@pytest.mark.parametrize(
+    "name",
+    [
+        "workloads/write-skew", "workloads/lost-update", "workloads/counter",
+        "workloads/bank-overdrawn",
+        "elle-cli/elle/paper-example", "elle-cli/elle/rw-register", "elle-cli/jepsen/counter",
+    ],
+)  # fmt: skip
+def test_jepsens_two_notations_tell_the_same(name):
+    one, other = (read(f"{name}.{form}") for form in ("edn", "json"))
+    tell = operation if isinstance(one, History) else transaction
+    assert one.object == other.object
+    assert len(one) == len(other)
+    assert all(
+        tell(one, row)._replace(row=0) == tell(other, row)._replace(row=0)
+        for row in range(len(one))
+    )
 
 
 def test_what_workloads_answer_is_stored_as_documented():
+    bank = read("workloads/bank-overdrawn.json")
+    assert operation(bank, 4).ret == ((0, 16), (1, -4), (2, 18))
+    transfer = operation(read("workloads/bank-torn.edn"), 1)
+    assert transfer.arg == (("amount", 7), ("from", 0), ("to", 2))
+    comments = read("workloads/comments.edn", kind="comments")
+    assert [operation(comments, row).ret for row in range(4)] == [(7,), None, None, (8,)]
+    assert operation(read("workloads/set.edn", kind="set"), 3).ret == (11, 12)
+    registers = read("workloads/multi-register.edn")
+    assert operation(registers, 1).arg == (("r", "a", 1), ("r", "b", 0))
+
+
+def test_what_recorded_workloads_answer_is_stored_as_documented():
     bank = read("elle-cli/jepsen/bank-negative-balances.json")
     assert operation(bank, 1).ret[7:] == ((7, -1), (8, 0), (9, 0))
     lines = content("elle-cli/jepsen/bank-tidb.edn").decode().split("\n")
@@ -161,10 +177,17 @@ def test_what_workloads_answer_is_stored_as_documented():
 # -- events
 
 
-@pytest.mark.parametrize("name", ["bad/cas-failure.edn", "good/memstress3-96.edn"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        "workloads/cas.edn",
+        "knossos/cas-register/bad/cas-failure.edn",
+        "knossos/cas-register/good/memstress3-96.edn",
+    ],
+)
 def test_a_completion_joins_the_invocation_of_its_process(name):
-    events = plain.values(content(f"knossos/cas-register/{name}").decode())[0]
-    history = read(f"knossos/cas-register/{name}", kind="cas-register")
+    events = plain.values(content(name).decode())[0]
+    history = read(name, kind="cas-register")
     calls = plain.calls([dict(event) for event in events])
     assert len(calls) == len(history)
     for row, (asked, told) in enumerate(calls):
@@ -472,19 +495,27 @@ def mutated(data: bytes, chance: random.Random) -> bytes:
     return data
 
 
-SAMPLES = [
+OUR_SAMPLES = [
     *(f"formats/{row['file']}" for row in table("formats") if ".cobra" not in row["file"]),
+    "workloads/lost-update.json", "workloads/comments.edn", "workloads/write-skew.edn",
+    "workloads/bank-overdrawn.json", "workloads/stack.violin.log", "workloads/cas.edn",
+]  # fmt: skip
+OTHERS_SAMPLES = [
     "elle-cli/elle/rw-register.json", "elle-cli/custom/comments.edn", "elle/paper-example.edn",
     "elle-cli/jepsen/bank-negative-balances.json", "violin/simple/figure11.log",
     "knossos/cas-register/bad/bad-analysis.edn", "awdit/causal/long-fork.txt",
 ]  # fmt: skip
+SAMPLES = OUR_SAMPLES + OTHERS_SAMPLES
 
 
-@pytest.mark.parametrize("seed", range(8))
-def test_no_bytes_do_more_than_be_refused(seed):
+@pytest.mark.parametrize(
+    ("whose", "seed"), [*(("ours", i) for i in range(6)), ("others", 6), ("others", 7)]
+)
+def test_no_bytes_do_more_than_be_refused(whose, seed):
+    samples = OUR_SAMPLES if whose == "ours" else OTHERS_SAMPLES
     chance, n_read = random.Random(seed), 0
     for _ in range(150):
-        data = mutated(content(chance.choice(SAMPLES)), chance)
+        data = mutated(content(chance.choice(samples)), chance)
         try:
             found = histories_of(data, kind=chance.choice((None, None, None, "kv", "set", "bank")))
         except TraceError:

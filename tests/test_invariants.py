@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import csv
 import random
 from itertools import chain, combinations, permutations
-from pathlib import Path
 
 import pytest
+from tests.shared import data_file, rows_in, shared_cases
 
 from spanproof.findings import Verdict
 from spanproof.formats.histories import read_histories
@@ -15,24 +14,24 @@ from spanproof.history import Operation, history_of
 from spanproof.topics.stores.decision import Answer
 from spanproof.topics.stores.levels import decide
 
-DATA = Path(__file__).parent / "data" / "consistency" / "elle-cli"
 HOLDS, VIOLATED, UNKNOWN = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNKNOWN
 WORD = {"yes": HOLDS, "no": VIOLATED}
 
 
-def labelled() -> list[tuple[str, str, str, Verdict]]:
-    with (DATA / "verdicts.csv").open() as file:
-        return [
-            (row["file"], row["object"].split()[0], row["question"], WORD[row["verdict"]])
-            for row in csv.DictReader(file)
-            if row["object"] not in {"list-append", "rw-register"}
-        ]
+def labelled(folder: str) -> list[tuple[str, str, str, Verdict]]:
+    return [
+        (f"{folder}/{row['file']}", row["object"].split()[0], row["question"], WORD[row["verdict"]])
+        for row in rows_in(data_file(f"consistency/{folder}/verdicts.csv"))
+        if row["object"] not in {"list-append", "rw-register"} and row["question"] != "linearizable"
+    ]
 
 
-@pytest.mark.parametrize(("file", "kind", "question", "verdict"), labelled())
-def test_histories_of_others(file: str, kind: str, question: str, verdict: Verdict) -> None:
-    path = DATA / file
-    path = path if path.exists() else path.with_name(f"{path.name}.gz")
+@pytest.mark.parametrize(
+    ("file", "kind", "question", "verdict"),
+    labelled("workloads") + shared_cases(lambda: labelled("elle-cli"), n_arguments=4),
+)
+def test_labelled_histories(file: str, kind: str, question: str, verdict: Verdict) -> None:
+    path = data_file(f"consistency/{file}")
     history = read_histories(path, kind=kind)[0].history
     assert decide(history, [question])[question].verdict is verdict
 

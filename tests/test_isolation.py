@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import json
 import random
 from collections.abc import Iterator, Sequence
@@ -14,6 +13,7 @@ from typing import Any
 import pytest
 from tests.isolation_histories import blurred, committed
 from tests.oracles import isolation as definition
+from tests.shared import rows_in, shared
 
 from spanproof.findings import Verdict
 from spanproof.formats.histories.reading import read_histories
@@ -99,19 +99,28 @@ def test_labelled_histories_and_their_witnesses() -> None:
             assert shown(level, told, answers[level]), (name, level)
 
 
+@pytest.mark.parametrize("form", ["awdit.txt", "plume.txt", "cobra"])
+def test_a_long_fork_in_each_notation(form: str) -> None:
+    (named,) = read_histories(str(DATA / "formats" / f"long-fork.{form}"), kind="transactions")
+    answers = decide(named.history)
+    assert answers["cc"].verdict is HOLDS
+    assert answers["snapshot-isolation"].verdict is Verdict.VIOLATED
+
+
 def test_other_peoples_histories() -> None:
     """A selection of AWDIT's, up to 1,000 operations, which know no initial values."""
     names = {"causal": "cc", "prefix": "prefix", "snapshot_isolation": "snapshot-isolation"}
     names |= {level.replace("-", "_"): level for level in ("read-committed", "read-atomic")}
     names["serializable"] = "serializable"
-    with (DATA / "awdit" / "verdicts.csv").open(encoding="utf-8") as table:
-        for row in csv.DictReader(table):
-            (named,) = read_histories(str(DATA / "awdit" / row["file"]), kind="transactions")
-            answers = decide(named.history)
-            for column, level in names.items():
-                if row.get(column) in {"yes", "no"}:
-                    held = answers[level].verdict is HOLDS
-                    assert held == (row[column] == "yes"), (row["file"], level)
+    for row in rows_in(shared("consistency/awdit/verdicts.csv")):
+        (named,) = read_histories(
+            str(shared("consistency/awdit") / row["file"]), kind="transactions"
+        )
+        answers = decide(named.history)
+        for column, level in names.items():
+            if row.get(column) in {"yes", "no"}:
+                held = answers[level].verdict is HOLDS
+                assert held == (row[column] == "yes"), (row["file"], level)
 
 
 @pytest.mark.parametrize("part", range(4))

@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 import base64
-import csv
-import gzip
 import json
 import random
 import re
 from datetime import UTC, datetime, timedelta, timezone
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -18,6 +15,8 @@ from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import Span, TracesData
 from tests.oracles.otlp_facts import dialect_of, facts, spans_of
 from tests.oracles.otlp_plain import attributes, from_otlp_json, only_span, plain, traces_of
+from tests.shared import data_file, shared_cases
+from tests.traces import others_facts, our_facts
 
 from spanproof.errors import TraceError
 from spanproof.formats.foreign import id_of
@@ -25,12 +24,9 @@ from spanproof.formats.jaeger.reader import format_of, looks_like, to_wire
 from spanproof.formats.timestamps import go_duration_ns, rfc3339_ns
 from spanproof.vocabulary.dialects import Dialect
 
-DATA = Path(__file__).parent / "data" / "otel"
-FACTS = [
-    row
-    for row in csv.DictReader((DATA / "FACTS.csv").read_text().splitlines())
-    if row["format"].startswith("jaeger")
-]
+FACTS = our_facts("jaeger") + shared_cases(lambda: others_facts("jaeger"))
+RENEWAL = "synthetic/dialects/renewal"
+BOTH_FORMS = [f"{RENEWAL}.jaeger-domain.json", f"{RENEWAL}.jaeger-ui.json"]
 BARE = {"traceID": "a" * 32, "spanID": "b" * 16, "operationName": "op", "startTime": 5}
 BARE_UI = {**BARE, "duration": 7}
 DOMAIN = {
@@ -43,8 +39,7 @@ DOMAIN = {
 
 
 def stored(name: str) -> bytes:
-    path = DATA / name
-    return path.read_bytes() if path.exists() else gzip.decompress(Path(f"{path}.gz").read_bytes())
+    return data_file(f"otel/{name}").read_bytes()
 
 
 def trace_of(*spans: Any, **more: Any) -> bytes:
@@ -63,7 +58,7 @@ def told(span: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("row", FACTS, ids=lambda row: row["file"])
-def test_facts_of_real_files(row):
+def test_facts_of_whole_files(row):
     text = stored(row["file"])
     found = facts(traces_of(to_wire(text)))
     assert {key: str(value) for key, value in found.items()} == {key: row[key] for key in found}
@@ -71,6 +66,14 @@ def test_facts_of_real_files(row):
     trace = document["data"][0] if "data" in document else document
     assert looks_like(trace.keys())
     assert format_of(trace["spans"][0].keys()) == row["format"]
+
+
+def test_both_forms_say_what_otlp_says():
+    otlp = from_otlp_json(json.loads(stored(f"{RENEWAL}.otlp.json")))
+    domain, ui = (to_wire(stored(name)) for name in BOTH_FORMS)
+    assert plain(traces_of(domain)) == plain(otlp)
+    assert plain(traces_of(ui)) == plain(otlp, floor_ns=1000) != plain(otlp)
+    assert domain.notes == ui.notes == {}
 
 
 def test_pair_1_domain_and_ui_are_one_trace():
@@ -643,13 +646,13 @@ anything = st.recursive(
 
 
 @given(
-    st.sampled_from(["jaeger/pair1-domain.json", "jaeger/pair1-ui.json", "crisp/05.json"]),
+    st.sampled_from(BOTH_FORMS),
     anything,
     st.integers(0, 2**32),
 )
 @settings(max_examples=300)
 def test_any_value_anywhere_is_read_or_refused(name, value, seed):
-    """A value of a real document, drawn at random, becomes another."""
+    """A value of a whole document, drawn at random, becomes another."""
     document = json.loads(stored(name))
     owners: list[Any] = [document]
     for owner in owners:
@@ -668,7 +671,7 @@ def test_any_value_anywhere_is_read_or_refused(name, value, seed):
         assert place
 
 
-@given(st.sampled_from(["jaeger/pair1-domain.json", "jaeger-ui/normal.json"]), st.data())
+@given(st.sampled_from(BOTH_FORMS), st.data())
 @settings(max_examples=200)
 def test_mutated_bytes_are_read_or_refused(name, data):
     text = bytearray(stored(name))

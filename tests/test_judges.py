@@ -13,8 +13,10 @@ import pytest
 from hypothesis import example, given, settings
 from tests.notation import Sketch, parse, span_id, table_of
 from tests.oracles import order as oracle
+from tests.shared import data_file
 from tests.steady import INTERPRETED
 from tests.test_order import sketches
+from tests.traces import others_facts, our_facts
 
 from spanproof.findings import Finding, Judgement, Severity
 from spanproof.formats.otlp.protobuf_reader import decode
@@ -572,23 +574,26 @@ def test_a_judgement_is_plain_data_that_leaves_its_process(spans):
             assert all(type(row) is int for row in finding.rows)
 
 
-def test_one_real_trace_is_violated_on_one_clock():
+@pytest.mark.parametrize(
+    "name", ["synthetic/dialects/early-consumers.zipkin.json", "zipkin/messaging-kafka.json"]
+)
+def test_early_consumers_are_violations_on_one_clock(name):
     found = findings(
-        normalise(read_file(str(DATA / "zipkin" / "messaging-kafka.json")).table)[0],
+        normalise(read_file(str(data_file(f"otel/{name}"))).table)[0],
         "causality.reversed_edge",
     )
     assert sum(f.evidence["one_clock"] for f in found) >= 3
 
 
-def test_real_traces_have_as_many_early_children_as_a_plain_reader_counts():
+@pytest.mark.parametrize("rows", [our_facts, others_facts])
+def test_files_have_as_many_early_children_as_a_plain_reader_counts(rows):
     """FACTS.csv, `child_starts_before_parent`, where no id is given twice."""
-    with (DATA / "FACTS.csv").open(encoding="utf-8") as rows:
-        most = 60 if INTERPRETED else 3000
-        facts = [r for r in csv.DictReader(rows) if r["spans"] and int(r["spans"]) < most]
+    most = 60 if INTERPRETED else 3000
+    facts = [r for r in rows() if r["spans"] and int(r["spans"]) < most]
     compared = 0
     for row in facts:
-        path = DATA / row["file"]
-        if not path.exists() or row["duplicate_ids"] != "0":
+        path = data_file(f"otel/{row['file']}")
+        if row["duplicate_ids"] != "0":
             continue
         table = read_file(str(path)).table
         early = sum(
@@ -596,4 +601,4 @@ def test_real_traces_have_as_many_early_children_as_a_plain_reader_counts():
         )
         assert early == int(row["child_starts_before_parent"]), row["file"]
         compared += 1
-    assert compared > 40
+    assert compared > 30

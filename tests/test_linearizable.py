@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import csv
 import random
 from pathlib import Path
 
 import pytest
 from tests.linear_worlds import INITIAL, KINDS, operations
 from tests.oracles.linearizable import in_time, linearizable, replays
+from tests.shared import data_file, rows_in
 from tests.steady import INTERPRETED
 
 import spanproof
@@ -54,8 +54,8 @@ def first(history):
 
 
 def cases(corpus):
-    with (DATA / corpus / "verdicts.csv").open(encoding="utf-8") as file:
-        return [row for row in csv.DictReader(file) if row["question"] == "linearizable"]
+    rows = rows_in(data_file(f"consistency/{corpus}/verdicts.csv"))
+    return [row for row in rows if row["question"] == "linearizable"]
 
 
 @pytest.mark.parametrize("kind", [kind for kind in KINDS if kind != "multi-register"])
@@ -69,16 +69,16 @@ def test_objects(kind):
         shown(history, answer)
 
 
-@pytest.mark.parametrize("corpus", ["porcupine", "knossos", "violin"])
+@pytest.mark.parametrize("corpus", ["formats", "workloads", "porcupine", "knossos", "violin"])
 @pytest.mark.compiled
 def test_corpora(corpus):
     for row in cases(corpus):
-        if "doubtful" in row["basis"] or row["file"].startswith("big/"):
+        if "doubtful" in row["basis"] or row["file"].startswith(("big/", "stale.otlp")):
             continue
         kind, _, told = row["object"].partition(" (initial ")
         kind = kind.partition(" ")[0]
-        initial = {"nil)": None, "0)": 0}.get(told, ...)
-        [path] = (DATA / corpus).glob(f"{row['file']}*")  # large ones are packed
+        initial = {"nil)": None, "null)": None, "0)": 0}.get(told, ...)
+        path = data_file(f"consistency/{corpus}/{row['file']}")
         [(_, history)] = read_histories(str(path), kind=kind, initial=initial)
         assert judged(history).verdict is WORD[row["verdict"]], row["file"]
 

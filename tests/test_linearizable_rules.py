@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import random
 from pathlib import Path
 
@@ -12,6 +11,7 @@ from benchmarks.histories import generate
 from tests.oracles import rules as naive
 from tests.oracles.linearizable import in_time, linearizable, replays
 from tests.rule_worlds import history as world
+from tests.shared import data_file, rows_in, shared
 from tests.steady import INTERPRETED
 
 from spanproof.formats.histories import read_histories
@@ -53,8 +53,8 @@ def first(history):
 
 
 def verdicts(corpus):
-    with (DATA / corpus / "verdicts.csv").open(encoding="utf-8") as file:
-        return [row for row in csv.DictReader(file) if row["question"] == "linearizable"]
+    rows = rows_in(data_file(f"consistency/{corpus}/verdicts.csv"))
+    return [row for row in rows if row["question"] == "linearizable"]
 
 
 @pytest.mark.parametrize("kind", [*KINDS, "kv"])
@@ -74,23 +74,26 @@ def test_objects(kind):
 def test_queues_and_stacks_of_real_libraries(folder):
     for row in verdicts("violin"):
         if row["file"].startswith(folder + "/"):
-            [path] = (DATA / "violin").glob(f"{row['file']}*")
+            path = shared(f"consistency/violin/{row['file']}")
             [(_, history)] = read_histories(str(path))
             holds = ruled(history)
             assert holds is (row["verdict"] == "yes") or (holds is None and row["pending"] != "0")
 
 
 @pytest.mark.compiled
-def test_ten_thousand_operations_of_a_real_queue():
-    for path in (DATA / "violin" / "big").iterdir():
-        [(_, history)] = read_histories(str(path))
-        found = RULES["queue"](history)
-        assert not found.left.any()
-        order = [operation(history, row) for row in found.order]
-        assert len(order) == len(history)
-        assert replays("queue", None, order)
-        begun = np.maximum.accumulate(history.invoke[found.order])
-        assert (begun <= history.returned[found.order]).all()
+@pytest.mark.parametrize("name", ["generated", "ScalObject-msq.0.log", "ScalObject-msq.2.log"])
+def test_ten_thousand_operations_of_a_queue(name):
+    if name == "generated":
+        history = generate("queue", 10_000, 8, seed=1)
+    else:
+        [(_, history)] = read_histories(str(shared(f"consistency/violin/big/{name}")))
+    found = RULES["queue"](history)
+    assert not found.left.any()
+    order = [operation(history, row) for row in found.order]
+    assert len(order) == len(history)
+    assert replays("queue", None, order)
+    begun = np.maximum.accumulate(history.invoke[found.order])
+    assert (begun <= history.returned[found.order]).all()
 
 
 # -- the definition, and the rules' naive forms

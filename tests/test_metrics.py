@@ -125,7 +125,7 @@ def test_names_choose_metrics_and_files_without_any_are_refused():
         metric_report(SHOP, names=["http.?"])
     assert "there are 3, such as http.server.request.duration" in str(caught.value)
     with pytest.raises(TraceError, match="no metric points"):
-        metric_report(ROOT / "examples/two-spans.json")
+        metric_report(ROOT / "tests/data/otel/synthetic/dialects/renewal.otlp.json")
 
 
 @pytest.mark.parametrize(

@@ -19,6 +19,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import Span, Status, TracesData
 from tests.oracles.json_otlp import RefusedError, read
+from tests.shared import data_file
 from tests.strategies import parts, traces_data
 
 from spanproof.errors import LimitError, TraceError
@@ -197,7 +198,9 @@ def test_other_signals_are_counted() -> None:
 @pytest.mark.parametrize(
     "name",
     [
-        "otel-demo/otel-demo.jsonl",
+        "synthetic/coverage/mixed-signals.jsonl",
+        "synthetic/dialects/renewal.otlp.json",
+        "otel-demo/otel-demo.jsonl.gz",
         "duckdb-otlp/nulls.jsonl",
         "duckdb-otlp/deep-nesting.jsonl",
         "jaeger/otlp-example.json",
@@ -207,10 +210,10 @@ def test_other_signals_are_counted() -> None:
     ],
 )
 def test_recorded_files_agree_with_the_definition(name: str) -> None:
-    text = text_of(DATA / name)
+    text = text_of(data_file(f"otel/{name}"))
     data = np.frombuffer(text, np.uint8)
     lines = is_lines(data)
-    assert lines == (name.endswith("l") and text.strip().count(b"\n") > 0)
+    assert lines == (".jsonl" in name and text.strip().count(b"\n") > 0)
     wire = to_wire(data, lines=lines)
     documents = [line for line in text.split(b"\n") if line.strip()] if lines else [text]
     assert len(wire.ends) == len(documents)

@@ -16,6 +16,7 @@ from tests import fuzz_otlp_protobuf as fuzz
 from tests.oracles.tables import table_of
 from tests.steady import INTERPRETED
 from tests.strategies import UNKNOWN, traces_data
+from tests.traces import EARLY_CONSUMERS
 
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.otlp import frames
@@ -118,9 +119,8 @@ def test_coverage_files_are_what_the_definition_says(name):
         assert same(table, TracesData.FromString(data))
 
 
-def test_real_traces_are_what_the_definition_says():
-    """A recorded trace, translated."""
-    data = encode(read_file(str(DATA / "zipkin" / "messaging-kafka.json")).table)
+def test_a_translated_trace_is_what_the_definition_says():
+    data = encode(read_file(str(EARLY_CONSUMERS)).table)
     assert same(read(data), TracesData.FromString(data))
 
 

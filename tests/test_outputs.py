@@ -13,6 +13,8 @@ from pathlib import Path
 import pytest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import MetricsData
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
+from tests.shared import data_file
+from tests.traces import EARLY_CONSUMERS, LATE_CLOCK
 
 import spanproof as package
 from spanproof import LimitError, Verdict, cli
@@ -24,7 +26,7 @@ from spanproof.topics.threads.race import search
 
 ROOT = Path(__file__).parent.parent
 DATA = ROOT / "tests" / "data" / "otel"
-SKEW = str(DATA / "zipkin" / "skew.json")
+SKEW = str(LATE_CLOCK)
 
 
 # -- files, links, pipes
@@ -116,9 +118,10 @@ def test_a_closed_pipe_is_no_verdict(command):
 
 @pytest.mark.compiled
 def test_traces_are_listed_those_with_findings_first(capsys):
-    assert cli.main(["show", str(DATA / "otel-demo" / "otel-demo.jsonl.gz"), "--list"]) == 0
+    path = DATA / "synthetic" / "skew" / "js-truncation-contradiction.jsonl"
+    assert cli.main(["show", str(path), "--list"]) == 0
     lines = capsys.readouterr().out.splitlines()
-    assert len(lines) == 141
+    assert len(lines) == 60
     found = [any(f"  {check}." in line for check in CHECKS) for line in lines]
     assert found == sorted(found, reverse=True)
     assert any(found)
@@ -144,12 +147,18 @@ def test_what_was_not_searched_is_told_beside_what_was_found(tmp_path, monkeypat
 
 
 @pytest.mark.compiled
-def test_starts_cut_to_the_millisecond_are_named():
-    report = package.check(DATA / "otel-demo" / "otel-demo.jsonl.gz", limit=None)
+@pytest.mark.parametrize(
+    "file", ["synthetic/skew/js-truncation.jsonl", "otel-demo/otel-demo.jsonl.gz"]
+)
+def test_starts_cut_to_the_millisecond_are_named(file):
+    report = package.check(data_file(f"otel/{file}"), limit=None)
     early = [f for f in report.findings if f.code == "causality.reversed_edge"]
     assert len(early) == 30
     assert all(f.evidence["within_resolution"] for f in early)
-    report = package.check(DATA / "zipkin" / "messaging-kafka.json")
+
+
+def test_finer_starts_are_not_taken_for_cut_ones():
+    report = package.check(EARLY_CONSUMERS)
     early = [f for f in report.findings if f.code == "causality.reversed_edge"]
     assert [f.evidence["within_resolution"] for f in early] == [False] * 3
 

@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.traces import EARLY_CONSUMERS, LATE_CLOCK
 
 import spanproof
 from spanproof import cli
@@ -52,7 +53,7 @@ def test_every_exported_name_is_there():
 
 
 def test_two_processes_give_the_same_bytes():
-    paths = [str(DATA / "zipkin" / "smartthings-oauth-authorization.json")]
+    paths = [str(EARLY_CONSUMERS), str(LATE_CLOCK), str(DATA / "synthetic/skew/no-skew.jsonl")]
     paths.append(str(DATA / "synthetic" / "graphs" / "duplicate-conflict.jsonl"))
     code = (
         "from spanproof.cli import main\n"
@@ -78,7 +79,7 @@ def test_files_are_judged_together(tmp_path):
 
 
 def test_a_directory_may_hold_other_things(tmp_path):
-    trace = (DATA / "zipkin" / "skew.json").read_bytes()
+    trace = LATE_CLOCK.read_bytes()
     (tmp_path / "README.md").write_text("# Traces\n")
     (tmp_path / "package.json").write_text('{"name": "shop"}')
     (tmp_path / "rotated.log").touch()
@@ -115,7 +116,7 @@ def test_nothing_is_left_of_an_output_that_was_interrupted(monkeypatch, tmp_path
         raise KeyboardInterrupt
 
     monkeypatch.setattr(converting, "write", interrupted)
-    source = str(DATA / "zipkin" / "skew.json")
+    source = str(LATE_CLOCK)
     assert cli.main(["convert", source, str(tmp_path / "out.json")]) == 130
     assert list(tmp_path.iterdir()) == []
 
@@ -143,9 +144,8 @@ def test_there_is_nothing_to_warm_up(capsys):
 
 
 @pytest.mark.parametrize("suffix", ["pb", "jsonl", ""])
-@pytest.mark.parametrize("name", ["skew.json", "messaging-kafka.json"])
-def test_a_check_loads_what_its_file_needs(name, suffix, tmp_path):
-    path = ROOT / "examples" / name
+@pytest.mark.parametrize("path", [LATE_CLOCK, EARLY_CONSUMERS], ids=["holds", "violated"])
+def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     if suffix:
         spanproof.convert(path, path := str(tmp_path / f"trace.{suffix}"))
     (tmp_path / "pandas.py").write_text("raise SystemExit('Arrow has looked for pandas')")

@@ -10,9 +10,9 @@ import sys
 from contextlib import suppress
 
 import pytest
-from tests.transcript import ROOT
+from tests.traces import LATE_CLOCK
 
-TRACE = (ROOT / "examples" / "skew.json").read_bytes()
+TRACE = LATE_CLOCK.read_bytes()
 HASTY = "from spanproof.cli import progress as p; p._IN_LOG_S = p._ON_TERMINAL_S = (0, 0.005)\n"
 COMMAND = "from spanproof.cli import command; command()"
 

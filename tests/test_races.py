@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import csv
 import gzip
 import json
 import random
 from collections import Counter, defaultdict
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +15,7 @@ import numpy as np
 import pytest
 from tests.oracles import races as plain
 from tests.race_traces import parsed, trace
+from tests.shared import rows_in, shared, shared_cases
 
 from spanproof.errors import UsageError
 from spanproof.execution import Execution, Op
@@ -37,11 +38,9 @@ CODES = {
 
 
 def read(name: str) -> Execution:
-    """Small files stand there as they are, others packed."""
-    path = FOLDER / name
-    if path.exists() and path.suffix != ".gz":
-        return execution_of(path.read_bytes())
-    return execution_of(gzip.decompress(path.with_suffix(".std.gz").read_bytes()))
+    """A recorded run of others."""
+    stored = shared(f"concurrency/races/{name}").read_bytes()
+    return execution_of(gzip.decompress(stored) if name.endswith(".gz") else stored)
 
 
 def of(text: str) -> Execution:
@@ -59,40 +58,43 @@ def racy(judgement: Judgement) -> dict[str, set[int]]:
 
 # -- traces with published or exhausted verdicts
 
-EXPECTED = json.loads((FOLDER / "expected_events.json").read_text("utf-8"))
+
+@cache
+def expected() -> dict[str, dict[str, list[int]]]:
+    return json.loads(shared("concurrency/races/expected_events.json").read_text("utf-8"))
 
 
-@pytest.mark.parametrize("name", EXPECTED)
+@pytest.mark.parametrize("name", shared_cases(expected))
 def test_recorded_runs_have_the_races_they_are_known_for(name: str) -> None:
     judgement = judge_execution(read(name))
-    assert racy(judgement) == {code: set(events) for code, events in EXPECTED[name].items()}
+    assert racy(judgement) == {code: set(events) for code, events in expected()[name].items()}
     for code, name_ in CODES.items():
-        assert judgement.counts.get(code, 0) == len(EXPECTED[name].get(name_, ()))
+        assert judgement.counts.get(code, 0) == len(expected()[name].get(name_, ()))
 
 
 @pytest.mark.compiled
 def test_a_long_run_has_the_counts_it_is_known_for() -> None:
-    execution = read("base/jigsaw.std")
+    execution = read("base/jigsaw.std.gz")
     found = racy(judge_execution(execution))
-    with (FOLDER / "expected_counts.csv").open() as file:
-        for row in csv.DictReader(file):
-            if row["file"] == "base/jigsaw.std.gz" and row["fork_edges"] == "yes":
-                events = sorted(found[row["question"]])
-                locations = set(execution.object[events].tolist())
-                wanted = int(row["racy_events"]), int(row["racy_locations"])
-                assert (len(events), len(locations)) == wanted
-                assert events[0] == int(row["first_racy_event"])
+    for row in rows_in(shared("concurrency/races/expected_counts.csv")):
+        if row["file"] == "base/jigsaw.std.gz" and row["fork_edges"] == "yes":
+            events = sorted(found[row["question"]])
+            locations = set(execution.object[events].tolist())
+            wanted = int(row["racy_events"]), int(row["racy_locations"])
+            assert (len(events), len(locations)) == wanted
+            assert events[0] == int(row["first_racy_event"])
 
 
-with (FOLDER / "injected_pairs.csv").open() as _file:
-    INJECTED = {row["file"]: row["sync_preserving_race"] == "yes" for row in csv.DictReader(_file)}
+def injected() -> dict[str, bool]:
+    rows = rows_in(shared("concurrency/races/injected_pairs.csv"))
+    return {row["file"]: row["sync_preserving_race"] == "yes" for row in rows}
 
 
-@pytest.mark.parametrize("name", INJECTED)
+@pytest.mark.parametrize("name", shared_cases(injected))
 def test_each_injected_pair_is_predicted_or_hinted_at(name: str) -> None:
     findings = judge_execution(read(name), limit=100).findings
     codes = {f.code for f in findings if f.evidence["location"] == "BUGGY_ADDR"}
-    assert codes == {"race.sync_preserving" if INJECTED[name] else "race.lockset"}
+    assert codes == {"race.sync_preserving" if injected()[name] else "race.lockset"}
 
 
 CASES = gzip.decompress((FOLDER / "small.ndjson.gz").read_bytes()).splitlines()

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from tests.shared import data_file
 from tests.steady import INTERPRETED
 from tests.strategies import traces_data
 
@@ -46,6 +47,10 @@ def refused(data: bytes) -> str:
         ("zipkin", "*.json", "zipkin-v2"),
         ("duckdb-otlp", "*.pb", "otlp-protobuf"),
         ("jaeger-ui", "*.json", "jaeger-json"),
+        ("synthetic/dialects", "*.jaeger-ui.json", "jaeger-json"),
+        ("synthetic/dialects", "*.jaeger-domain.json", "jaeger-domain-json"),
+        ("synthetic/dialects", "*.zipkin.json", "zipkin-v2"),
+        ("synthetic/coverage", "traces.pb", "otlp-protobuf"),
         ("synthetic/coverage", "dialect-*.json", "otlp-json"),
         ("synthetic/coverage", "*varint-delimited.pb", "otlp-protobuf-varint-delimited"),
         ("synthetic/coverage", "*be32-delimited.pb", "otlp-protobuf-be32-delimited"),
@@ -53,7 +58,7 @@ def refused(data: bytes) -> str:
     ],
 )
 def test_files_are_what_their_folders_say(folder, pattern, format_):
-    paths = sorted((DATA / folder).glob(pattern))
+    paths = sorted(data_file(f"otel/{folder}").glob(pattern))
     assert paths
     for path in paths[:6]:
         assert read_file(str(path)).format == format_, path.name

@@ -12,6 +12,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 from tests.few_ids import tables
+from tests.traces import LATE_CLOCK
 from tests.transcript import ROOT
 
 import spanproof
@@ -40,7 +41,7 @@ QUESTIONS = {
 @pytest.mark.parametrize("step", [1, -1])
 def test_every_question_is_answered_from_one_reading(step):
     paths = [
-        EXAMPLES / "skew.json",
+        LATE_CLOCK,
         EXAMPLES / "metrics/shop.jsonl",
         min((DATA / "consistency/told").glob("*.json*")),
     ]
@@ -53,7 +54,7 @@ def test_every_question_is_answered_from_one_reading(step):
 
 
 def test_what_one_question_assumes_is_not_assumed_by_the_next():
-    recording = Recording(EXAMPLES / "skew.json")
+    recording = Recording(LATE_CLOCK)
     clocks = [domain.name for domain in spanproof.skew(recording).domains]
     assert "skew.impossible" in spanproof.check(recording, same_clock=[clocks]).counts
     assert "skew.impossible" not in spanproof.check(recording).counts
@@ -70,7 +71,7 @@ def test_options_that_would_be_ignored_are_refused():
 
 def test_what_was_left_out_is_known(tmp_path):
     torn = tmp_path / "torn.jsonl"
-    torn.write_bytes((EXAMPLES / "early-child.jsonl").read_bytes()[:5000])
+    torn.write_bytes((DATA / "otel/synthetic/skew/no-skew.jsonl").read_bytes()[:5000])
     recording = Recording(torn, keep_going=True)
     assert [error.path for error in recording.left_out] == [str(torn)]
     for name, check in CHECKS.items():
@@ -81,7 +82,7 @@ def test_what_was_left_out_is_known(tmp_path):
 def test_settings_that_lie_there_are_for_checks_alone(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "spanproof.toml").write_text('[map]\n"get" = "lock_acquire"\n')
-    path = EXAMPLES / "skew.json"
+    path = LATE_CLOCK
     assert Recording(path).mentions("lock_acquire")
     assert not Recording(path, names=False).mentions("lock_acquire")
     assert "lock_acquire" not in str(spanproof.draw(path))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -16,6 +15,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Sp
 from tests.few_ids import NOW_NS, tables
 from tests.oracles.identity import Plain
 from tests.oracles.tables import table_of
+from tests.shared import data_file
 from tests.strategies import traces_data
 
 from spanproof.formats.otlp.protobuf_reader import decode
@@ -28,13 +28,12 @@ from spanproof.table import Table
 from spanproof.table.identity import identify
 from spanproof.vocabulary.dialects import Dialect
 
-OTEL = Path(__file__).parent / "data" / "otel"
 CHANGING = {rule.name for rule in RULES if rule.changes}
 TRACE, T = b"\1" * 16, NOW_NS
 
 
 def read(file: str) -> Table:
-    return read_file(str(OTEL / file)).table
+    return read_file(str(data_file(f"otel/{file}"))).table
 
 
 def attribute(key: str, value: str) -> KeyValue:
@@ -125,6 +124,9 @@ FILES = {
         "event_outside_span": 1, "duplicate_attribute_key": 1,
     },
     "synthetic/skew/drift-strong.jsonl": {},
+    "synthetic/dialects/late-clock.zipkin.json": {"shared_id": 2},
+    "synthetic/dialects/early-consumers.zipkin.json": {},
+    "synthetic/dialects/renewal.jaeger-ui.json": {},
     "jaeger/pair2-ui.json": {"duplicate_exact": 1, "missing_parent": 1},
     "crisp/14.json": {"upper_case_hex": 4},
     "zipkin/skew.json": {"shared_id": 2},

@@ -19,6 +19,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import MetricsData
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from tests import fuzz_otlp_protobuf as fuzz
 from tests.oracles import signals as oracle
+from tests.shared import data_file
 from tests.steady import INTERPRETED
 from tests.strategies import parts
 
@@ -41,7 +42,7 @@ from spanproof.vocabulary.otlp import Message, Type
 
 ROOT = Path(__file__).parent.parent
 COVERAGE = ROOT / "tests" / "data" / "otel" / "synthetic" / "coverage"
-DEMO = ROOT / "examples" / "otel-demo.jsonl.gz"
+DEMO = "otel-demo/otel-demo.jsonl.gz"
 EXAMPLES = 3 if INTERPRETED else 40
 OFFICIAL = {"resourceSpans": TracesData, "resourceMetrics": MetricsData, "resourceLogs": LogsData}
 CLASSES = {"metrics": MetricsData, "logs": LogsData}
@@ -199,12 +200,12 @@ def test_one_message_holds_one_signal_and_says_so(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "path",
-    [pytest.param(DEMO, marks=pytest.mark.compiled), COVERAGE / "mixed-signals.jsonl"],
-    ids=lambda path: path.name,
+    "file",
+    [pytest.param(DEMO, marks=pytest.mark.compiled), "synthetic/coverage/mixed-signals.jsonl"],
 )
-def test_mixed_files_survive_message_by_message(path, tmp_path):
+def test_mixed_files_survive_message_by_message(file, tmp_path):
     """Protobuf → JSON → Parquet → protobuf, held against the official classes."""
+    path = data_file(f"otel/{file}")
     stages = [str(tmp_path / name) for name in ("a.pb", "b.jsonl", "c.parquet", "d.pb")]
     for source, out in zip([str(path), *stages], stages, strict=False):
         spanproof.convert(source, out, format=DELIMITED if out.endswith(".pb") else None)

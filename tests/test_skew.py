@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 from tests import skew_worlds as worlds
 from tests.notation import Sketch, table_of
 from tests.oracles import skew as oracle
+from tests.shared import data_file
 from tests.skew_worlds import MILLISECOND, MODERN_NS, SECOND, Clock, world
 from tests.steady import INTERPRETED
 
@@ -54,7 +55,7 @@ FACE = {"resolution": False}
 
 
 def table(name: str) -> Table:
-    return read_file(str(OTEL / name)).table
+    return read_file(str(data_file(f"otel/{name}"))).table
 
 
 def intervals(skew: Skew) -> dict[str, tuple[int | None, int | None] | None]:
@@ -145,6 +146,16 @@ def test_drift_is_found_where_there_is_drift():
             assert drift is not None
             assert offset[0] <= int(rows[domain.name]["true_offset_ns"]) <= offset[1]
             assert drift[0] <= float(rows[domain.name]["true_drift_ppm"]) <= drift[1]
+
+
+def test_the_halves_of_one_call_bound_an_offset():
+    given = table("synthetic/dialects/late-clock.zipkin.json")
+    found = solve(given, resolution=False, reference="desk at 192.0.2.1")
+    assert found.verdict is Verdict.HOLDS
+    (told,) = found.violations()
+    assert told.how is How.EXPLAINED
+    assert told.interval == intervals(found)["shelves at 192.0.2.2"] == (-40_750_000, -39_250_000)
+    assert {d.resolution_ns for d in solve(given).domains} == {1000}
 
 
 def test_zipkins_own_example():
@@ -767,11 +778,17 @@ def test_a_step_is_not_claimed_where_none_helps():
     assert solve(table("synthetic/skew/two-hosts-5s.jsonl")).step is None
 
 
-def test_five_seconds_on_one_host_of_a_recorded_trace():
-    given = table("zipkin/ascend.json")
+@pytest.mark.parametrize(
+    ("file", "ref"),
+    [
+        ("synthetic/skew/three-hosts-us.jsonl", "host-0"),
+        ("zipkin/ascend.json", "auth-service at 172.17.0.9"),
+    ],
+)
+def test_five_seconds_on_one_host_of_a_recorded_trace(file, ref):
+    given = table(file)
     identity = identify(given)
     hosts, names = clock_domains(identity)
-    ref = "auth-service at 172.17.0.9"
     before = intervals(solve(given, reference=ref))
     for place, name in enumerate(names):
         if name == ref:
@@ -968,8 +985,11 @@ def test_a_corrected_table_has_no_violation_left(spans):
 
 
 @pytest.mark.compiled
-def test_corrected_keeps_everything_else():
-    given = table("otel-demo/otel-demo.jsonl.gz")
+@pytest.mark.parametrize(
+    "file", ["synthetic/dialects/late-clock.zipkin.json", "otel-demo/otel-demo.jsonl.gz"]
+)
+def test_corrected_keeps_everything_else(file):
+    given = table(file)
     found = solve(given, resolution=False)
     moved = corrected(given, found)
     moved.validate()

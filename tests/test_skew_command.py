@@ -17,9 +17,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.notation import Sketch, span_id, table_of
 from tests.oracles import skew as oracle
+from tests.shared import data_file, shared
 from tests.skew_worlds import Clock, world
 from tests.steady import INTERPRETED
 from tests.test_skew import systems
+from tests.traces import EARLY_CONSUMERS, LATE_CLOCK
 
 import spanproof
 from spanproof import TraceError, UsageError, Verdict, cli
@@ -301,7 +303,7 @@ def test_nobody_with_times_is_no_pass():
 
 
 def test_a_reversed_edge_that_skew_judges_is_drawn_once():
-    drawn, _n = waterfall(str(DATA / "zipkin" / "messaging-kafka.json"))
+    drawn, _n = waterfall(str(EARLY_CONSUMERS))
     assert [arrow.code for arrow in drawn.arrows] == ["skew.impossible"] * 3
     codes = {code for bar in drawn.bars for code in bar.codes}
     assert codes == {"skew.impossible"}
@@ -333,8 +335,7 @@ def asked(*arguments: str) -> tuple[int, dict[str, object]]:
 
 
 def test_the_json_is_the_interface():
-    status, told = asked(str(DATA / "zipkin" / "skew.json"), "--resolution", "off",
-                         "--reference", "servicea at 127.0.0.0")  # fmt: skip
+    status, told = asked(str(LATE_CLOCK), "--resolution", "off", "--reference", "desk at 192.0.2.1")
     assert status == 0
     assert {
         "schema", "reference", "model", "verdict", "feasible", "domains", "raw_violations",
@@ -344,14 +345,14 @@ def test_the_json_is_the_interface():
     assert told["feasible"] == {"definite": True, "all": True}
     assert told["raw_violations"] == {"parent_start": 1, "sync_end": 0, "link_start": 0}
     assert told["explained"] == 1
-    late = next(d for d in told["domains"] if d["name"] == "serviceb at 192.0.0.0")
-    assert late["offset_ns"] == [-66_403_000, -65_441_000]
-    assert late["definite_offset_ns"] == [None, -65_441_000]
+    late = next(d for d in told["domains"] if d["name"] == "shelves at 192.0.2.2")
+    assert late["offset_ns"] == [-40_750_000, -39_250_000]
+    assert late["definite_offset_ns"] == [None, -39_250_000]
 
 
 def test_recorded_intervals():
     """Those that the data's own description gives, in whole microseconds."""
-    path = str(DATA / "zipkin" / "ascend.json")
+    path = str(shared("otel/zipkin/ascend.json"))
     _status, told = asked(path, "--resolution", "off", "--reference", "auth-service at 172.17.0.9")
     found = {d["name"].partition(" ")[0]: d["offset_ns"] for d in told["domains"]}
     assert found == {
@@ -364,14 +365,17 @@ def test_recorded_intervals():
 @pytest.mark.compiled
 @pytest.mark.parametrize("name", ["boutique-2022-08-22-0543", "trainticket-2023-01-29-1451"])
 def test_a_cluster_whose_clocks_differ_is_feasible(name):
-    found = spanproof.skew(DATA / "nezha" / f"{name}.jsonl.gz")
+    found = spanproof.skew(shared(f"otel/nezha/{name}.jsonl.gz"))
     assert found.verdict is Verdict.HOLDS
     assert found.told_apart["explained"] in (1, 14)
 
 
 @pytest.mark.compiled
-def test_late_servers_are_no_violation():
-    found = spanproof.skew(DATA / "otel-demo" / "otel-demo.jsonl.gz")
+@pytest.mark.parametrize(
+    "file", ["synthetic/skew/impossible-two-hosts.jsonl", "otel-demo/otel-demo.jsonl.gz"]
+)
+def test_late_servers_are_no_violation(file):
+    found = spanproof.skew(data_file(f"otel/{file}"))
     assert found.verdict is Verdict.UNKNOWN
     assert found.exit_status == 3
     assert found.told_apart["impossible"] == 0
@@ -542,7 +546,7 @@ def test_nothing_is_written_where_nothing_fits(tmp_path):
 
 
 def test_what_still_contradicts_itself_is_said(tmp_path):
-    path = DATA / "zipkin" / "messaging-kafka.json"
+    path = EARLY_CONSUMERS
     _table, told = spanproof.convert(path, str(tmp_path / "out.json"), correct_skew=True)
     assert told == [
         "corrected: no clock",

@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import re
 from itertools import pairwise
-from pathlib import Path
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -15,7 +14,9 @@ from tests import samples
 from tests.few_ids import tables
 from tests.notation import parse, table_of
 from tests.oracles import spacetime as oracle
+from tests.shared import data_file
 from tests.test_report_html import Page
+from tests.traces import EARLY_CONSUMERS, LATE_CLOCK
 
 import spanproof
 from spanproof.drawing.spacetime import text
@@ -34,7 +35,6 @@ from spanproof.drawing.spacetime.picture import Picture
 from spanproof.errors import UsageError
 from spanproof.report import html, page
 
-DATA = Path(__file__).parent / "data" / "otel"
 SVG = "{http://www.w3.org/2000/svg}"
 NOW = 1_780_000_000 * 10**9
 CALL = "a[client]@web 0-1000; b[server]@db 200-600 <a; c@db 700-900 <b; d@web 950-1000 <a ~c"
@@ -201,11 +201,17 @@ def test_no_name_covers_another(table, width):
 
 
 @pytest.mark.parametrize(
-    "path", ["zipkin/messaging-kafka.json", "shiviz/simple-reliable-broadcast.log"]
+    "path",
+    [
+        "synthetic/dialects/early-consumers.zipkin.json",
+        "synthetic/vector-logs/actors.log",
+        "zipkin/messaging-kafka.json",
+        "shiviz/simple-reliable-broadcast.log",
+    ],
 )
 @pytest.mark.parametrize("way", ["time", "logical"])
 def test_no_name_covers_another_in_recorded_traces(path, way):
-    diagram = spanproof.draw(DATA / path, axis=way).diagram
+    diagram = spanproof.draw(data_file(f"otel/{path}"), axis=way).diagram
     assert [covered(diagram, width) for width in (320, 500, 1200)] == [[], [], []]
 
 
@@ -325,13 +331,13 @@ def test_wrong_arguments_are_told():
 
 
 def test_the_page_has_the_diagrams_of_traces_with_findings():
-    report = spanproof.check(DATA / "zipkin" / "skew.json", draw=True)
+    report = spanproof.check(LATE_CLOCK, draw=True)
     shown = html.render(report)
     read = Page(shown)
     (diagram,) = read.all("svg", "spacetime")
     assert "xmlns" not in diagram
     assert shown.count("<style>") == 1
-    assert "65.441 ms early" in [data for tag, data in read.said if tag == "text"]
+    assert "39.25 ms early" in [data for tag, data in read.said if tag == "text"]
     assert not re.search(r"https?:|@import", shown)
     ids = [attributes["id"] for _, attributes in read.elements if "id" in attributes]
     assert len(ids) == len(set(ids))
@@ -342,10 +348,13 @@ def test_the_page_has_the_diagrams_of_traces_with_findings():
 def test_a_page_has_room_for_so_many_spans(monkeypatch):
     monkeypatch.setattr(page, "STAYS_MAX", 12)
     monkeypatch.setattr(page, "STAYS_A_TRACE_MAX", 8)
-    drawings = spanproof.check(DATA / "zipkin" / "messaging-kafka.json", draw=True).drawings
+    drawings = spanproof.check(EARLY_CONSUMERS, draw=True).drawings
     (diagram,) = (drawing.spacetime for drawing in drawings)
     assert len(diagram.stays) == 8
-    assert diagram.left_out == ("20 more spans of this trace not drawn",)
+    assert diagram.left_out == (
+        "7 more spans of this trace not drawn",
+        "1 edge of findings to spans that are not drawn",
+    )
 
 
 def test_colours_are_those_of_a_terminal():

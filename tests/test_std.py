@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import random
-from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
 import pytest
 from tests.oracles import std as plain
 from tests.race_traces import trace
+from tests.shared import shared
 
 from spanproof.errors import TraceError
 from spanproof.execution import Execution, Op
@@ -175,10 +175,14 @@ def test_what_is_written_reads_as_the_same_execution(seed: int) -> None:
     assert to_text(again) == to_text(execution)
 
 
+def test_text_is_written_byte_for_byte_and_forked_threads_with_their_t() -> None:
+    text = b"T1|w(x)|0\nT1|fork(2)|1\nT2|acq(l)|2\nT2|r(x)|3\nT2|rel(l)|4\nT1|join(T2)|5\n"
+    assert to_text(execution_of(text)) == text.replace(b"fork(", b"fork(T")
+
+
 def test_recorded_text_is_written_byte_for_byte() -> None:
     """But for the T of forked threads, which these files leave out."""
-    folder = Path(__file__).parent / "data/concurrency/races"
-    text = (folder / "base/treeset.std").read_bytes()
+    text = shared("concurrency/races/base/treeset.std").read_bytes()
     written = to_text(execution_of(text))
     assert written.replace(b"fork(T", b"fork(") == text
 

@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from tests.oracles.execution import Event
+from tests.shared import shared, shared_cases
 from tests.std_worlds import Run
 
 from spanproof.errors import TraceError
@@ -66,12 +67,17 @@ def through_bytes(table: Table, tmp_path: Path) -> Execution:
     return execution_of(identify(normalise(read_file(str(path)).table)[0]))
 
 
+def runs_of_others() -> list:
+    return [
+        pytest.param(path, marks=[pytest.mark.compiled] if "jigsaw" in path.name else [])
+        for folder in ("base", "injected")
+        for path in sorted(shared(f"concurrency/races/{folder}").glob("*.std*"))
+    ]
+
+
 every_run = pytest.mark.parametrize(
     "path",
-    [
-        pytest.param(path, marks=[pytest.mark.compiled] if "jigsaw" in path.name else [])
-        for path in FILES
-    ],
+    FILES + shared_cases(runs_of_others),
     ids=lambda path: path.stem,
 )
 
@@ -110,7 +116,7 @@ def test_a_run_judged_from_its_spans_has_the_same_findings(
 
 
 def test_all_kinds_of_recorded_runs_are_there() -> None:
-    told = {Op(op) for path in FILES if "jigsaw" not in path.name for op in _ops(text_of(path))}
+    told = {Op(op) for path in FILES for op in _ops(text_of(path))}
     assert len(FILES) > 30
     assert told >= set(Op) - {
         Op.POST,

@@ -17,6 +17,7 @@ from rich.cells import cell_len
 from tests import programs, samples
 from tests.oracles import threads as oracle
 from tests.test_report_html import Page
+from tests.traces import LATE_CLOCK
 
 from spanproof.cli import main
 from spanproof.drawing.characters import short
@@ -399,5 +400,5 @@ def test_the_command_draws_std_text(capsys, tmp_path):
     assert "T1 ──▶ b       ──▶ T2" in capsys.readouterr().out
     assert main(["draw", path, "--by", "thread", "-o", str(tmp_path / "x.svg")]) == 0
     assert "What each thread held" in (tmp_path / "x.svg").read_text("utf-8")
-    assert main(["draw", "--threads", "examples/skew.json"]) == 2
+    assert main(["draw", "--threads", str(LATE_CLOCK)]) == 2
     assert "no thread in it took a lock" in capsys.readouterr().err

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import csv
 import random
 from collections import Counter
 from collections.abc import Sequence
 from itertools import product
-from pathlib import Path
 
 import numpy as np
 import pytest
 from benchmarks.transactions import generate
 from tests.oracles import versions as definition
+from tests.shared import data_file, rows_in, shared_cases
 from tests.version_worlds import sketch, world
 
 from spanproof.findings import Verdict
@@ -25,7 +24,6 @@ from spanproof.topics.stores.levels import decide
 from spanproof.topics.stores.versions import answers
 from spanproof.vocabulary.consistency import LEVELS, VERSIONS
 
-DATA = Path(__file__).parent / "data" / "consistency"
 ALL = tuple(LEVELS[VERSIONS])
 HOLDS, VIOLATED, UNKNOWN = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNKNOWN
 SEEDS = {"list-append": 200, "rw-register": 60}  # by hand: 6,000 and 1,000
@@ -38,27 +36,30 @@ def judged(
     return decide(transactions_of(kind, told, **more))
 
 
-def labelled() -> list[tuple[str, str, dict[str, Verdict]]]:
+def labelled(*folders: str) -> list:
     found: dict[tuple[str, str], dict[str, Verdict]] = {}
-    for folder in ("elle", "elle-cli", "formats"):
-        with (DATA / folder / "verdicts.csv").open() as file:
-            for row in csv.DictReader(file):
-                if row["object"] in {"list-append", "rw-register"}:
-                    wanted = found.setdefault((f"{folder}/{row['file']}", row["object"]), {})
-                    wanted[row["question"]] = WORD[row["verdict"]]
-    return [(file, kind, wanted) for (file, kind), wanted in found.items()]
+    for folder in folders:
+        for row in rows_in(data_file(f"consistency/{folder}/verdicts.csv")):
+            if row["object"] in {"list-append", "rw-register"}:
+                wanted = found.setdefault((f"{folder}/{row['file']}", row["object"]), {})
+                wanted[row["question"]] = WORD[row["verdict"]]
+    return [
+        pytest.param(
+            file, kind, wanted, marks=pytest.mark.compiled if "huge" in file else (), id=file
+        )
+        for (file, kind), wanted in found.items()
+    ]
 
 
 @pytest.mark.parametrize(
     ("file", "kind", "wanted"),
     [
-        pytest.param(*case, marks=pytest.mark.compiled if "huge" in case[0] else (), id=case[0])
-        for case in labelled()
+        *labelled("formats", "workloads"),
+        *shared_cases(lambda: labelled("elle", "elle-cli"), n_arguments=3),
     ],
 )
-def test_histories_of_others(file: str, kind: str, wanted: dict[str, Verdict]) -> None:
-    path = DATA / file
-    path = path if path.exists() else path.with_name(f"{path.name}.gz")
+def test_labelled_histories(file: str, kind: str, wanted: dict[str, Verdict]) -> None:
+    path = data_file(f"consistency/{file}")
     found = decide(read_histories(path, kind=kind)[0].history, list(wanted))
     assert {level: answer.verdict for level, answer in found.items()} == wanted
 

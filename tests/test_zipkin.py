@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import csv
-import gzip
 import json
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -14,6 +11,8 @@ from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from tests.oracles.otlp_facts import dialect_of, facts, spans_of
 from tests.oracles.otlp_plain import attributes, only_span, traces_of
+from tests.shared import data_file, shared_cases
+from tests.traces import EARLY_CONSUMERS, LATE_CLOCK, others_facts, our_facts
 
 from spanproof.errors import TraceError
 from spanproof.formats.foreign import attribute
@@ -21,18 +20,12 @@ from spanproof.formats.otlp.wire import key_value
 from spanproof.formats.zipkin.reader import looks_like, to_wire
 from spanproof.vocabulary.dialects import Dialect
 
-DATA = Path(__file__).parent / "data" / "otel"
-FACTS = [
-    row
-    for row in csv.DictReader((DATA / "FACTS.csv").read_text().splitlines())
-    if row["format"] == "zipkin-v2"
-]
+FACTS = our_facts("zipkin") + shared_cases(lambda: others_facts("zipkin"))
 BARE = {"traceId": "a" * 32, "id": "b" * 16, "timestamp": 5, "duration": 7}
 
 
 def stored(name: str) -> bytes:
-    path = DATA / name
-    return path.read_bytes() if path.exists() else gzip.decompress(Path(f"{path}.gz").read_bytes())
+    return data_file(f"otel/{name}").read_bytes()
 
 
 def wire_of(*spans: Any, **options: Any):
@@ -44,7 +37,7 @@ def told(span: Span) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("row", FACTS, ids=lambda row: row["file"])
-def test_facts_of_real_files(row):
+def test_facts_of_whole_files(row):
     wire = to_wire(stored(row["file"]))
     found = facts(traces_of(wire), zipkin=True)
     assert {key: str(value) for key, value in found.items()} == {key: row[key] for key in found}
@@ -53,18 +46,18 @@ def test_facts_of_real_files(row):
 
 def test_every_field_has_its_place():
     source = {
-        "traceId": "463ac35c9f6413ad",
+        "traceId": "7e1d05c2a9b34f68",
         "parentId": "1",
-        "id": "352bff9a74ca9ad2",
+        "id": "c40f9d1e6b2a8357",
         "kind": "CLIENT",
-        "name": "get /api",
-        "timestamp": 1556604172355737,
+        "name": "get /loans",
+        "timestamp": 1773044100355737,
         "duration": 1431,
         "debug": True,
         "shared": True,
         "localEndpoint": {"serviceName": "back", "ipv4": "10.0.0.1", "ipv6": "::2", "port": 3306},
         "remoteEndpoint": {"serviceName": "db", "ipv6": "::1", "port": 53, "zone": "z"},
-        "annotations": [{"timestamp": 1556604172355740, "value": "ws"}, {"value": "later", "x": 1}],
+        "annotations": [{"timestamp": 1773044100355740, "value": "ws"}, {"value": "later", "x": 1}],
         "tags": {
             "http.method": "GET",
             "error": "boom",
@@ -88,12 +81,12 @@ def test_every_field_has_its_place():
         ("zipkin.localEndpoint.ipv6", "str", "::2"),
     ]
     assert (group.scope_spans[0].scope.name, group.scope_spans[0].scope.version) == ("lib", "2")
-    assert span.trace_id.hex() == "0000000000000000463ac35c9f6413ad"
+    assert span.trace_id.hex() == "00000000000000007e1d05c2a9b34f68"
     assert span.parent_span_id.hex() == "0000000000000001"
-    assert span.span_id.hex() == "352bff9a74ca9ad2"
-    assert (span.name, span.kind, span.trace_state) == ("get /api", Span.SPAN_KIND_CLIENT, "a=b")
-    assert span.start_time_unix_nano == 1556604172355737000
-    assert span.end_time_unix_nano == 1556604172357168000
+    assert span.span_id.hex() == "c40f9d1e6b2a8357"
+    assert (span.name, span.kind, span.trace_state) == ("get /loans", Span.SPAN_KIND_CLIENT, "a=b")
+    assert span.start_time_unix_nano == 1773044100355737000
+    assert span.end_time_unix_nano == 1773044100357168000
     assert (span.status.code, span.status.message) == (2, "boom")
     assert span.dropped_events_count == 3
     assert told(span) == {
@@ -108,7 +101,7 @@ def test_every_field_has_its_place():
         "zipkin.remoteEndpoint.zone": "z",
     }
     assert [(e.time_unix_nano, e.name, attributes(e.attributes)) for e in span.events] == [
-        (1556604172355740000, "ws", []),
+        (1773044100355740000, "ws", []),
         (0, "later", [("zipkin.x", "int", 1)]),
     ]
     assert dialect_of(span) == Dialect.SHARED_ID
@@ -164,12 +157,12 @@ def test_a_duration_without_a_start_is_kept():
 
 def test_numbers_are_exact():
     text = (
-        b'[{"traceId":"1","id":"2","timestamp":1.556604172355737001e15,'
+        b'[{"traceId":"1","id":"2","timestamp":1.773044100355737001e15,'
         b'"duration":9007199254740993,"tags":{"n":9007199254740993,"f":1e999}}]'
     )
     span = only_span(to_wire(text))
-    assert span.start_time_unix_nano == 1556604172355737001
-    assert span.end_time_unix_nano == 1556604172355737001 + 9007199254740993000
+    assert span.start_time_unix_nano == 1773044100355737001
+    assert span.end_time_unix_nano == 1773044100355737001 + 9007199254740993000
     assert told(span) == {"n": 9007199254740993, "f": "1E+999"}
 
 
@@ -381,10 +374,10 @@ def test_any_value_anywhere_is_read_or_refused(span, data):
     assert where.startswith(("[1]", "byte"))
 
 
-@given(st.sampled_from(["zipkin/skew.json", "zipkin/messaging.json"]), st.data())
+@given(st.sampled_from([LATE_CLOCK, EARLY_CONSUMERS]), st.data())
 @settings(max_examples=200)
-def test_mutated_bytes_are_read_or_refused(name, data):
-    text = bytearray(stored(name))
+def test_mutated_bytes_are_read_or_refused(path, data):
+    text = bytearray(path.read_bytes())
     for _ in range(data.draw(st.integers(1, 4))):
         at = data.draw(st.integers(0, len(text) - 1))
         text[at : at + data.draw(st.integers(0, 3))] = data.draw(st.binary(max_size=3))
