@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
-from measuring import Ratio, cpu, row
+from measuring import SHARED, Ratio, cpu, missing, row
 
-DATA = Path(__file__).parents[1] / "tests" / "data" / "consistency" / "porcupine"
+DATA = SHARED / "consistency" / "porcupine"
 LOGGED = re.compile(r"INFO +jepsen\.util - (\d+)\s+:(\w+)\s+:(\w+)\s+(.*)")
 MAP = re.compile(r'\{:process (\d+), :type :(\w+), :f :(\w+), :key "(.*?)", :value (.*)\}')
 
@@ -45,6 +45,8 @@ def logs(_spans: int, repeats: int) -> None:
     from spanproof.formats.histories import read_histories
     from spanproof.formats.source import open_source
 
+    if missing(DATA):
+        return
     with tempfile.TemporaryDirectory() as folder:
         files = []
         for packed in sorted(DATA.glob("*/*.*")):

@@ -13,12 +13,11 @@ import statistics
 import tracemalloc
 from collections import defaultdict
 from collections.abc import Callable, Hashable
-from pathlib import Path
 from typing import Any
 
-from measuring import Ratio, cpu, row
+from measuring import SHARED, Ratio, cpu, missing, row
 
-DATA = Path(__file__).parents[1] / "tests" / "data" / "consistency" / "porcupine"
+DATA = SHARED / "consistency" / "porcupine"
 LEVELS = ["linearizable"]
 GETS, APPENDS, PUTS = 10, 10, 1  # how often clients of a map ask for each, as in Porcupine's logs
 
@@ -118,6 +117,8 @@ def _logs() -> list[tuple[Any, float]]:
 def logs(_spans: int, repeats: int) -> None:
     from spanproof.topics.stores.levels import decide
 
+    if missing(DATA):
+        return
     found = _logs()
     everything = [history for history, _ in found]
     easy = [history for history, seconds in found if seconds < 0.001]

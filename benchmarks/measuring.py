@@ -9,7 +9,9 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from pathlib import Path
 
+SHARED = Path(__file__).resolve().parents[2] / "shared" / "data"  # what others recorded
 PYTHON = sys.executable
 # Byte code is kept between runs, as an installed package has it.
 ENVIRONMENT = {k: v for k, v in os.environ.items() if k != "PYTHONDONTWRITEBYTECODE"}
@@ -52,8 +54,19 @@ def wall(command: list[str]) -> float:
 
 ROWS: list[tuple[str, str, str, str]] = []
 """What was printed since somebody emptied it."""
+LEFT_OUT: list[Path] = []
+"""What was missed since then."""
 
 
 def row(work: str, figure: str, ratio: str, goal: str) -> None:
     ROWS.append((work, figure, ratio, goal))
     print(f"| {work} | {figure} | {ratio} | {goal} |", flush=True)
+
+
+def missing(path: Path) -> bool:
+    """Whether data of others is not there, which is then said."""
+    if path.exists():
+        return False
+    LEFT_OUT.append(path)
+    print(f"left out: ../shared/data/{path.relative_to(SHARED)} is not there", file=sys.stderr)
+    return True

@@ -10,6 +10,9 @@ versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_group
 metric_histograms, signals. A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
 stand beside it, since machines are noisy.
+
+history_logs, linear_logs and one row of versions read others' histories in ../shared/data. Without
+it they are left out, and --keep leaves all figures of these three as they are.
 """
 
 from __future__ import annotations
@@ -29,7 +32,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).parents[1]))
 sys.path.insert(0, str(Path(__file__).parent))
 
-from measuring import ENVIRONMENT, PYTHON, ROWS, Ratio, cpu, row
+from measuring import ENVIRONMENT, LEFT_OUT, PYTHON, ROWS, Ratio, cpu, row
 
 FIGURES = Path(__file__).with_name("figures.json")
 
@@ -200,8 +203,9 @@ def main() -> None:
     print("| work | measured | ratio: median (least to most) | goal |\n|---|---|---|---|")
     for name in args.names or PARTS:
         ROWS.clear()
+        LEFT_OUT.clear()
         PARTS[name](args.spans, args.repeats)
-        if args.keep:
+        if args.keep and not LEFT_OUT:
             _keep(name, machine)
     print(
         f"\npeak of this process: {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024} MB"

@@ -14,9 +14,8 @@ import math
 import tracemalloc
 from collections import defaultdict
 from itertools import pairwise
-from pathlib import Path
 
-from measuring import Ratio, cpu, row
+from measuring import SHARED, Ratio, cpu, missing, row
 from transactions import generate
 
 from spanproof.findings import Verdict
@@ -24,12 +23,14 @@ from spanproof.formats.histories import read_histories
 from spanproof.history import Access, Outcome, Transactions
 from spanproof.topics.stores.levels import decide
 
-HUGE = Path(__file__).parents[1] / "tests/data/consistency/elle/huge-scc.edn.gz"
+HUGE = SHARED / "consistency/elle/huge-scc.edn"
 
 
 def versions(_n_spans: int, repeats: int) -> None:
     for level in ("serializable", "snapshot-isolation"):
         _generated(level, repeats)
+    if missing(HUGE):
+        return
     huge = read_histories(HUGE, kind="list-append")[0].history
     assert isinstance(huge, Transactions)
     r = Ratio(lambda: cpu(lambda: decide(huge)), lambda: cpu(lambda: plain(huge)), repeats)
