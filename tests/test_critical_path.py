@@ -647,6 +647,11 @@ def test_recorded_traces_have_paths_of_the_definition(path):
         assert paths.of(trace) == critical_rows(calls, trace)
 
 
+def test_of_calls_with_the_same_times_the_first_is_on_the_path():
+    twins = table_of("r@web 100-200; a@db 120-180 <r; b@db 120-180 <r")
+    assert operations(identify(twins)) == {"[web] r": 40, "[db] a": 60}
+
+
 def test_what_comes_after_the_root_and_what_could_not_be_read_is_said():
     sketches = "r@web 100-140; late@db 120-500 <r"
     (trace,) = critical_path(table_of(sketches)).traces

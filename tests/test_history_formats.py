@@ -223,6 +223,34 @@ def test_what_is_around_events_changes_nothing():
     ]
 
 
+def test_an_event_of_a_register_may_have_no_value():
+    text = """{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value 3}
+              {:process 0 :type :invoke :f :cas :value [3 4]} {:process 0 :type :info :f :cas}"""
+    assert told(history_of_text(text)) == [
+        ("read", None, 3, 0, 1, "0", "ok"),
+        ("cas", [3, 4], None, 2, None, "0", "info"),
+    ]
+
+
+SPELT = {
+    "7": 7, "-2": -2, ":a": "a", "nil": None, "[1 [2]]": (1, (2,)), '#{1 "b"}': ("b", 1),
+    r'"a\tb\"\101\u00e9"': 'a\tb"Aé',
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("among", [["7", "-2"], list(SPELT)], ids=["numbers", "anything"])
+def test_hundreds_of_values_are_read_as_a_few_are(among):
+    values = random.Random(1).choices(among, k=320)
+    history = history_of_text(
+        "".join(
+            f"{{:process 0 :type :{t} :f :write :value {v}}}"
+            for v in values
+            for t in ("invoke", "ok")
+        )
+    )
+    assert [op[1] for op in told(history)] == [SPELT[v] for v in values]
+
+
 def test_times_are_the_recorders_if_all_events_have_them():
     text = """{:process 0 :type :invoke :f :write :value 1 :index 5 :time 70}
               {:process 0 :type :ok     :f :write :value 1 :index 6 %s}"""
@@ -429,6 +457,7 @@ def frozen(value: Any) -> Any:
         ("# @object stack\n[1] call push(3)\n[2] return", "line 3", "[2] cannot"),
         ("# @object stack\n[1] call push(3)\n[1] returned", "line 3", "no meaning"),
         ("r(1,2,3,4)\nr(1,2,3)", "line 2", "no operation"),
+        ("r 1 2\nx 1 2", "line 2", "no operation"),
         ("r 1 2\n-----\nr 1", "line 3", "no operation"),
     ],
 )

@@ -6,6 +6,7 @@ import random
 from pathlib import Path
 
 import pytest
+from benchmarks.histories import generate
 from tests.linear_worlds import INITIAL, KINDS, operations
 from tests.oracles.linearizable import in_time, linearizable, replays
 from tests.shared import data_file, rows_in
@@ -20,6 +21,7 @@ from spanproof.kernels.linear_search import HASTE
 from spanproof.topics.stores.cores import minimal
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.levels import decide
+from spanproof.topics.stores.linearizable import decision
 from spanproof.topics.stores.linearizable.objects import built_in
 from spanproof.topics.stores.linearizable.question import question
 from spanproof.topics.stores.linearizable.search import Search
@@ -408,3 +410,42 @@ def test_a_core_accuses_whatever_the_others_did():
     assert answer.rows[0] == 400
     assert len(answer.rows) <= 4
     assert "read() = 4 of process late" in answer.reason
+
+
+# -- what long histories need
+
+
+@pytest.mark.parametrize("kind", ["queue", "stack", "register"])
+def test_the_orders_that_a_rule_finds_for_each_key_make_one(kind, monkeypatch):
+    monkeypatch.setattr(decision, "_SHORT", 0)
+    history = generate(kind, 90, clients=4, keys=3)
+    answer = judged(history)
+    assert answer.verdict is Verdict.HOLDS
+    assert sorted(answer.order.tolist()) == list(range(90))
+    order = [operation(history, row) for row in answer.order.tolist()]
+    assert in_time(order)
+    for key in {op.key for op in order}:
+        assert replays(kind, first(history), [op for op in order if op.key == key])
+
+
+def test_the_blame_goes_back_as_far_as_it_must():
+    """The last thirty operations would be right, had the register held 1 before them."""
+    told = [
+        ("write", 1, None),
+        ("write", 2, None),
+        *[("cas", [7, 8], False)] * 30,
+        ("read", None, 1),
+    ]
+    history = history_of(
+        "cas-register", [Operation(*op, 2 * i, 2 * i + 1) for i, op in enumerate(told)]
+    )
+    answer = judged(history)
+    assert (answer.verdict, sorted(answer.rows)) == (Verdict.VIOLATED, [0, 1, 32])
+    shown(history, answer)
+
+
+def test_of_many_to_blame_the_last_are_named():
+    adds = [Operation("add", 1, None, 2 * i, 2 * i + 1) for i in range(7)]
+    answer = judged(history_of("counter", [*adds, Operation("read", None, 6, 20, 21)], initial=0))
+    assert (answer.verdict, len(answer.rows)) == (Verdict.VIOLATED, 8)
+    assert "4 others, " in answer.reason

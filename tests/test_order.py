@@ -451,3 +451,14 @@ def test_a_receive_may_begin_before_the_send_that_it_links_to():
         assert build(table).counts()["link"] == (name == "consume")
     links = {Relation.LINK_START, Relation.LINK_END}
     assert kinds["channel_recv"] & links == {Relation.LINK_END}
+
+
+def test_many_clocks_with_decades_between_their_spans():
+    """Clock and time do not fit into one number then."""
+    times = ((10**18, 10**18 + 5), (10**18 + 2, 10**18 + 7), (3 * 10**18, 3 * 10**18 + 1))
+    spans = parse(
+        "; ".join(f"{h}{i}@{h} {a}-{b}" for h in "uvwxyz" for i, (a, b) in enumerate(times))
+    )
+    assert ordered(build(table_of(spans)), RELATIONS["temporal"]) == {
+        (first + i, first + 2) for first in range(0, 18, 3) for i in (0, 1)
+    }

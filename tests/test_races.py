@@ -277,6 +277,13 @@ def test_a_limit_tells_each_kind_once_under_its_strongest_code() -> None:
     assert judge_execution(execution_of(loop), limit=100).counts == judgement.counts
 
 
+def test_hundreds_of_locations_remember_all_their_readers() -> None:
+    """Each write races with the read before the last."""
+    steps = ("T1|r", "T2|r", "T2|w")
+    found = racy(judge_execution(of(" ".join(f"{s}(x{i})" for s in steps for i in range(200)))))
+    assert found["hb"] == found["shb"] == set(range(400, 600))
+
+
 def test_the_evidence_names_both_accesses_and_the_edge_that_came_last() -> None:
     text = """T1|w(x)|a:1 T1|acq(l)|a:2 T1|rel(l)|a:3 T1|w(x)|a:4
               T2|acq(l)|b:1 T2|rel(l)|b:2 T2|acq(m)|b:3 T2|r(x)|b:4"""

@@ -345,6 +345,15 @@ def test_the_page_has_the_diagrams_of_traces_with_findings():
     assert "spacetime" not in re.sub(r"\.spacetimes[^\n]*", "", quiet)
 
 
+def test_the_first_spans_fill_the_room_that_findings_and_the_path_leave(monkeypatch):
+    monkeypatch.setattr(page, "STAYS_A_TRACE_MAX", 3)
+    spans = "a@web 501-999; b@web 601-701 <a; c@web 611-711 <a; d@db 401-901 <a"
+    (drawing,) = spanproof.check(
+        spanproof.Recording(table_of(spans, shift_ns=NOW)), draw=True
+    ).drawings
+    assert sorted(stay.span.name for stay in drawing.spacetime.stays) == ["a", "b", "d"]
+
+
 def test_a_page_has_room_for_so_many_spans(monkeypatch):
     monkeypatch.setattr(page, "STAYS_MAX", 12)
     monkeypatch.setattr(page, "STAYS_A_TRACE_MAX", 8)
@@ -367,3 +376,28 @@ def test_folds_are_told_apart_from_time():
     diagram = draw(QUIET).diagram
     assert diagram.folds == (Fold(start=500, end=89_900),)
     assert "⋯ 89.4 µs" in Drawn(draw(QUIET).svg).texts()
+
+
+def test_an_error_is_told_at_its_span_and_in_the_legend():
+    drawn = Drawn(spanproof.draw(data_file("otel/synthetic/dialects/renewal.otlp.json")).svg)
+    (title,) = (t.text for t in drawn.root.iter(f"{SVG}title") if "status: error" in t.text)
+    assert "shelves · holds" in title
+    assert "status: error" in drawn.texts()
+    assert "status: error" not in draw(CALL).svg
+
+
+def test_a_long_axis_counts_minutes():
+    assert "2 min" in Drawn(draw(f"a@web 0-{300 * 10**9}").svg).texts()
+
+
+def test_a_late_answer_points_from_the_server_to_its_client():
+    diagram = draw("a[client]@web 101-503; b[server]@db 203-907 <a").diagram
+    (late,) = (message for message in diagram.messages if message.early_ns)
+    assert [diagram.stays[i].span.name for i in (late.cause, late.effect)] == ["b", "a"]
+    assert (late.early_ns, late.codes) == (404, ("skew.contradiction",))
+
+
+def test_no_answer_is_drawn_of_a_server_that_never_ended():
+    diagram = draw("a[client]@web 101-503; b[server]@db 203- <a").diagram
+    (call,) = diagram.messages
+    assert [diagram.stays[i].span.name for i in (call.cause, call.effect)] == ["a", "b"]

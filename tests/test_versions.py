@@ -270,3 +270,8 @@ def test_shortest_cycle_against_every_path() -> None:
             target[a] == source[b] for a, b in zip(found, found[1:] + found[:1], strict=True)
         )
         assert not found or found[0] in closing
+
+
+def test_real_time_is_one_step_of_a_cycle_whatever_ran_in_between() -> None:
+    answer = judged(sketch("x+1 || y+1 || y+2 || y+3 || x="))["strict-serializable"]
+    assert (answer.anomaly, sorted(answer.rows)) == ("G-single-realtime", [0, 4])
