@@ -12,6 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Int32, Int64, Mask, Nanoseconds
+from spanproof.order import recorded
 from spanproof.order.relations import Relation
 from spanproof.table import Table
 from spanproof.table.facts import started
@@ -19,7 +20,11 @@ from spanproof.table.identity import Identity
 from spanproof.table.resources import same_resource
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.views import code_of
-from spanproof.vocabulary.concurrency import WAITING_FOR_LINKS
+from spanproof.vocabulary.concurrency import (
+    MESSAGING_OPERATION,
+    MESSAGING_OPERATION_OLD,
+    WAITING_FOR_LINKS,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,10 +77,20 @@ def linked_early(table: Table, rows: Int32) -> Mask:
     """bool[m]: whether what these rows link to was there when they began.
 
     A receive begins when a message is asked for, and links to a send that may come later.
+    That holds for our channels and for OpenTelemetry's messaging spans, such as a long poll.
     """
-    codes, texts = table.codes("spans", "name")
-    waiting = [code for name in WAITING_FOR_LINKS if (code := code_of(texts, name)) >= 0]
-    return ~np.isin(codes[rows], waiting) if waiting else np.ones(rows.size, np.bool_)
+    early = np.ones(rows.size, np.bool_)
+    if not rows.size:
+        return early
+    codes, names = table.codes("spans", "name")
+    for name in WAITING_FOR_LINKS:
+        if (code := code_of(names, name)) >= 0:
+            early &= codes[rows] != code
+    for key in (MESSAGING_OPERATION, MESSAGING_OPERATION_OLD):
+        codes, texts = recorded.texts(table, key)
+        if "receive" in texts:
+            early &= codes[rows] != texts.index("receive")
+    return early
 
 
 @dataclass(frozen=True, slots=True)

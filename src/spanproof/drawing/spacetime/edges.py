@@ -64,10 +64,10 @@ def messages(places: Places, findings: Sequence[Finding], line: SpanLines) -> Me
 
 def _between(places: Places, edge: Edge) -> bool:
     """Whether the edge shows a message: one that went from one process to another."""
-    if edge.relation is Relation.LINK_END:  # LINK_START says as much
-        return False
     columns = places.columns
     a, b = (int(columns.points.span[point]) for point in edge[1:])
+    if edge.relation is Relation.LINK_END and columns.linked_early[b]:  # LINK_START says as much
+        return False
     return columns.process(a) != columns.process(b)
 
 
@@ -91,7 +91,8 @@ def _joined(places: Places) -> tuple[list[Edge], int]:
         for link in columns.links(row):
             target = int(columns.identity.target[link])
             if target in number and target != row:
-                found.append(_edge(places, Relation.LINK_START, target, row))
+                if columns.linked_early[row]:
+                    found.append(_edge(places, Relation.LINK_START, target, row))
                 found.append(_edge(places, Relation.LINK_END, target, row))
             n_away += target not in number and trace[row] == trace[places.rows[0]]
     return found + _clock_edges(places, found), n_away

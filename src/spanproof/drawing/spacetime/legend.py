@@ -73,6 +73,7 @@ def _signs(diagram: SpaceTime) -> Iterator[_Sign]:
         (Relation.CLOCK, "message"),
         (Relation.SYNC_END, "answer (assumed)"),
         (Relation.LINK_START, "link (assumed)"),
+        (Relation.LINK_END, "link of a receive"),
     ):
         styles = [style for kind, style in right if kind is relation]
         if styles:

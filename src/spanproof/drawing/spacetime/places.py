@@ -18,7 +18,7 @@ from spanproof.arrays import Int32, Mask
 from spanproof.drawing.spacetime.model import LOGICAL, TIME
 from spanproof.order import Order, recorded
 from spanproof.order.clock_edges import clock
-from spanproof.order.edges import Edges
+from spanproof.order.edges import Edges, linked_early
 from spanproof.order.points import Points, instants, points_of
 from spanproof.vocabulary.attributes import (
     CLOCK_DOMAIN,
@@ -56,6 +56,11 @@ class Columns:
     @cached_property
     def instant(self) -> Mask:
         return instants(self.table)
+
+    @cached_property
+    def linked_early(self) -> Mask:
+        """bool[n]: spans whose links bound their start; the others waited for a message."""
+        return linked_early(self.table, np.arange(len(self.table), dtype=np.int32))
 
     @cached_property
     def points(self) -> Points:
