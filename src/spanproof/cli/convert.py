@@ -8,7 +8,8 @@ import sys
 from spanproof.cli import options
 
 FORMATS = (
-    "otlp-json", "otlp-jsonl", "otlp-protobuf", "otlp-protobuf-delimited", "parquet", "std",
+    "otlp-json", "otlp-jsonl", "otlp-protobuf", "otlp-protobuf-delimited", "jaeger-json", "parquet",
+    "std",
 )  # fmt: skip
 
 
@@ -19,6 +20,7 @@ def parser() -> argparse.ArgumentParser:
         "protobuf (.pb) or Parquet (.parquet), or what threads did into STD text (.std), which\n"
         "RAPID reads as well. A protobuf message holds one signal: all of them take\n"
         "--format otlp-protobuf-delimited, a stream of messages, as the Collector writes it.\n"
+        "--format jaeger-json writes the spans for Jaeger's UI.\n"
         "Formats are translated (Zipkin's shared ids become two spans);\n"
         "nothing is repaired unless --normalise says so, and no time is moved unless\n"
         "--correct-skew does.",

@@ -17,6 +17,7 @@ FORMATS: Final = {  # name: (file endings, what it is)
         "one OTLP protobuf message, so of one signal: traces before metrics before logs",
     ),
     "otlp-protobuf-delimited": ((), "a protobuf message a request, each behind its length"),
+    "jaeger-json": ((), "spans as Jaeger's UI opens them"),
     "parquet": ((".parquet",), "Parquet, a row a span, a metric or a log record"),
     "std": ((".std",), "STD text, an event of a thread a line, for RAPID and others"),
 }
@@ -38,6 +39,10 @@ def write(mixed: Mixed, name: str, file: BinaryIO) -> None:
         from spanproof.formats.parquet.file import write_parquet
 
         write_parquet(mixed, file)
+    elif name == "jaeger-json":
+        from spanproof.formats.jaeger.writer import write_jaeger
+
+        write_jaeger(mixed.traces, file)
     elif name == "std":
         file.write(_events(mixed.traces))
     elif name == "otlp-protobuf":

@@ -89,6 +89,9 @@ def convert(
             mixed = Mixed(metrics=mixed.metrics)
         else:
             mixed = Mixed(logs=mixed.logs)
+    if name == "jaeger-json":
+        notes += _not_in_jaeger(mixed)
+        mixed = Mixed(traces=table)
     how.progress(f"writing {out}")
     with written(out) as file:
         write(mixed, name, file)
@@ -100,6 +103,17 @@ def write_traces(table: Table, out: str) -> None:
     name = by_ending(out)
     with written(out) as file:
         write(Mixed(traces=table), name, file)
+
+
+def _not_in_jaeger(mixed: Mixed) -> list[str]:
+    counts = {
+        "metric": len(mixed.metrics),
+        "log record": len(mixed.logs),
+        "link attribute": mixed.traces.link_attributes.num_rows,
+        "scope attribute": mixed.traces.scope_attributes.num_rows,
+    }
+    lost = ", ".join(plural(n, noun) for noun, n in counts.items() if n)
+    return [f"not written: {lost}: Jaeger's JSON has no place for them"] if lost else []
 
 
 def _not_written(readings: Sequence[Reading], name: str) -> list[str]:
