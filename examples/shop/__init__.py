@@ -1,0 +1,1 @@
+"""A small shop with faults that can be switched on, recorded by the OpenTelemetry SDKs."""

@@ -1,0 +1,100 @@
+"""Run a small shop on loopback for some seconds, and record its traces, metrics and logs."""
+
+import argparse
+import gzip
+import json
+import secrets
+import shutil
+import signal
+import sys
+import tempfile
+from pathlib import Path
+
+from examples.shop.faults import FAULTS
+from examples.shop.gaps import FALSE_ERROR, NOT_NAMED
+from examples.shop.options import parser
+from examples.shop.services import database
+
+
+def say(text: str) -> None:
+    print(f"shop: {text}", file=sys.stderr)
+
+
+def hosts_for(args: argparse.Namespace) -> list[str]:
+    if args.one_request:
+        return ["cart-1", "web-1"]
+    hosts = ["queue-1", "catalogue-1", "cart-1", "checkout-1", "web-1", "mail-1"]
+    if "replicas" in args.faults:
+        hosts.insert(2, "catalogue-2")
+    if not shutil.which("node"):
+        say("payment, the JavaScript service, is left out: Node is not installed")
+    elif not (Path(__file__).parent / "node_modules/.package-lock.json").exists():
+        say("payment, the JavaScript service, is left out: run npm install --prefix examples/shop")
+    else:
+        hosts.insert(0, "payment-1")
+    return hosts
+
+
+def truth(name: str, seconds: float | None, folder: Path) -> dict[str, object]:
+    path, fault = folder / f"{name}.struck", FAULTS[name]
+    notes = path.read_text().splitlines() if path.exists() else []
+    what = fault.what.format(seconds)
+    say(f"truth: {fault.where}: {what}" if notes else f"truth: {name} never struck in this run")
+    for gaps in (NOT_NAMED, FALSE_ERROR):
+        if notes and name in gaps:
+            say(f"known gap in spanproof: {gaps[name]}")
+    when = [json.loads(note) for note in notes]
+    return {"fault": name, "what": what, "seconds": seconds, "where": fault.where, "when": when}
+
+
+def record(args: argparse.Namespace, folder: Path) -> None:
+    from examples.shop import collector, launch
+
+    hosts = hosts_for(args)
+    args.output.parent.mkdir(parents=True, exist_ok=True)
+    settings = {
+        "SHOP_FAULTS": json.dumps(args.faults),
+        "SHOP_VISITS": str(0 if args.one_request else args.visits),
+        "SHOP_SEED": args.seed or secrets.token_hex(),
+        "OTEL_TRACES_EXPORTER": "otlp,zipkin,console" if args.all_formats else "otlp",
+    }
+    with database.created(folder, args.postgresql) as tables:
+        say(f"starting {', '.join(hosts)}; faults: {', '.join(args.faults) or 'none'}")
+        launch.run(hosts, folder, settings | tables)
+
+    files = {"jsonl": "".join(collector.lines).encode()}
+    if args.all_formats:
+        files["pb"] = b"".join(collector.messages)
+        files["zipkin.json"] = json.dumps(collector.zipkin_spans).encode()
+        for out in sorted(folder.glob("*.out")):
+            ending = "javascript.txt" if out.stem == "payment-1" else "python.txt"
+            files[ending] = files.get(ending, b"") + collector.redacted(out.read_text()).encode()
+    files = {f"{ending}.gz": gzip.compress(data, mtime=0) for ending, data in files.items()}
+    faults = [truth(name, seconds, folder) for name, seconds in args.faults.items()]
+    files["truth.json"] = f"{json.dumps({'hosts': hosts, 'faults': faults}, indent=1)}\n".encode()
+    for ending, data in files.items():
+        Path(f"{args.output}.{ending}").write_bytes(data)
+        say(f"wrote {args.output}.{ending}")
+
+
+def main() -> int:
+    args = parser(__doc__).parse_args()
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)
+    try:
+        with tempfile.TemporaryDirectory() as folder:
+            record(args, Path(folder))
+    except ModuleNotFoundError as error:
+        say(f"{error}\n  help: ./run install shop, then .venv/bin/python -m examples.shop")
+        return 2
+    except OSError as error:
+        say(str(error))
+        return 2
+    except KeyboardInterrupt:
+        say("interrupted")
+        return 130
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,30 @@
+"""What each customer has chosen."""
+
+import os
+import signal
+
+from examples.shop.faults import ON, struck
+from examples.shop.services.database import query
+from examples.shop.services.network import serve
+from flask import Flask, request
+
+app = Flask("cart")
+
+
+@app.get("/cart/<name>")
+def products(name: str) -> list[str]:
+    return query("SELECT product FROM carts WHERE cart = ? ORDER BY place", name)
+
+
+@app.post("/cart/<name>")
+def fill(name: str) -> str:
+    if "crash" in ON and name == "ada-3":
+        struck("crash", "killed; spans that were not exported yet are lost")
+        os.kill(os.getpid(), signal.SIGKILL)
+    for place, product in enumerate(request.get_json()):
+        query("INSERT INTO carts VALUES (?, ?, ?)", name, place, product)
+    return "done"
+
+
+def main() -> None:
+    serve(app)

@@ -1,0 +1,47 @@
+"""How services call each other and are called: JSON over HTTP on loopback."""
+
+import itertools
+import json
+import logging
+import os
+import sys
+import threading
+import urllib.request
+from typing import Any
+
+from examples.shop.services.telemetry import log
+from flask import Flask
+from opentelemetry.instrumentation.flask import FlaskInstrumentor
+from werkzeug.serving import make_server
+
+PORTS = {name: itertools.cycle(each) for name, each in json.loads(os.environ["SHOP_PORTS"]).items()}
+closed = threading.Event()
+
+
+def call(service: str, path: str, body: Any = None, *, timeout: float = 60) -> Any:
+    """GET, or POST if there is a body. Replicas take turns. Raises OSError."""
+    request = urllib.request.Request(
+        f"http://127.0.0.1:{next(PORTS[service])}{path}",
+        None if body is None else json.dumps(body).encode(),
+        {"Content-Type": "application/json"},
+    )
+    with urllib.request.urlopen(request, timeout=timeout) as response:  # noqa: S310 - http
+        text = response.read().decode()
+        return json.loads(text) if "json" in response.headers["Content-Type"] else text
+
+
+def serve(app: Flask) -> None:
+    """Answer on the socket that this process was given, until the shop closes."""
+
+    @app.errorhandler(OSError)
+    def failed(error: OSError) -> tuple[str, int]:
+        log.error("a call failed: %s", error)
+        return str(error), 502
+
+    app.get("/ready")(lambda: "yes")
+    FlaskInstrumentor.instrument_app(app, excluded_urls="/ready")
+    logging.getLogger("werkzeug").setLevel(logging.ERROR)
+    server = make_server("127.0.0.1", 0, app, threaded=True, fd=int(os.environ["SHOP_SOCKET"]))
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    sys.stdin.read()
+    closed.set()

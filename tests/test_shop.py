@@ -1,0 +1,146 @@
+"""The shop's recordings against their truths: the fault is named, and nothing else is an error.
+
+Where that is not so today, `examples/shop/gaps.py` says why, and the test is expected to fail.
+"""
+
+from __future__ import annotations
+
+import gzip
+import json
+import re
+from collections import Counter
+from functools import cache
+
+import pytest
+from examples.shop.faults import FAULTS
+from examples.shop.gaps import FALSE_ERROR, NOT_NAMED
+from tests.shop_runs import CODE, RECORDED, Run, assert_named
+
+import spanproof
+
+
+@cache
+def run(name):
+    return Run(RECORDED / name)
+
+
+def gap(reason, raises=AssertionError):
+    return pytest.mark.xfail(reason=reason, raises=raises)
+
+
+def cases(names, gaps):
+    return [pytest.param(name, marks=[gap(gaps[name])] if name in gaps else []) for name in names]
+
+
+@pytest.mark.parametrize("fault", cases(CODE, NOT_NAMED))
+def test_the_fault_is_named(fault):
+    assert_named(run(fault), fault)
+
+
+@gap(NOT_NAMED["slow"])
+def test_the_slow_dependency_leads_the_critical_path():
+    assert (
+        spanproof.critical_path(run("slow").path).by_operation[0].operation == "ask price service"
+    )
+
+
+@pytest.mark.parametrize("fault", cases(FAULTS, FALSE_ERROR))
+def test_nothing_else_is_an_error(fault):
+    assert run(fault).other_errors() == []
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "one.jsonl",
+        "healthy.jsonl",
+        "healthy.pb",
+        "healthy.jaeger.json",
+        pytest.param("healthy.zipkin.json", marks=gap("the locks' counts are text in Zipkin")),
+        pytest.param("healthy.python.txt", marks=gap("no reader yet", spanproof.TraceError)),
+        pytest.param("healthy.javascript.txt", marks=gap("no reader yet", spanproof.TraceError)),
+    ],
+)
+def test_the_healthy_shop_passes_in_every_format(name):
+    report = spanproof.check(RECORDED / f"{name}.gz")
+    assert report.verdict is spanproof.Verdict.HOLDS
+    assert all("millisecond" in finding.message for finding in report.findings)
+
+
+# -- the recordings show what their truths say, whatever spanproof makes of them
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_each_fault_struck_where_its_truth_says(fault):
+    (truth,) = run(fault).faults.values()
+    assert (truth["fault"], truth["where"]) == (fault, FAULTS[fault].where)
+    assert {note["host"].partition("-")[0] for note in truth["when"]} == {truth["where"]}
+    assert run(fault).traces(fault) <= {span["traceId"] for span in run(fault).spans}
+    assert fault in {*CODE, "slow", "page-load"}
+
+
+@pytest.mark.parametrize(("fault", "seconds"), [("clock", -2), ("time-zone", 3600)])
+def test_the_true_offset_of_every_clock_lies_within_its_bounds(fault, seconds):
+    clocks = spanproof.skew(run(fault).path, reference="web-1").domains
+    assert len(clocks) == 8
+    for clock in clocks:
+        least, most = clock.offset_ns
+        assert least <= seconds * 10**9 * (clock.name == f"{FAULTS[fault].where}-1") <= most
+
+
+def test_calls_fail_after_the_crash_and_none_before():
+    (note,) = run("crash").faults["crash"]["when"]
+    failed = [int(s["endTimeUnixNano"]) for s in run("crash").spans if s["status"].get("code") == 2]
+    assert min(failed) > note["time_unix_nano"]
+
+
+def test_the_mails_are_those_that_the_queue_delivered():
+    every = Counter(f"{name}-{visit}" for name in ("ada", "ben") for visit in range(1, 5))
+    refused = Counter(note["detail"] for note in run("overflow").faults["overflow"]["when"])
+    assert Counter(run("healthy").mails) == Counter(run("reordered").mails) == every
+    assert Counter(run("lost").mails) == every - Counter(["ben-1"])
+    assert Counter(run("doubled").mails) == every + Counter(["ben-2"])
+    assert Counter(run("overflow").mails) == every - refused
+    assert run("reordered").mails.index("ada-2") < run("reordered").mails.index("ada-1")
+
+
+def test_only_the_cart_exported_twice():
+    copies = Counter((span["service"], span["spanId"]) for span in run("twice").spans)
+    assert {(service == "cart", n) for (service, _), n in copies.items()} == {(True, 2), (False, 1)}
+
+
+def test_only_javascript_rounds_its_starts():
+    spans = run("healthy").spans
+    exact = {span["service"] for span in spans if int(span["startTimeUnixNano"]) % 10**6}
+    assert {span["service"] for span in spans} - exact == {"payment"}
+
+
+def test_every_exporter_wrote_the_same_spans():
+    ids = sorted(span["spanId"] for span in run("healthy").spans)
+    text = {
+        name: gzip.decompress((RECORDED / f"healthy.{name}.gz").read_bytes()).decode()
+        for name in ("zipkin.json", "python.txt", "javascript.txt")
+    }
+    assert sorted(span["id"] for span in json.loads(text["zipkin.json"])) == ids
+    printed = re.findall(r'^ {8}"span_id": "0x(\w+)"', text["python.txt"], re.MULTILINE)
+    printed += re.findall(r"^  id: '(\w+)'", text["javascript.txt"], re.MULTILINE)
+    assert sorted(printed) == ids
+    for name in ("pb", "jaeger.json"):
+        found = spanproof.diff(run("healthy").path, RECORDED / f"healthy.{name}.gz", causal=True)
+        assert found.verdict == "same"
+
+
+def test_recordings_are_small_and_name_no_folder_of_a_machine():
+    paths = list(RECORDED.glob("*.gz"))
+    assert len(paths) > len(FAULTS)
+    for path in paths:
+        assert path.stat().st_size < 100_000
+        data = gzip.decompress(path.read_bytes())
+        assert not re.search(rb"site-packages|/lib/python|/examples/", data), path.name
+
+
+def test_the_readme_says_what_is_found():
+    text = (RECORDED.parent / "README.md").read_text("utf-8")
+    for name, fault in FAULTS.items():
+        today = "gap: " if name in NOT_NAMED | FALSE_ERROR else f"`{CODE[name]}`"
+        assert re.search(rf"\| `{name}` \| {fault.where} \|.*\| {today}", text), name
