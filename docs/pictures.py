@@ -47,7 +47,7 @@ def scaling() -> str:
 
 def space_time() -> str:
     """An example as a space-time diagram, for the pages that explain it."""
-    return spanproof.draw(EXAMPLES / "early-child.jsonl", width=1000).svg
+    return spanproof.draw(EXAMPLES / "shop/recorded/one-clock.jsonl.gz", width=1000).svg
 
 
 def _machine(name: str, tape: str = "") -> Any:

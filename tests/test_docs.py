@@ -25,13 +25,12 @@ PAGES = sorted(
         *(ROOT / "docs").rglob("*.md"),
         *(ROOT / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md")),
         ROOT / "examples/README.md",
+        ROOT / "examples/shop/README.md",
     ]
 )
 CODE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 REFERENCE = ROOT / "docs/reference"
-# Interpreted kernels read the large example in minutes.
-LARGE = "examples/otel-demo.jsonl.gz"
 
 
 def name_of(path: Path) -> str:
@@ -43,14 +42,9 @@ def blocks(path: Path, language: str) -> list[str]:
 
 
 def with_blocks(*languages: str) -> list[Any]:
-    """The pages that have such blocks; those that read the large example marked."""
-    pages = []
-    for path in PAGES:
-        found = "".join(body for language in languages for body in blocks(path, language))
-        if found:
-            marks = [pytest.mark.compiled] if LARGE in found else []
-            pages.append(pytest.param(path, id=name_of(path), marks=marks))
-    return pages
+    """The pages that have such blocks."""
+    found = (path for path in PAGES if any(blocks(path, language) for language in languages))
+    return [pytest.param(path, id=name_of(path)) for path in found]
 
 
 @pytest.mark.parametrize("path", with_blocks("console"))
@@ -231,12 +225,7 @@ def test_the_table_of_systems_is_whole() -> None:
     assert {row[0] for row in SYSTEMS} == EVERY_SECTION
 
 
-def marked(row: tuple[str, ...]) -> Any:
-    marks = [pytest.mark.compiled] if LARGE in row[4] else []
-    return pytest.param(row, id=re.sub(r"\W+", "-", row[2]), marks=marks)
-
-
-@pytest.mark.parametrize("row", [marked(row) for row in SYSTEMS])
+@pytest.mark.parametrize("row", SYSTEMS, ids=lambda row: re.sub(r"\W+", "-", row[2]))
 def test_a_system_works_or_says_not_yet(row: tuple[str, ...], tmp_path: Path) -> None:
     _section, _names, _system, module, command, example, status = row
     if status == "not yet":

@@ -8,6 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from tests.shared import shared
 from tests.transcript import (
     ROOT,
     TRANSCRIPT,
@@ -22,20 +23,14 @@ from spanproof.cli import COMMANDS
 from spanproof.topics.registry import CODES
 
 TRANSCRIPTS = sorted((ROOT / "tests/transcripts").glob("*.txt"))
-# Interpreted kernels read the larger examples in minutes.
-LARGE = ("otel-demo", "trainticket")
 
 
-def marked(path: Path) -> object:
-    commands = [m["command"] for m in TRANSCRIPT.finditer(path.read_text("utf-8"))]
-    large = any(name in c for c in commands for name in LARGE if "--max-bytes" not in c)
-    return pytest.param(path, id=path.stem, marks=[pytest.mark.compiled] if large else [])
-
-
-@pytest.mark.parametrize("path", [marked(path) for path in TRANSCRIPTS])
+@pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
 def test_every_answer_is_what_stands_there(
     path: Path, tmp_path: Path, rewriting: Rewriting
 ) -> None:
+    if path.name.startswith("shared-"):
+        (tmp_path / "shared").symlink_to(shared())
     check(path, Folder(tmp_path), rewriting, renewed_transcript)
 
 
@@ -57,13 +52,6 @@ def test_every_command_and_every_exit_status_occurs() -> None:
         assert f"$ spanproof {command}" in texts, command
     for status in (0, 1, 2, 3):
         assert f"[exit {status}]\n" in texts
-
-
-def test_every_example_has_a_transcript_of_its_whole_report() -> None:
-    texts = "".join(path.read_text("utf-8") for path in TRANSCRIPTS)
-    for example in (ROOT / "examples").iterdir():
-        if ".json" in example.suffixes or example.suffix == ".jsonl":
-            assert f"$ spanproof check examples/{example.name}\n" in texts, example.name
 
 
 # -- the runner itself

@@ -1,7 +1,7 @@
 """spanproof judges OpenTelemetry traces: a verdict, with the evidence for it.
 
     >>> import spanproof
-    >>> report = spanproof.check("examples/messaging-kafka.json")
+    >>> report = spanproof.check("examples/shop/recorded/one-clock-set.jsonl.gz")
     >>> report.verdict
     <Verdict.VIOLATED: 'violated'>
 
