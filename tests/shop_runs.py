@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import gzip
 import json
+import os
 import re
 from functools import cached_property
 from pathlib import Path
 
 import spanproof
 
-RECORDED = Path(__file__).parents[1] / "examples/shop/recorded"
+FOLDER = Path(__file__).parents[1] / "examples/shop"
+RECORDED = Path(os.environ.get("SHOP_TEST_RECORDED", FOLDER / "recorded"))
 NAMED = {  # fault: (the finding's code, None while there is none; what its message says)
     "clock": ("skew.explained", r"clock of cart-1 is .* behind"),
     "time-zone": ("skew.explained", r"clock of checkout-1 is .* ahead.*time zone"),

@@ -98,8 +98,10 @@ def test_values_keep_their_type_where_jaeger_has_it(held, kind, value, tmp_path)
     assert trace["spans"][0]["tags"] == [{"key": "k", "type": kind, "value": value}]
 
 
-def test_what_has_no_place_is_said(tmp_path):
-    out = tmp_path / "a"
-    _, notes = spanproof.convert(SYNTHETIC / "coverage/metrics.pb", str(out), format="jaeger-json")
+def test_metrics_are_left_out_with_a_note_and_refused_alone(tmp_path):
+    metrics, out = SYNTHETIC / "coverage/metrics.pb", str(tmp_path / "a")
+    both = [metrics, SYNTHETIC / "graphs/two-roots.jsonl"]
+    _, notes = spanproof.convert(both, out, format="jaeger-json")
     assert notes == ["not written: 9 metrics: Jaeger's JSON has no place for them"]
-    assert json.loads(out.read_text("utf-8")) == {"data": []}
+    with pytest.raises(spanproof.UsageError, match="no spans"):
+        spanproof.convert(metrics, out, format="jaeger-json")

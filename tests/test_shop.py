@@ -14,7 +14,7 @@ from functools import cache
 import pytest
 from examples.shop.faults import FAULTS
 from examples.shop.gaps import FALSE_ERROR, NOT_NAMED
-from tests.shop_runs import CODE, RECORDED, Run, assert_named
+from tests.shop_runs import CODE, FOLDER, RECORDED, Run, assert_named
 
 import spanproof
 
@@ -79,8 +79,9 @@ def test_each_fault_struck_where_its_truth_says(fault):
     assert fault in {*CODE, "slow", "page-load"}
 
 
-@pytest.mark.parametrize(("fault", "seconds"), [("clock", -2), ("time-zone", 3600)])
-def test_the_true_offset_of_every_clock_lies_within_its_bounds(fault, seconds):
+@pytest.mark.parametrize("fault", ["clock", "time-zone"])
+def test_the_true_offset_of_every_clock_lies_within_its_bounds(fault):
+    seconds = -run(fault).faults[fault]["seconds"] if fault == "clock" else 3600
     clocks = spanproof.skew(run(fault).path, reference="web-1").domains
     assert len(clocks) == 8
     for clock in clocks:
@@ -140,7 +141,7 @@ def test_recordings_are_small_and_name_no_folder_of_a_machine():
 
 
 def test_the_readme_says_what_is_found():
-    text = (RECORDED.parent / "README.md").read_text("utf-8")
+    text = (FOLDER / "README.md").read_text("utf-8")
     for name, fault in FAULTS.items():
         today = "gap: " if name in NOT_NAMED | FALSE_ERROR else f"`{CODE[name]}`"
         assert re.search(rf"\| `{name}` \| {fault.where} \|.*\| {today}", text), name

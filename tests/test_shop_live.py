@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import subprocess
 import sys
 
 import pytest
-from examples.shop.gaps import NOT_NAMED
+from examples.shop.__main__ import no_javascript
 from examples.shop.options import parser
-from tests.shop_runs import CODE, Run, assert_named, attribute
+from tests.shop_runs import Run, assert_named, attribute
 from tests.transcript import ROOT
 
 SHOP = [sys.executable, "-m", "examples.shop"]
@@ -50,6 +51,20 @@ def test_ctrl_c_ends_every_process_and_keeps_the_old_recording(tmp_path):
     assert [path.read_text() for path in tmp_path.iterdir()] == ["old"]
 
 
+@pytest.mark.parametrize("script", ["echo v14.21.3", "echo v20.5.1", "exit 1"])
+def test_an_old_or_broken_node_counts_as_none(script, tmp_path, monkeypatch):
+    (tmp_path / "node").write_text(f"#!/bin/sh\n{script}\n")
+    (tmp_path / "node").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    assert no_javascript() == "it needs Node 20.6 or later"
+
+
+def test_a_folder_takes_the_files_and_an_impossible_one_is_refused_before_the_run(tmp_path):
+    assert parser("").parse_args(["-o", str(tmp_path)]).output == tmp_path / "shop"
+    done = shop("--one-request", "-o", "README.md/a")
+    assert (done.returncode, done.stderr) == (2, "shop: cannot write into the folder README.md\n")
+
+
 def test_faults_are_read_as_people_type_them():
     chosen = parser("").parse_args(["--faults", "Clock=.5, slow crash,"]).faults
     assert chosen == {"clock": 0.5, "slow": 0.2, "crash": None}
@@ -71,15 +86,6 @@ def test_a_wrong_argument_is_explained(argument, says, capsys):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("fault", [fault for fault in CODE if fault not in NOT_NAMED])
-def test_a_new_recording_is_judged_as_the_shipped_one(fault, tmp_path):
-    assert shop("--faults", fault, "--seed", fault, "-o", tmp_path / "a").returncode == 0
-    run = Run(tmp_path / "a")
-    assert_named(run, fault)
-    assert run.other_errors() == []
-
-
-@pytest.mark.long
 @pytest.mark.skipif("SHOP_TEST_URL" not in os.environ, reason="SHOP_TEST_URL names no PostgreSQL")
 def test_on_postgresql_the_stale_read_is_found_and_no_table_stays(tmp_path):
     import psycopg
@@ -92,3 +98,12 @@ def test_on_postgresql_the_stale_read_is_found_and_no_table_stays(tmp_path):
     assert {attribute(span, "db.system.name") for span in queries} == {"postgresql"}
     with psycopg.connect(url) as server:
         assert not server.execute("SELECT FROM pg_namespace WHERE nspname ~ '^shop_'").rowcount
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not shutil.which("npm"), reason="no Node on this machine")
+def test_new_recordings_pass_the_tests_of_the_shipped_ones(tmp_path):
+    subprocess.run([ROOT / "examples/shop/record.sh", tmp_path], check=True)
+    env = os.environ | {"SHOP_TEST_RECORDED": str(tmp_path)}
+    command = [sys.executable, "-m", "pytest", "tests/test_shop.py"]
+    assert subprocess.run(command, cwd=ROOT, env=env, check=False).returncode == 0

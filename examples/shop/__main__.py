@@ -3,9 +3,11 @@
 import argparse
 import gzip
 import json
+import re
 import secrets
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -20,16 +22,25 @@ def say(text: str) -> None:
     print(f"shop: {text}", file=sys.stderr)
 
 
+def no_javascript() -> str | None:
+    if not (node := shutil.which("node")):
+        return "Node is not installed"
+    version = subprocess.run([node, "--version"], capture_output=True, check=False).stdout  # noqa: S603 - no input
+    if [int(number) for number in re.findall(rb"[0-9]+", version)] < [20, 6]:
+        return "it needs Node 20.6 or later"
+    if not (Path(__file__).parent / "node_modules/.package-lock.json").exists():
+        return "run npm install --prefix examples/shop"
+    return None
+
+
 def hosts_for(args: argparse.Namespace) -> list[str]:
     if args.one_request:
         return ["cart-1", "web-1"]
     hosts = ["queue-1", "catalogue-1", "cart-1", "checkout-1", "web-1", "mail-1"]
     if "replicas" in args.faults:
         hosts.insert(2, "catalogue-2")
-    if not shutil.which("node"):
-        say("payment, the JavaScript service, is left out: Node is not installed")
-    elif not (Path(__file__).parent / "node_modules/.package-lock.json").exists():
-        say("payment, the JavaScript service, is left out: run npm install --prefix examples/shop")
+    if reason := no_javascript():
+        say(f"payment, the JavaScript service, is left out: {reason}")
     else:
         hosts.insert(0, "payment-1")
     return hosts
@@ -51,7 +62,11 @@ def record(args: argparse.Namespace, folder: Path) -> None:
     from examples.shop import collector, launch
 
     hosts = hosts_for(args)
-    args.output.parent.mkdir(parents=True, exist_ok=True)
+    try:  # before the run, which would be lost
+        args.output.parent.mkdir(parents=True, exist_ok=True)
+        tempfile.TemporaryFile(dir=args.output.parent).close()
+    except OSError:
+        raise OSError(f"cannot write into the folder {args.output.parent}") from None
     settings = {
         "SHOP_FAULTS": json.dumps(args.faults),
         "SHOP_VISITS": str(0 if args.one_request else args.visits),

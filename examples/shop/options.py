@@ -35,6 +35,12 @@ def visits(text: str) -> int:
     return int(text)
 
 
+def output(text: str) -> Path:
+    if text.endswith("/") or Path(text).is_dir():
+        return Path(text, "shop")
+    return Path(text.removesuffix(".gz").removesuffix(".jsonl"))
+
+
 def parser(description: str) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         "python -m examples.shop",
@@ -47,7 +53,7 @@ def parser(description: str) -> argparse.ArgumentParser:
     add(
         "-o",
         "--output",
-        type=lambda text: Path(text.removesuffix(".gz").removesuffix(".jsonl")),
+        type=output,
         default=".demo/shop",
         metavar="NAME",
         help="write NAME.jsonl.gz and NAME.truth.json (default: %(default)s)",

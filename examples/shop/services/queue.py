@@ -1,5 +1,6 @@
 """A queue with a long poll. It promises to deliver each message once, in order."""
 
+import os
 from queue import Empty, Queue
 
 from examples.shop.faults import ON, struck
@@ -25,7 +26,7 @@ def send() -> tuple[str, int]:
         return "the queue is full", 503
     if "lost" in ON and name == "ben-1":
         struck("lost", name)
-    elif "reordered" in ON and name == "ada-1":
+    elif "reordered" in ON and name == "ada-1" and int(os.environ["SHOP_VISITS"]) > 1:
         struck("reordered", "ada-1 is held back until ada-2 is queued")
         held_back.append(message)
     else:

@@ -90,6 +90,8 @@ def convert(
         else:
             mixed = Mixed(logs=mixed.logs)
     if name == "jaeger-json":
+        if not len(table):
+            raise UsageError("there are no spans, and Jaeger's JSON holds nothing else", "use OTLP")
         notes += _not_in_jaeger(mixed)
         mixed = Mixed(traces=table)
     how.progress(f"writing {out}")
