@@ -232,6 +232,11 @@ def test_an_event_of_a_register_may_have_no_value():
     ]
 
 
+def test_an_operation_on_a_key_keeps_it_without_an_answer():
+    op = operation(history_of_text("{:process 0 :type :invoke :f :read :value [:x nil]}"), 0)
+    assert (op.key, op.ret, op.outcome) == ("x", None, "info")
+
+
 SPELT = {
     "7": 7, "-2": -2, ":a": "a", "nil": None, "[1 [2]]": (1, (2,)), '#{1 "b"}': ("b", 1),
     r'"a\tb\"\101\u00e9"': 'a\tb"Aé',
