@@ -17,6 +17,7 @@ from opentelemetry.sdk.resources import Resource
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
+from opentelemetry.sdk.version import __version__ as sdk_version
 from opentelemetry.trace import (
     Link,
     NonRecordingSpan,
@@ -27,6 +28,7 @@ from opentelemetry.trace import (
     TraceFlags,
     TraceState,
 )
+from packaging.version import Version
 
 from spanproof.runtime.recorder import Recorder
 
@@ -219,6 +221,8 @@ def decorated(tracer: trace.Tracer) -> None:
     [kinds, values, changes, events_and_links, statuses, parents, exceptions, too_much, decorated],
 )
 def test_the_official_sdk_gives_the_same_message(program: Program) -> None:
+    if program in {values, statuses, too_much} and Version(sdk_version) < Version("1.46"):
+        pytest.skip("the SDK changed this in 1.46; CI compares with the newest one too")
     expected, found = comparable(official(program)), comparable(ours(program))
     for message in (expected, found):  # line numbers and frames of another file
         for span in message.resource_spans[0].scope_spans[0].spans:

@@ -56,7 +56,7 @@ def test_nothing_else_is_an_error(fault):
         "healthy.jsonl",
         "healthy.pb",
         "healthy.jaeger.json",
-        pytest.param("healthy.zipkin.json", marks=gap("the locks' counts are text in Zipkin")),
+        pytest.param("healthy.zipkin.json", marks=gap("events in annotations are not read")),
         pytest.param("healthy.python.txt", marks=gap("no reader yet", spanproof.TraceError)),
         pytest.param("healthy.javascript.txt", marks=gap("no reader yet", spanproof.TraceError)),
     ],
