@@ -118,7 +118,7 @@ class CarryingTracer(Tracer):
     def __init__(self, scope: str, told: list[SpanRecord]) -> None:
         self._scope, self._told = scope, told
 
-    def start_span(  # type: ignore[override] # mypy takes `**_kwargs: Never` from the SDK's
+    def start_span(  # type: ignore[override, unused-ignore] # mypy takes `**_kwargs: Never` from the SDK's
         self,
         name: str,
         context: Context | None = None,
