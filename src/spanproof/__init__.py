@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from spanproof.topics.causality.order.answer import causal_order
     from spanproof.topics.clocks.answer import skew
     from spanproof.topics.metrics.answer import metric_report
+    from spanproof.topics.monitors.monitor import Monitor, Violation
     from spanproof.topics.registry import CODES
     from spanproof.topics.speed.critical.answer import critical_path
     from spanproof.topics.speed.scaling.answer import scaling
@@ -52,6 +53,7 @@ _HOME: Final = {
     "LamportClock": "spanproof.runtime",
     "LimitError": "spanproof.errors",
     "Mixed": "spanproof.table.mixed",
+    "Monitor": "spanproof.topics.monitors.monitor",
     "Order": "spanproof.order",
     "Recording": "spanproof.recording",
     "Report": "spanproof.report.model",
@@ -64,6 +66,7 @@ _HOME: Final = {
     "UsageError": "spanproof.errors",
     "VectorClock": "spanproof.runtime",
     "Verdict": "spanproof.findings",
+    "Violation": "spanproof.topics.monitors.monitor",
     "build": "spanproof.order",
     "build_events": "spanproof.order.event_order",
     "causal_order": "spanproof.topics.causality.order.answer",
@@ -89,6 +92,7 @@ __all__ = [
     "LamportClock",
     "LimitError",
     "Mixed",
+    "Monitor",
     "Order",
     "Recording",
     "Report",
@@ -101,6 +105,7 @@ __all__ = [
     "UsageError",
     "VectorClock",
     "Verdict",
+    "Violation",
     "__version__",
     "build",
     "build_events",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import sys
+from contextlib import ExitStack
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
@@ -12,7 +13,7 @@ from spanproof.cli import options
 if TYPE_CHECKING:
     from spanproof.report.model import Report
 
-FORMATS: Final = ("text", "json", "sarif", "junit", "html")
+FORMATS: Final = ("text", "json", "ndjson", "sarif", "junit", "html")
 EVENTS_MAX: Final = 30  # of a window whose orders are all tried
 
 
@@ -21,13 +22,14 @@ def parser() -> argparse.ArgumentParser:
         "check",
         "Judge traces: can every cause have come before its effects, can clocks explain what is\n"
         "timed otherwise, is every trace a tree? Where threads, channels or actors were recorded:\n"
-        "did they race, deadlock, lose messages, or would they in another run?\n"
+        "did they race, deadlock, lose messages, or would they in another run? Did the nodes of Raft\n"
+        "or Paxos keep their promises?\n"
         "The verdict is holds, violated or unknown; every finding comes with its evidence.",
         options.FORMATS_READ
         + "\nexit status: 0 holds, 1 violated, 2 usage or unreadable input, 3 unknown",
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
-    options.add_output(parser, FORMATS)
+    options.add_output(parser, FORMATS, "ndjson: each file judged alone, a report a line")
     parser.add_argument(
         "--only",
         metavar="CHECK|CODE,…",
@@ -44,6 +46,7 @@ def parser() -> argparse.ArgumentParser:
         "--all", action="store_true", help="list every finding, not the first 100 of a code"
     )
     _add_threads(parser)
+    _add_monitors(parser)
     options.add_model(parser)
     options.add_vouching(parser)
     options.add_reading(parser).add_argument(
@@ -64,7 +67,7 @@ def _add_threads(parser: argparse.ArgumentParser) -> None:
         choices=("complete", "cut"),
         default="cut",
         help="complete: no thread did anything after the last event, so that who waits then waits "
-        "for ever; cut: the recording was stopped (default)",
+        "for ever, and no event of a consensus protocol is missing; cut: the recording was stopped (default)",
     )
     group.add_argument(
         "--non-reentrant",
@@ -82,6 +85,18 @@ def _add_threads(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def _add_monitors(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group("monitors of service logs")
+    group.add_argument(
+        "--monitor",
+        metavar="NAME|FILE.py:NAME",
+        help="read the files as lines, and run this monitor for each key: lock_server, "
+        "bank_balance, increasing_per_key, alternating_per_key, counts_per_node, start_end_pairs, "
+        "or a spanproof.Monitor of your own",
+    )
+    group.add_argument("--sort", action="store_true", help="order the lines by their time first")
+
+
 def _window(text: str) -> int:
     if not text.isdecimal() or int(text) > EVENTS_MAX:
         raise argparse.ArgumentTypeError(f"{text!r} is no number of events from 0 to {EVENTS_MAX}")
@@ -89,29 +104,10 @@ def _window(text: str) -> int:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.findings import FINDINGS_MAX, Severity
-    from spanproof.recording.assumptions import Threads
-    from spanproof.report.run import check
-
     form = options.output_form(args, FORMATS, args.paths)
-    with options.reading(args, *args.paths) as how:
-        report = check(
-            args.paths,
-            names=args.names,
-            only=args.only,
-            trust=args.trust,
-            same_clock=args.same_clock,
-            model=args.model,
-            threads=Threads(
-                complete=args.recording == "complete",
-                non_reentrant=[n for n in args.non_reentrant.split(",") if n],
-                exact=args.exact,
-            ),
-            fail_on=Severity[args.fail_on.upper()],
-            limit=None if args.all else FINDINGS_MAX,
-            draw=form == "html",
-            **how,
-        )
+    if form == "ndjson":
+        return _each_alone(args)
+    report = _checked(args, args.paths, draw=form == "html")
     if form == "text" and args.output == "-":
         from spanproof.cli.terminal import console, is_plain
         from spanproof.report import text
@@ -126,6 +122,55 @@ def run(args: argparse.Namespace) -> int:
     in_short = f"{report.verdict.value}: {headline(report)}"
     options.write(args, _rendered(report, form, every=args.all), in_short)
     return report.verdict.exit_status
+
+
+def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) -> Report:
+    from spanproof.errors import UsageError
+    from spanproof.findings import FINDINGS_MAX, Severity
+    from spanproof.recording.assumptions import Threads
+    from spanproof.report.run import check
+
+    if args.sort and args.monitor is None:
+        raise UsageError("--sort orders the lines that a monitor reads", "add --monitor NAME")
+    with options.reading(args, *paths) as how, ExitStack() as stack:
+        how["monitor"], how["sort"] = args.monitor, args.sort
+        if ".py" in (args.monitor or ""):
+            from spanproof.cli.loading import loaded, owned
+            from spanproof.topics.monitors.monitor import Monitor
+
+            how["monitor"] = loaded(args.monitor, Monitor, "a monitor")
+            stack.enter_context(owned(args.monitor))
+        return check(
+            paths,
+            names=args.names,
+            only=args.only,
+            trust=args.trust,
+            same_clock=args.same_clock,
+            model=args.model,
+            threads=Threads(
+                complete=args.recording == "complete",
+                non_reentrant=[n for n in args.non_reentrant.split(",") if n],
+                exact=args.exact,
+            ),
+            fail_on=Severity[args.fail_on.upper()],
+            limit=None if args.all else FINDINGS_MAX,
+            draw=draw,
+            **how,
+        )
+
+
+def _each_alone(args: argparse.Namespace) -> int:
+    from collections import Counter
+
+    from spanproof.findings import Verdict
+    from spanproof.recording.files import each_alone
+    from spanproof.report.json_report import render
+
+    reports = list(each_alone(args.paths, lambda path: _checked(args, [path])))
+    counts = Counter(report.verdict.value for report in reports)
+    in_short = ", ".join(f"{n:,} {verdict}" for verdict, n in counts.items())
+    options.write(args, "".join(render(report, indent=None) for report in reports), in_short)
+    return Verdict.of([report.verdict for report in reports]).exit_status
 
 
 def _rendered(report: Report, form: str, *, every: bool) -> str:

@@ -28,7 +28,8 @@ formats, recognised by content: OTLP protobuf (one message, or delimited by vari
 four big-endian bytes), OTLP/JSON (a document or lines, as the Collector, Tempo and others
 write it), Jaeger JSON (UI, API, domain), Zipkin v2 JSON, Parquet that spanproof wrote,
 events of threads as RAPID has them (STD), logs with vector clocks as ShiViz has them (others:
---log-regex); each plain, gzip or zstd.
+--log-regex), Raft traces of etcd and CCF, Paxos messages, consensus events as JSON lines
+(others: --log-map); each plain, gzip or zstd.
 "-" is standard input; directories and globs are read in parallel.
 """
 
@@ -128,6 +129,7 @@ def reading(args: argparse.Namespace, *paths: str) -> Iterator[Options]:
         "keep_going": args.keep_going,
         "max_bytes": args.max_bytes,
         "log_regex": getattr(args, "log_regex", None),
+        "log_map": getattr(args, "log_map", None),
         "told": doing,
     }
     doing("writing the answer")
@@ -142,6 +144,12 @@ def add_reading(parser: argparse.ArgumentParser) -> argparse._ArgumentGroup:
         metavar="REGEX",
         help="read the files as logs with vector clocks: a Python regular expression with the "
         "groups host, clock and event, and optionally date or timestamp, for one event",
+    )
+    group.add_argument(
+        "--log-map",
+        metavar="FILE",
+        help="read the files as logs of Raft, Paxos or the like: a TOML file that says which lines "
+        "are which events",
     )
     return group
 

@@ -92,6 +92,7 @@ class Judgement:
 
     `lacking` names the budget or the data without which there is no answer; empty where the
     check could answer. `figures` are named measurements that go into the report's summary.
+    A check with `properties` has a verdict on each; `missing` names the fields that one lacks.
     """
 
     check: str
@@ -100,6 +101,8 @@ class Judgement:
     covered: dict[str, Any] = field(default_factory=dict)
     figures: dict[str, Any] = field(default_factory=dict)
     lacking: str = ""
+    missing: tuple[str, ...] = ()
+    properties: tuple[Judgement, ...] = ()
 
     @staticmethod
     def of(check: str, findings: Iterable[Finding], limit: int | None, **more: Any) -> Judgement:
@@ -123,17 +126,23 @@ class Judgement:
         if not parts:
             return Judgement(check=check, lacking="nothing was recorded that it asks about")
         reasons = (reason for part in parts for reason in part.lacking.split("; ") if reason)
+        properties: dict[str, list[Judgement]] = {}
+        for one in (one for part in parts for one in part.properties):
+            properties.setdefault(one.check, []).append(one)
         return replace(
             Judgement.of(check, (finding for part in parts for finding in part.findings), limit),
             counts=total(part.counts for part in parts),
             covered=total(part.covered for part in parts),
             lacking="; ".join(dict.fromkeys(reasons)),
+            missing=tuple(dict.fromkeys(name for part in parts for name in part.missing)),
+            properties=tuple(Judgement.merged(*each, limit) for each in properties.items()),
         )
 
     def within(self, rows: Sequence[int]) -> Judgement:
         """The answer about a part, for the whole: the part's span i is `rows[i]` there."""
         moved = (replace(f, rows=tuple(int(rows[row]) for row in f.rows)) for f in self.findings)
-        return replace(self, findings=tuple(moved))
+        properties = tuple(one.within(rows) for one in self.properties)
+        return replace(self, findings=tuple(moved), properties=properties)
 
 
 def total(tables: Iterable[dict[str, Any]]) -> dict[str, Any]:

@@ -15,12 +15,19 @@ class Options(TypedDict, total=False):
       times their size, at least 32 MiB)
     - `log_regex`: read the files as logs with vector clocks; a regular expression with the groups
       host, clock and event
+    - `log_map`: read the files as logs of a consensus protocol; the TOML file that maps their lines
+      to events
+    - `monitor`: read the files as plain lines, for this `Monitor` or the shipped one of this name;
+      with `sort`, in the order of their times
     - `told`: a function that is called with what is being done, in a few words
     """
 
     keep_going: bool
     max_bytes: int | None
     log_regex: str | None
+    log_map: str | None
+    monitor: object
+    sort: bool
     told: Callable[[str], None] | None
 
 
@@ -31,6 +38,9 @@ class How:
     keep_going: bool = False
     max_bytes: int | None = None
     log_regex: str | None = None
+    log_map: str | None = None
+    monitor: object = None
+    sort: bool = False
     told: Callable[[str], None] | None = None
 
     def progress(self, what: str) -> None:

@@ -1,7 +1,8 @@
 """From a file to its tables: unpack, recognise, and ask the format's row of `READERS`.
 
 Every format is translated into OTLP protobuf, and one decoder makes the columns; Parquet is columns
-already, and STD has no spans. A reader is loaded when a file needs it. Nothing is repaired here.
+already; STD and logs of consensus have no spans.
+A reader is loaded when a file needs it. Nothing is repaired here.
 """
 
 from __future__ import annotations
@@ -30,6 +31,8 @@ from spanproof.table.mixed import Mixed
 
 if TYPE_CHECKING:
     from spanproof.execution import Execution
+    from spanproof.formats.journals.lines import Lines
+    from spanproof.journal import Journal
 
 _TABLES: Final[dict[str, Any]] = {"traces": Table, "metrics": Metrics, "logs": Logs}
 
@@ -49,6 +52,8 @@ class Reading:
     signals: Counter[str] = field(default_factory=Counter)  # how much it holds that is no trace
     left_out: tuple[TraceError, ...] = ()
     execution: Execution | None = None  # of threads, where the file holds no spans but that
+    journal: Journal | None = None  # of a consensus protocol, likewise
+    lines: Lines | None = None  # for a monitor
 
     @classmethod
     def of(cls, held: Mixed) -> Self:
@@ -70,7 +75,11 @@ class Reading:
         return Mixed(traces=self.table, metrics=self.metrics, logs=self.logs)
 
     def in_spans(self) -> Self:
-        """The same, with events of threads as spans: for whoever knows nothing but spans."""
+        """The same, with events of threads or nodes as spans: for whoever knows nothing else."""
+        if self.journal is not None:
+            from spanproof.journal import spans
+
+            return replace(self, table=spans.spans_of(self.journal), journal=None)
         if self.execution is None:
             return self
         from spanproof.formats.std.spans import spans_of
@@ -87,7 +96,9 @@ def read_file(path: str, how: How = AS_USUAL) -> Reading:
     """
     try:
         source = open_source(path, max_bytes=how.max_bytes, keep_going=how.keep_going)
-        name = recognise(source.data) if how.log_regex is None else LOG
+        asked = {"lines": how.monitor, "consensus-log": how.log_map, LOG: how.log_regex}
+        name = next((name for name, by in asked.items() if by is not None), "")
+        name = name or recognise(source.data)
         read = next(read for family, read in READERS.items() if name.startswith(family))
         return read(source, name, how)
     except TraceError as error:
@@ -156,6 +167,28 @@ def _std(source: Source, name: str, _how: How) -> Reading:
     return replace(reading, execution=execution, signals=Counter(events=len(execution)))
 
 
+def _journal(source: Source, name: str, how: How) -> Reading:
+    from spanproof.formats.journals import ccf, etcd, mapped, paxos
+    from spanproof.formats.journals.lines import Lines
+
+    lines = Lines(source, keep_going=how.keep_going)
+    if how.log_map is not None:
+        journal = mapped.of_text(lines, source.path, how.log_map)
+    else:
+        reader = {"raft-etcd": etcd, "raft-ccf": ccf, "paxos-messages": paxos}.get(name)
+        journal = reader.journal_of(lines) if reader else mapped.of_events(lines)
+    reading = _reading(source, name, {}, Mixed())
+    return replace(reading, journal=journal, signals=Counter(consensus_events=journal.n_records))
+
+
+def _lines(source: Source, name: str, how: How) -> Reading:
+    from spanproof.formats.journals.lines import Lines
+
+    lines = Lines(source, keep_going=how.keep_going)
+    signals = Counter(lines=len(lines.text.splitlines()))
+    return replace(_reading(source, name, {}, Mixed()), lines=lines, signals=signals)
+
+
 READERS: Final[dict[str, Callable[[Source, str, How], Reading]]] = {
     "otlp-protobuf": _otlp_protobuf,
     "otlp-json": _otlp_json,
@@ -164,6 +197,8 @@ READERS: Final[dict[str, Callable[[Source, str, How], Reading]]] = {
     LOG: _clock_log,
     "parquet": _parquet,
     STD: _std,
+    **dict.fromkeys(("raft", "paxos", "consensus"), _journal),
+    "lines": _lines,
 }
 """By how the name begins that `recognise` gives."""
 

@@ -8,6 +8,7 @@ from typing import Final
 from spanproof.arrays import Bytes
 from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats.otlp import frames
+from spanproof.vocabulary.consensus import NAMED
 
 _MAGIC: Final = (
     (b"\x89PNG", "a PNG image"),
@@ -38,9 +39,17 @@ _CLOCK: Final = re.compile(rb'[^\s,:\[{] \{ ?"[^"\n]+" ?: ?[0-9]|^[^{"\n][^"\n]*
 _EVENT: Final = re.compile(
     rb"[^|\n\x00-\x1f]{1,256}\|[a-z]{1,16}\([^()\n]{0,4096}\)[|\r\n]"
 )  # of STD
+_OF_SPANS: Final = (b'"traceId"', b'"traceID"', b'"trace_id"', b'"resource', b'"processes"')
+_JOURNALS: Final = {
+    "raft-etcd": (rb'"role"\s*:\s*"State[FCLP]|"tag"\s*:\s*"meta"',),
+    "raft-ccf": (rb'"current_view"\s*:', rb'"my_node_id"\s*:'),
+    "consensus-events": (rb'"event"\s*:\s*"(?:%s)"' % "|".join(NAMED).encode(), rb'"node"\s*:'),
+    "paxos-messages": (rb'(?i)[\s,;|"](?:Prepare|Promise|Decide|DecideRes)[\s,;|"]{1,4}\d+[\s,;|"]{1,4}\S{1,64}:\d',),
+}  # fmt: skip
 _FORMATS: Final = (
     "OTLP (protobuf or JSON), Jaeger JSON, Zipkin v2 JSON, Parquet written by spanproof, events of "
-    "threads (STD), a log with vector clocks (--log-regex says how one is written)"
+    "threads (STD), a log with vector clocks (--log-regex says how one is written), a log of Raft "
+    "or Paxos (--log-map)"
 )
 _OTLP: Final = re.compile(
     r"(resource|instrumentationLibrary)(_?)(spans|metrics|logs)$", re.IGNORECASE
@@ -49,8 +58,8 @@ _OTLP: Final = re.compile(
 
 def recognise(data: Bytes) -> str:
     """The format's name: "otlp-json" (one document or lines), "jaeger-json", "zipkin-v2",
-    "parquet", "vector-clock-log", "std", or one of the framings of frames.py. Raises TraceError for
-    anything else."""
+    "parquet", "vector-clock-log", "std", that of a consensus protocol's log, or one of the framings
+    of frames.py. Raises TraceError for anything else."""
     head = data[:_HEAD].tobytes()
     if not data.size:
         raise NotATraceError("empty file", "byte 0", f"expected {_FORMATS}")
@@ -68,6 +77,8 @@ def recognise(data: Bytes) -> str:
         )
     if _EVENT.match(text + b"\n"):
         return STD
+    if journal := _journal(text):
+        return journal
     if _may_be_log(text):
         from spanproof.formats.clock_logs import reader as clock_log
 
@@ -87,6 +98,14 @@ def recognise(data: Bytes) -> str:
         "byte 0",
         f"expected {_FORMATS}",
     )
+
+
+def _journal(text: bytes) -> str:
+    """The format of a consensus protocol's log, by the marks in its first lines; else ""."""
+    if any(mark in text for mark in _OF_SPANS) or _CONTROL.search(text, 0, _TEXT):
+        return ""
+    marked = (name for name, marks in _JOURNALS.items() if all(re.search(m, text) for m in marks))
+    return next(marked, "")
 
 
 def _may_be_log(text: bytes) -> bool:

@@ -64,7 +64,9 @@ class Contents:
         resources = np.cumsum([read.table.resources.num_rows for read in self.readings])
         unrepaired = self._unrepaired
         del self._unrepaired
-        if "inputs" in vars(self) and all(read.execution is None for read in self.readings):
+        if "inputs" in vars(self) and all(
+            read.execution is None and read.journal is None for read in self.readings
+        ):
             # Nothing asks for the files' own spans again, and they would double the memory.
             empty = Table.empty()
             self.readings = [replace(read, table=empty) for read in self.readings]

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Generator, Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from glob import glob, has_magic
 from pathlib import Path
+from typing import TypeVar
 
 from spanproof.errors import NotATraceError, SpanproofError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.readers import Reading, read_file
 from spanproof.table import Table
 
+T = TypeVar("T")
 OnePath = str | os.PathLike[str]
 Paths = OnePath | Iterable[OnePath]
 """One path (a file, a directory, a glob, "-") or several."""
@@ -25,6 +27,19 @@ def expand(paths: Paths) -> list[str]:
     Hidden files are passed over. Raises UsageError where a name leads to nothing.
     """
     return [path for path, _found in _expanded(paths)]
+
+
+def each_alone(paths: Paths, ask: Callable[[str], T]) -> Iterator[T]:
+    """What `ask` says of each file; one that was found, not named, and is no trace is skipped."""
+    skipped = []
+    files = _expanded(paths)
+    for path, found in files:
+        try:
+            yield ask(path)
+        except NotATraceError as error:
+            skipped.append(error)
+            if not found or len(skipped) == len(files):
+                raise
 
 
 def _expanded(paths: Paths) -> list[tuple[str, bool]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from spanproof.formats.readers import Reading
 from spanproof.table.facts import facts_of
@@ -19,7 +20,7 @@ class Input:
     spans: int
     traces: int
     bytes: int  # as stored
-    facts: dict[str, float | int]
+    facts: dict[str, Any]  # numbers; of Paxos, `chosen_values` is a list
     notes: dict[str, int] = field(default_factory=dict)  # oddity → times
     signals: dict[str, int] = field(default_factory=dict)  # "data_points", "log_records", …
     left_out: tuple[str, ...] = ()  # what --keep-going passed over, a sentence each
@@ -27,13 +28,18 @@ class Input:
 
 def described(reading: Reading, identity: Identity | None = None) -> Input:
     """The facts of one file's spans; `identity`: their ids, if those are resolved. O(rows)."""
-    facts = facts_of(identity or identify(reading.table))
+    facts: dict[str, Any] = facts_of(identity or identify(reading.table))
+    n_traces = int(facts["traces"])
+    if reading.journal is not None:
+        from spanproof.journal.facts import facts_of as facts_of_journal
+
+        facts = facts_of_journal(reading.journal)
     return Input(
         path=reading.path,
         format=reading.format,
         compression=reading.compression,
         spans=len(reading.table),
-        traces=int(facts["traces"]),
+        traces=n_traces,
         bytes=reading.stored_bytes,
         facts=facts,
         notes=dict(sorted(reading.notes.items())),

@@ -29,7 +29,9 @@ from spanproof.table.metrics import Metrics
 
 if TYPE_CHECKING:
     from spanproof.execution import Execution
+    from spanproof.formats.journals.lines import Lines
     from spanproof.history.recorded import Mapping, Recorded
+    from spanproof.journal import Journal
 
 _NAMES: Final = (
     ("spans", "name"),
@@ -153,7 +155,7 @@ class Recording:
     def _mentioned(self) -> set[str]:
         return {name for column in _NAMES for name in self.spans.codes(*column)[1].to_pylist()}
 
-    # -- what threads did, and what stores answered
+    # -- what threads and nodes did, and what stores answered
 
     @property
     def event_files(self) -> list[tuple[str, Execution]]:
@@ -164,7 +166,7 @@ class Recording:
     @property
     def in_spans(self) -> Recording:
         """Internal: the same run with those as spans too, for questions that know nothing else."""
-        return self._in_spans if self.event_files else self
+        return self._in_spans if self.event_files or self.journal_files else self
 
     @cached_property
     def _in_spans(self) -> Recording:
@@ -180,6 +182,33 @@ class Recording:
 
             found.insert(0, ("", execution_of(self.identity)))
         return tuple((path, assumed(execution, self.threads)) for path, execution in found)
+
+    @property
+    def journal_files(self) -> dict[str, Journal]:
+        """Internal: logs of consensus protocols that were read as such, by path."""
+        readings = self._contents.readings
+        return {read.path: read.journal for read in readings if read.journal is not None}
+
+    @cached_property
+    def journals(self) -> tuple[tuple[str, Journal], ...]:
+        """What the nodes of each cluster did, with the path of the input that it begins in.
+
+        Each log is a run of its own, unless each is that of one node and no two of the same.
+        """
+        from spanproof.journal.events import joined
+        from spanproof.journal.recorded import journals_of
+
+        logs = self.journal_files
+        nodes = {tuple(log.nodes[node] for node in log.actors) for log in logs.values()}
+        if 1 < len(logs) == len(nodes) and all(len(names) == 1 for names in nodes):
+            logs = {"": joined(logs)}
+        recorded = journals_of(self.spans) if len(self.spans) else []
+        return (*((self.input_of(one.place[0]), one) for one in recorded), *logs.items())
+
+    @property
+    def texts(self) -> list[tuple[str, Lines]]:
+        """Internal: the files that were read as plain lines, for a monitor."""
+        return [(read.path, read.lines) for read in self._contents.readings if read.lines]
 
     @cached_property
     def mappings(self) -> list[Mapping]:

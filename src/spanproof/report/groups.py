@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from spanproof.findings import Code, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.report.model import CheckResult, NamedFinding, Report
 from spanproof.topics.registry import about
+
+_HEADLINE_MAX: Final = 200
+_NAMED_MAX: Final = 2  # undecided properties in a headline
 
 
 class Group(NamedTuple):
@@ -26,7 +29,10 @@ class Group(NamedTuple):
 
 
 def groups(report: Report) -> list[Group]:
-    """Every code that was found; the more severe first, then the more frequent, then by name."""
+    """Every code that was found; the more severe first, then the more frequent, then by name.
+
+    Properties of a protocol come in the order in which they broke: the first is often the cause.
+    """
     told: dict[str, list[NamedFinding]] = {code: [] for code, n in report.counts.items() if n}
     for finding in report.findings:
         told.setdefault(finding.code, []).append(finding)
@@ -36,7 +42,9 @@ def groups(report: Report) -> list[Group]:
         severity = max((f.severity for f in findings), default=row.severity)
         n = max(report.counts.get(code, 0), len(findings))
         found.append(Group(code=code, about=row, severity=severity, n=n, findings=tuple(findings)))
-    return sorted(found, key=lambda g: (-g.severity, -g.n, g.code))
+    in_turn = list(dict.fromkeys(told.code for told in report.findings if "cone" in told.evidence))
+    turn = {code: nth - len(in_turn) for nth, code in enumerate(in_turn)}
+    return sorted(found, key=lambda g: (-g.severity, turn.get(g.code, 0), -g.n, g.code))
 
 
 def judged_by(report: Report) -> dict[int, str]:
@@ -71,11 +79,20 @@ def headline(report: Report) -> str:
     n_events = sum(read.signals.get("events", 0) for read in report.inputs)
     amounts = [f"{plural(n_spans, 'span')} of {plural(n_traces, 'trace')}"] if n_spans else []
     amounts += [f"{plural(n_events, 'event')} of threads"] if n_events else []
+    for signal, noun in (("consensus_events", "event"), ("lines", "line")):
+        if n := sum(read.signals.get(signal, 0) for read in report.inputs):
+            amounts.append(plural(n, noun))
     if not amounts and (n_points := sum(r.signals.get("data_points", 0) for r in report.inputs)):
         amounts = [plural(n_points, "metric point")]
     told += f" in {' and '.join(amounts) or '0 spans'}"
     unanswered = [printable(r.check) for r in report.checks if r.verdict is Verdict.UNKNOWN]
-    if unanswered:
+    if first := next(
+        (f for f in report.findings if "cone" in f.evidence or f.check == "monitor"), None
+    ):
+        return f"{printable(first.message, _HEADLINE_MAX)}; {told}"
+    if len(unanswered) > _NAMED_MAX and all("." in name for name in unanswered):
+        told += f"; {len(report.checks) - len(unanswered)} of {len(report.checks)} properties hold, the others are undecided"
+    elif unanswered:
         told += "; no answer from " + ", ".join(unanswered)
     return told
 

@@ -67,6 +67,7 @@ def _check(result: CheckResult) -> dict[str, Any]:
         "complete": result.complete,
         "covered": dict(result.covered),
         "reason": result.reason,
+        **({"missing": list(result.missing)} if result.missing else {}),
     }
 
 

@@ -61,9 +61,9 @@ def _verdict(result: CheckResult) -> ET.Element:
 
 
 def _codes(result: CheckResult, found: dict[str, Group], report: Report) -> Iterator[ET.Element]:
-    own = [code for code in CODES if code.partition(".")[0] == result.check]
-    own += [code for code in found if code.partition(".")[0] == result.check and code not in own]
-    for code in own:
+    first = result.check.partition(".")[0]
+    own = [code for code in dict.fromkeys([*CODES, *found]) if code.partition(".")[0] == first]
+    for code in [result.check] if result.check in CODES else own:
         case = _case(result, code)
         group = found.get(code)
         if group is not None:

@@ -25,6 +25,7 @@ class CheckResult:
     complete: str
     covered: dict[str, Any]
     reason: str  # why violated or unknown; what was found where it holds
+    missing: tuple[str, ...] = ()  # the fields for want of which it is unknown
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

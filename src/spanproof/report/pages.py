@@ -27,6 +27,6 @@ def page(code: str) -> str:
             f"there is no finding code {code!r}",
             "did you mean " + " or ".join(near) + "?" if near else "the codes: spanproof explain",
         )
-    home = files(CHECKS[code.partition(".")[0]].package)
+    home = files(next(check.package for check in CHECKS.values() if code in check.codes))
     text = home.joinpath(f"pages/{code}.md").read_text("utf-8")
     return text.replace(_EXAMPLES, _EXAMPLES + _NOTATION) if _SPAN.search(text) else text

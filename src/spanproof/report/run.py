@@ -11,8 +11,9 @@ from spanproof.findings import FINDINGS_MAX, Finding, Judgement, Severity, Verdi
 from spanproof.findings.durations import plural, unread
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.assumptions import NOTHING_KNOWN, Groups, Threads, vouched_for
+from spanproof.recording.inputs import Input
 from spanproof.report.model import CheckResult, NamedFinding, Report
-from spanproof.topics.registry import CHECKS, about, chosen
+from spanproof.topics.registry import CHECKS, Check, about, check_of, chosen
 
 
 def check(
@@ -50,7 +51,11 @@ def check(
     judgements = [_restricted(each, codes) for each in judged(recording, checks, limit)]
     lines = SpanLines(order)
     findings = worst_first(judgements)
-    results = tuple(_result(judgement, fail_on) for judgement in judgements)
+    results = tuple(
+        _result(one, fail_on) for each in judgements for one in each.properties or [each]
+    )
+    if any(each.check == "consensus" for each in judgements):
+        inputs = _with_journals(inputs, recording)
     counts: dict[str, int] = {}
     for judgement in judgements:
         counts |= judgement.counts
@@ -68,6 +73,25 @@ def check(
     return _drawn(report, recording, findings) if draw else report
 
 
+def _with_journals(inputs: tuple[Input, ...], recording: Recording) -> tuple[Input, ...]:
+    """With the facts of the cluster that an input's spans record, if that is one."""
+    from spanproof.journal.facts import facts_of
+
+    paths = [path for path, _journal in recording.journals]
+    more = {
+        path: facts_of(one)
+        for path, one in recording.journals
+        if one.of_spans and paths.count(path) == 1
+    }
+    return tuple(replace(read, facts=more.get(read.path, {}) | read.facts) for read in inputs)
+
+
+def _row(name: str) -> Check:
+    check = check_of(name)
+    assert check is not None, name
+    return check
+
+
 def _drawn(report: Report, recording: Recording, findings: list[Finding]) -> Report:
     from spanproof.drawing.waterfall.bars import Drawer
     from spanproof.report.page import drawings
@@ -75,7 +99,7 @@ def _drawn(report: Report, recording: Recording, findings: list[Finding]) -> Rep
     from spanproof.topics.threads.pictures.selection import drawings_of
 
     recording.how.progress("drawing")
-    of_threads = any(CHECKS[finding.check].home.startswith("threads.") for finding in findings)
+    of_threads = any(_row(finding.code).home.startswith("threads.") for finding in findings)
     return replace(
         report,
         drawings=drawings(Drawer(recording.order, CODES), findings),
@@ -97,8 +121,14 @@ def worst_first(judgements: Iterable[Judgement]) -> list[Finding]:
 def _restricted(judgement: Judgement, codes: frozenset[str]) -> Judgement:
     if not codes:
         return judgement
+    asked = (
+        one
+        for one in judgement.properties
+        if one.check in codes or one.check not in _row(one.check).codes
+    )
     return replace(
         judgement,
+        properties=tuple(asked),
         findings=tuple(f for f in judgement.findings if f.code in codes),
         counts={code: n for code, n in judgement.counts.items() if code in codes},
     )
@@ -133,21 +163,22 @@ def _result(judgement: Judgement, fail_on: Severity) -> CheckResult:
         case Verdict.HOLDS:
             reason = f"nothing against it in {_amount(judgement.covered)}"
             reason += f" (warnings: {'; '.join(told)})" if told else ""
-    row = CHECKS[judgement.check]
+    row = _row(judgement.check)
     return CheckResult(
-        check=row.name,
+        check=judgement.check,
         question=row.question,
         verdict=verdict,
         sound=row.sound,
         complete=row.complete,
         covered=judgement.covered,
         reason=reason,
+        missing=judgement.missing if verdict is Verdict.UNKNOWN else (),
     )
 
 
 def _amount(covered: dict[str, Any]) -> str:
     """How much a check saw: spans, log records, metric points, or the events of threads."""
-    nouns = ("log_record", "span", "event", "point")
+    nouns = ("log_record", "span", "event", "point", "line")
     noun = next((noun for noun in nouns if covered.get(noun + "s")), "span")
     return plural(int(covered.get(noun + "s", 0)), noun.replace("_", " "))
 
@@ -156,7 +187,7 @@ def _named(finding: Finding, recording: Recording, lines: SpanLines) -> NamedFin
     evidence = dict(finding.evidence)
     if len(recording.inputs) > 1 and finding.rows:
         evidence["input"] = recording.input_of(finding.rows[0])
-    if CHECKS[finding.check].stacks and (stacks := lines.stacks(finding.rows)):
+    if _row(finding.code).stacks and (stacks := lines.stacks(finding.rows)):
         evidence["stacks"] = stacks
     return NamedFinding(
         code=finding.code,

@@ -78,7 +78,7 @@ def _lines(report: Report, *, every: bool) -> Iterator[Line]:
     judged = judged_by(report)
     for group in groups(report):
         yield Line(0)
-        yield from _group(group, None if every else _FINDINGS_MAX, judged)
+        yield from _group(group, None if every else _most(group), judged)
     yield Line(0)
     if report.normalisation:
         yield Line(0, ("normalised", "bold"))
@@ -100,6 +100,11 @@ def _lines(report: Report, *, every: bool) -> Iterator[Line]:
         yield Line(0, (command, "bold"), _hint(codes))
 
 
+def _most(group: Group) -> int:
+    """Once a property of a protocol is broken, its later findings are mostly consequences."""
+    return 1 if group.findings and "cone" in group.findings[0].evidence else _FINDINGS_MAX
+
+
 def _hint(codes: list[str]) -> str:
     others = f" (and so for the {len(codes) - 1} other codes)" if len(codes) > 2 else ""
     if len(codes) == 2:
@@ -115,7 +120,7 @@ def _input(read: Input) -> Iterator[Line]:
         return
     written = read.format + (f", {read.compression}" if read.compression else "")
     sizes = [plural(read.bytes, "byte")]
-    if read.spans or "events" not in read.signals:
+    if read.spans or not read.signals.keys() & {"events", "consensus_events", "lines"}:
         sizes += [plural(read.spans, "span"), plural(read.traces, "trace")]
     if read.spans and "services" in read.facts:
         sizes.append(plural(int(read.facts["services"]), "service"))
@@ -140,7 +145,10 @@ def inputs(read: Iterable[Input]) -> str:
         if not one.format:
             continue
         width = max(len(name) for name in one.facts)
-        lines += [f"  {name:<{width}}  {count(value)}" for name, value in one.facts.items()]
+        for name, value in one.facts.items():
+            lines.append(
+                f"  {name:<{width}}  {words(value) if type(value) is list else count(value)}"
+            )
     return "\n".join(lines) + "\n"
 
 
@@ -172,6 +180,12 @@ def _finding(told: NamedFinding, style: str) -> Iterator[Line]:
         place += f" in {printable(source)}"
     if place:
         yield Line(4, (place.strip(), "dim"))
+    if frontier := told.evidence.get("cone_frontier"):
+        ends = ", ".join(
+            f"node {printable(node)} up to {at}" for node, at in list(frontier.items())[:_SPANS_MAX]
+        )
+        size = plural(told.evidence["cone_events"], "span" if told.spans else "line")
+        yield Line(4, (f"causal cone: {size}" + ("" if told.spans else f"; {ends}"), "dim"))
     for span in told.spans[:_SPANS_MAX]:
         yield _span(span)
     if len(told.spans) > _SPANS_MAX:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from spanproof.errors import UsageError, suggestion
 from spanproof.findings import Code, Judgement, Severity
 from spanproof.vocabulary import concurrency as names
-from spanproof.vocabulary import operations, parallel, pram, turing
+from spanproof.vocabulary import consensus, operations, parallel, pram, turing
 
 if TYPE_CHECKING:  # listing checks loads neither NumPy nor a judge
     from spanproof.recording import Recording
@@ -30,7 +30,13 @@ class Key(Enum):
 
 def _of_traces(recording: Recording) -> bool:
     """Even without spans, so that an empty file is no pass; unless it holds something else."""
-    return bool(len(recording.spans)) or not (recording.metrics.n_points or recording.event_files)
+    others = (recording.event_files, recording.journal_files, recording.texts)
+    return bool(len(recording.spans)) or not (recording.metrics.n_points or any(others))
+
+
+def _of_consensus(recording: Recording) -> bool:
+    spans = (name for name in consensus.SPANS if name.startswith(("raft", "paxos")))
+    return bool(recording.journal_files) or recording.mentions(consensus.ORDER, *spans)
 
 
 def _of_memory(recording: Recording) -> bool:
@@ -69,6 +75,7 @@ class Check(NamedTuple):
     concerns   whether a recording holds anything for it; if not, it runs only when it is named
     signal     whose records it accuses: "traces", "logs" or "metrics"
     stacks     whether its findings show the stacks that were recorded with their spans
+    families   what its codes begin with, if not with its name
     """
 
     name: str
@@ -82,6 +89,7 @@ class Check(NamedTuple):
     concerns: Callable[[Recording], bool] = _of_traces
     signal: str = "traces"
     stacks: bool = True
+    families: tuple[str, ...] = ()
 
     @property
     def package(self) -> str:
@@ -94,7 +102,11 @@ class Check(NamedTuple):
     def judge(self, recording: Recording, *, limit: int | None = None) -> Judgement:
         """Its answer, with how many parts of the input were not read. Imports the judge."""
         answer = import_module(f"{self.package}.judge").judge(recording, limit=limit)
-        return replace(answer, covered={**answer.covered, "left_out": len(recording.left_out)})
+        left_out = {"left_out": len(recording.left_out)}
+        properties = tuple(
+            replace(one, covered=one.covered | left_out) for one in answer.properties
+        )
+        return replace(answer, covered=answer.covered | left_out, properties=properties)
 
 
 CHECKS: Final = {
@@ -270,6 +282,31 @@ CHECKS: Final = {
             concerns=lambda recording: recording.metrics.n_points > 0,
             signal="metrics",
         ),
+        Check(
+            name="consensus",
+            home="consensus",
+            question="Did the nodes of Raft, Paxos, a broadcast or a commit keep their promises?",
+            sound="yes: what rests on an event that is not there counts only in a complete recording",
+            complete="for the events that were recorded; each property names those that it lacks",
+            cost="O(events)",
+            partition=(),  # a cluster's events may be in any trace
+            source="Ongaro & Ousterhout 2014 (Raft); Lamport 2001 (Paxos); Cachin et al. 2011",
+            concerns=_of_consensus,
+            stacks=False,
+            families=("raft", "paxos", "broadcast", "commit", "detector", "node"),
+        ),
+        Check(
+            name="monitor",
+            home="monitors",
+            question="Do the log lines of each key keep to the monitor's rule?",
+            sound="if the lines of each key are all there, and in order",
+            complete="for the lines that the monitor's pattern matches",
+            cost="O(lines)",
+            partition=(),
+            source="Chen & Roşu 2009, Parametric Trace Slicing and Monitoring",
+            concerns=lambda recording: recording.how.monitor is not None,
+            stacks=False,
+        ),
     )
 }
 
@@ -290,9 +327,15 @@ def __getattr__(name: str) -> dict[str, Code]:
     return _codes()
 
 
+def check_of(code: str) -> Check | None:
+    """The check that a code, a property or a check's own name belongs to."""
+    first = code.partition(".")[0]
+    return CHECKS.get(first) or next((c for c in CHECKS.values() if first in c.families), None)
+
+
 def about(code: str) -> Code:
     """What a code means, without loading the codes of other checks; a warning if it is unknown."""
-    check = CHECKS.get(code.partition(".")[0])
+    check = check_of(code)
     return (check.codes if check else {}).get(code) or Code(Severity.WARNING, code, "", "")
 
 
@@ -304,8 +347,8 @@ def chosen(only: str | Iterable[str]) -> tuple[list[str], frozenset[str]]:
         if name in CHECKS:
             checks.add(name)
             codes |= set(CHECKS[name].codes)
-        elif name in _codes():
-            checks.add(name.partition(".")[0])
+        elif name in _codes() and (check := check_of(name)):
+            checks.add(check.name)
             codes.add(name)
         else:
             raise UsageError(

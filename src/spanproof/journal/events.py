@@ -1,0 +1,255 @@
+"""`Journal`: the events of one cluster, as columns; and `Writer`, which makes one.
+
+Decides how an event is stored. Refuses to know formats, protocols and what is right.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from enum import Enum
+from functools import cached_property
+from itertools import chain
+from typing import Any, Final
+
+import numpy as np
+
+from spanproof.arrays import Int64
+from spanproof.errors import LimitError, TraceError
+from spanproof.vocabulary.consensus import (
+    COLUMNS,
+    EVENTS,
+    FAMILIES,
+    NODES_MAX,
+    NUMBER_MAX,
+    Kind,
+    halves_of,
+    voters_text,
+)
+
+_STORED: Final = ("kind", "node", *COLUMNS, "cause", "place", "time")
+Row = tuple[int, int, int, int, int, int, int, int, int, int]
+
+
+class Answers(Enum):
+    """When a vote, an acknowledgement or a promise is written down."""
+
+    LEAVING = "as they leave"
+    QUEUED = "when queued"  # before the fsync that they wait for
+    IN_TRANSIT = "in transit"  # by the network: the order of lines is not the node's
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Journal:
+    """Every column is int64 with an entry an event; −1 is "not recorded".
+
+    kind        a `Kind`; its row of `EVENTS` says what the next five mean
+    node, peer  rows of `nodes`
+    term        a term, or a proposal number
+    index       of a log entry, or a slot
+    mark        an entry's term, or another proposal number
+    value       a row of `values`
+    cause       of a received message: the last event of its sender that came before it
+    place       the line, from 1; for spans the span's row
+    time        nanoseconds, or 0
+
+    `declared`: kinds that were recorded even if none occurs. `proposals`: what the log calls each
+    proposal number. `n_records`: lines or span events that were read. `in_one_order`: one observer
+    wrote all rows, so that the order holds between nodes too.
+    """
+
+    kind: Int64
+    node: Int64
+    term: Int64
+    index: Int64
+    peer: Int64
+    mark: Int64
+    value: Int64
+    cause: Int64
+    place: Int64
+    time: Int64
+    nodes: Sequence[str]
+    values: Sequence[Hashable]
+    n_records: int
+    declared: frozenset[Kind] = frozenset()
+    answers: Answers = Answers.LEAVING
+    proposals: Sequence[str] = ()
+    in_one_order: bool = True
+    of_spans: bool = False
+    paths: Mapping[int, str] = field(default_factory=dict)  # by node, if each has its own file
+
+    def __len__(self) -> int:
+        return int(self.kind.size)
+
+    @cached_property
+    def occurring(self) -> frozenset[Kind]:
+        return frozenset(map(Kind, np.flatnonzero(np.bincount(self.kind)).tolist()))
+
+    @cached_property
+    def recorded(self) -> frozenset[Kind]:
+        return self.occurring | self.declared
+
+    @cached_property
+    def families(self) -> list[str]:
+        """The kinds of protocol that it records."""
+        return [name for name, kinds in FAMILIES.items() if not self.recorded.isdisjoint(kinds)]
+
+    @cached_property
+    def actors(self) -> list[int]:
+        """The nodes that did something themselves."""
+        return np.flatnonzero(np.bincount(self.node[self.node >= 0])).tolist()
+
+    def rows(self, *kinds: int) -> list[tuple[int, ...]]:
+        """(row, kind, node, term, index, peer, mark, value) of the events of these kinds."""
+        wanted = np.zeros(len(Kind), np.bool_)
+        wanted[list(kinds)] = True
+        rows = np.flatnonzero(wanted[self.kind])
+        columns = (getattr(self, name)[rows].tolist() for name in _STORED[:7])
+        return list(zip(rows.tolist(), *columns, strict=True))
+
+    def text(self, value: int) -> str:
+        return str(self.values[value]) if value >= 0 else ""
+
+    def name(self, node: int) -> str:
+        return self.nodes[node] if node >= 0 else ""
+
+    def proposal(self, number: int) -> str | int:
+        return self.proposals[number] if self.proposals and number >= 0 else int(number)
+
+    def halves(self, value: int) -> list[list[int]]:
+        """The one or two sets of voters of a configuration."""
+        return [[self._rows[name] for name in half] for half in halves_of(self.text(value))]
+
+    @cached_property
+    def _rows(self) -> dict[str, int]:
+        return {name: row for row, name in enumerate(self.nodes)}
+
+    def fields(self, row: int) -> dict[str, Any]:
+        """What an event says, by the names of its attributes."""
+        said: dict[str, Any] = {}
+        for name, column in EVENTS[Kind(self.kind[row])].fields.items():
+            if (number := int(getattr(self, column)[row])) >= 0:
+                spelt = {"peer": self.name, "value": self.text}.get(column)
+                said[name] = spelt(number) if spelt else number
+        return said
+
+    def prefix(self, n: int) -> Journal:
+        """Its first n events."""
+        return replace(self, **{name: getattr(self, name)[:n] for name in _STORED})
+
+
+class _Numbered(dict[Any, int]):
+    """Things → their numbers, by first appearance; None is −1."""
+
+    def __init__(self) -> None:
+        super().__init__({None: -1})
+        self.things: list[Any] = []
+
+    def __missing__(self, thing: Hashable) -> int:
+        self[thing] = len(self.things)
+        self.things.append(thing)
+        return self[thing]
+
+
+class Writer:
+    """Rows in the order of `Journal`'s columns; `nodes[name]` and `values[value]` number things."""
+
+    def __init__(self) -> None:
+        self.rows: list[Row] = []
+        self.nodes, self.values = _Numbered(), _Numbered()
+
+    def add(
+        self,
+        kind: Kind,
+        node: str | None,
+        said: Mapping[str, Any],
+        place: int,
+        time: int = 0,
+        cause: int = -1,
+    ) -> None:
+        """An event by the names of its attributes. Raises ValueError for one that is unusable."""
+        event, row = EVENTS[kind], dict.fromkeys(COLUMNS, -1)
+        for nth, (name, column) in enumerate(event.fields.items()):
+            given = said.get(name)
+            if given is None:
+                if nth < event.n_required:
+                    raise ValueError(f"{kind.name.lower()} has no {name}")
+            elif column == "peer":
+                row[column] = self.nodes[str(given)]
+            elif name == "voters" and isinstance(given, list | tuple):
+                row[column] = self.values[voters_text(tuple(given))]
+            elif column == "value":
+                row[column] = self.values[str(given)]
+            else:
+                row[column] = whole(given, name)
+        term, index, peer, mark, value = row.values()
+        self.rows.append(
+            (kind, self.nodes[node], term, index, peer, mark, value, cause, place, time)
+        )
+
+    def journal(self, n_records: int, **about: Any) -> Journal:
+        """Raises TraceError where numbers are too large, LimitError for too many nodes."""
+        n = len(self.rows) * len(_STORED)
+        try:
+            table = np.fromiter(chain.from_iterable(self.rows), np.int64, n)
+        except OverflowError:
+            raise TraceError("a number does not fit 64 bits") from None
+        columns = dict(zip(_STORED, table.reshape(-1, len(_STORED)).T.copy(), strict=True))
+        for name in ("term", "index", "mark"):
+            if (wrong := np.flatnonzero((columns[name] < -1) | (columns[name] > NUMBER_MAX))).size:
+                found = f"{columns[name][wrong[0]]} is not a term or an index (0 to 2^53)"
+                raise TraceError(found, f"line {columns['place'][wrong[0]]}")
+        changed = columns["value"][columns["kind"] == Kind.CONFIGURATION_CHANGED]
+        for value in dict.fromkeys(changed[changed >= 0].tolist()):
+            for name in chain(*halves_of(str(self.values.things[value]))):
+                _ = self.nodes[name]
+        if len(self.nodes.things) > NODES_MAX:
+            raise LimitError(
+                f"{len(self.nodes.things):,} nodes, over the limit of {NODES_MAX:,} in one cluster",
+                hint="check one cluster at a time",
+            )
+        return Journal(
+            **columns,
+            nodes=self.nodes.things,
+            values=self.values.things,
+            n_records=n_records,
+            **about,
+        )
+
+
+def whole(given: Any, name: str) -> int:
+    """A term, an index or a proposal number, from a number or its digits. Raises ValueError."""
+    if isinstance(given, str) and given.isascii() and given.isdecimal() and len(given) < 20:
+        given = int(given)
+    if type(given) is float and given.is_integer():
+        given = int(given)
+    if type(given) is not int or not 0 <= given <= NUMBER_MAX:
+        raise ValueError(f"{name} is {given!r:.40}, not a whole number from 0 to 2^53")
+    return given
+
+
+def joined(journals: Mapping[str, Journal]) -> Journal:
+    """The logs of single nodes, by path, as one: by time, each node's events still in order."""
+    writer = Writer()
+    keyed = []
+    for path, journal in journals.items():
+        nodes = np.array([*(writer.nodes[name] for name in journal.nodes), -1])
+        values = np.array([*(writer.values[value] for value in journal.values), -1])
+        columns = {name: getattr(journal, name) for name in _STORED}
+        columns |= {"node": nodes[journal.node], "peer": nodes[journal.peer]}
+        columns |= {"value": values[journal.value], "cause": np.full(len(journal), -1)}
+        keyed.append((path, int(nodes[journal.actors[0]]), columns))
+    order = np.argsort(
+        np.concatenate([np.maximum.accumulate(columns["time"]) for *_, columns in keyed]),
+        kind="stable",
+    )
+    rows = np.stack([np.concatenate([part[name] for *_, part in keyed]) for name in _STORED])
+    writer.rows = rows[:, order].T.tolist()
+    parts = list(journals.values())
+    return writer.journal(
+        sum(part.n_records for part in parts),
+        declared=frozenset.intersection(*(part.declared for part in parts)),
+        answers=parts[0].answers,
+        in_one_order=False,
+        paths={node: path for path, node, _columns in keyed},
+    )

@@ -1,0 +1,16 @@
+"""Codes of `monitor`."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from spanproof.findings import Code, Severity
+
+CODES: Final[dict[str, Code]] = {
+    "monitor.violated": Code(
+        Severity.ERROR,
+        "a log line breaks the rule of a monitor",
+        "The service did something that its specification forbids.",
+        "Read the lines of that key up to the one that is named.",
+    ),
+}

@@ -1,0 +1,114 @@
+"""Monitors: does every key's sequence of lines keep to the monitor's rule?
+
+As sound and complete as the monitor. Several files are one log, in the order given. O(lines).
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Hashable, Iterator
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from spanproof.errors import UsageError, suggestion
+from spanproof.findings import Finding, Judgement
+from spanproof.recording import Recording
+from spanproof.topics.monitors.codes import CODES
+from spanproof.topics.monitors.monitor import Line, Monitor, Violation
+from spanproof.topics.monitors.shipped import MONITORS
+
+
+class _Event(NamedTuple):
+    path: str
+    number: int
+    line: Line
+
+
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+    """Raises UsageError for a monitor that does not exist or cannot be used."""
+    if recording.how.monitor is None:
+        return Judgement(check="monitor", lacking="no monitor is named; help: add --monitor NAME")
+    monitor = _named(recording.how.monitor)
+    counts = Counter({"lines": 0, "skipped_lines": 0, "keys": 0})
+    events = list(_events(monitor, recording, counts))
+    if recording.how.sort:
+        events.sort(key=_time)
+    findings = _findings(monitor, events, counts, named=len(recording.inputs) > 1)
+    whole = Judgement.of(f"monitor.{monitor.name}", findings, limit)
+    lacking = "" if events else f"no line has the form that {monitor.name} reads"
+    whole = replace(whole, covered=dict(counts), lacking=lacking)
+    return replace(whole, check="monitor", properties=(whole,))
+
+
+def _named(monitor: object) -> Monitor:
+    if isinstance(monitor, Monitor):
+        return monitor
+    if (name := str(monitor)) not in MONITORS:
+        hint = suggestion(name, MONITORS, f"monitors: {', '.join(MONITORS)}, or FILE.py:NAME")
+        raise UsageError(f"there is no monitor {name!r}", hint)
+    return MONITORS[name]
+
+
+def _events(monitor: Monitor, recording: Recording, counts: Counter[str]) -> Iterator[_Event]:
+    texts = (monitor.pattern,) if isinstance(monitor.pattern, str) else monitor.pattern
+    try:
+        patterns = [re.compile(text) for text in texts]
+    except re.error as error:
+        raise UsageError(f"the pattern of monitor {monitor.name}: {error}") from None
+    if isinstance(monitor.key, str) and any(monitor.key not in p.groupindex for p in patterns):
+        found = f"a pattern of monitor {monitor.name} has no group {monitor.key!r}"
+        raise UsageError(found, f"add (?P<{monitor.key}>…), or name another key")
+    for path, lines in recording.texts:
+        for number, line in lines:
+            commented = line.startswith(("//", "#"))
+            match = (
+                None if commented else next(filter(None, (p.search(line) for p in patterns)), None)
+            )
+            counts["lines" if match else "skipped_lines"] += 1
+            if match:
+                yield _Event(path, number, match.groupdict())
+
+
+def _time(event: _Event) -> list[tuple[int, str]]:
+    """Digits compare as numbers, so that this orders seconds and ISO dates alike."""
+    time = event.line.get("time")
+    if time is None:
+        raise UsageError(
+            f"{event.path}:{event.number}: the line has no time to sort by", "leave out --sort"
+        )
+    whole, *fractions = time.split(".")
+    numbers = [digits.lstrip("0") for digits in re.findall(r"\d+", whole)]
+    return [*((len(digits), digits) for digits in numbers), *((0, part) for part in fractions)]
+
+
+def _findings(
+    monitor: Monitor, events: list[_Event], counts: Counter[str], *, named: bool
+) -> Iterator[Finding]:
+    states: dict[Hashable, Any] = {}
+    last: dict[Hashable, _Event] = {}
+
+    def finding(violation: Violation, key: Hashable, event: _Event) -> Finding:
+        evidence = {"event": event.number, "key": str(key), "kind": violation.kind}
+        evidence |= {"input": event.path} if named else {}
+        what = ": ".join(filter(None, violation))
+        return Finding.of(
+            CODES, "monitor.violated", f"key {key}: {what} (line {event.number})", (), evidence
+        )
+
+    for event in events:
+        for key in (
+            [event.line[monitor.key]] if isinstance(monitor.key, str) else monitor.key(event.line)
+        ):
+            if key not in states:
+                states[key] = monitor.init(key)
+            last[key] = event
+            after = monitor.step(states[key], event.line)
+            if isinstance(after, Violation):
+                yield finding(after, key, event)
+            else:
+                states[key] = after
+    counts["keys"] = len(states)
+    for key, state in states.items():
+        if (violation := monitor.finish(state)) is not None:
+            yield finding(violation, key, last[key])

@@ -1,0 +1,215 @@
+"""The monitors that come with spanproof, for the logs of PObserve's examples (p-org/P)."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from dataclasses import dataclass, field
+from decimal import Decimal
+from functools import lru_cache
+from typing import Final
+
+from spanproof.topics.monitors.monitor import Line, Monitor, Violation
+
+_NUMBER: Final = r"-?\d{1,30}(?:\.\d{1,30})?"
+_WORD: Final = r"[^\s,;|\"]{1,200}"
+_BALANCE_MIN: Final = 10
+
+
+def _fields(*fields: str) -> str:
+    """A line that ends in these fields, with commas, semicolons, bars or tabs between them."""
+    return r'(?i)(?:^|(?<=[\s\]]))"?' + r'"? *[,;|\t] *"?'.join(fields) + r'"?[,;|\s]*$'
+
+
+def _pairs(**patterns: str) -> str:
+    """A line with these pairs NAME=VALUE, in any order."""
+    return "(?i)^" + "".join(
+        rf"(?=.*?\b{name}=(?P<{name}>{value}))" for name, value in patterns.items()
+    )
+
+
+_TIME: Final = r"(?P<time>\d[\d.:TZ+-]{0,40})"
+_KEY: Final = f"(?P<key>{_WORD})"
+_STAMP: Final = r"(?=(?P<time>\d{4}-\d\d-\d\d[ T][\d:.]+)|)"
+
+
+@dataclass
+class _Lock:
+    holder: str | None = None
+    pending: set[str] = field(default_factory=set)
+
+
+def _lock_step(lock: _Lock, line: Line) -> _Lock | Violation:
+    client, transaction = line["ClientID"], line["TransactionID"]
+    if line["MessageType"].upper() == "REQUEST":
+        lock.pending.add(transaction)
+        return lock
+    if transaction not in lock.pending:
+        return Violation("response_without_request", f"transaction {transaction} has no request")
+    succeeded = line["Result"].upper() == "SUCCESS"
+    if line["TransactionType"].upper() == "LOCK":
+        if succeeded and lock.holder is not None:
+            return Violation(
+                "granted_while_held", f"client {client} got the lock of client {lock.holder}"
+            )
+        if not succeeded and lock.holder is None:
+            return Violation("refused_while_free", f"client {client} was refused a free lock")
+        lock.holder = client if succeeded else lock.holder
+    else:
+        if succeeded and lock.holder != client:
+            return Violation(
+                "release_by_non_owner_accepted",
+                f"client {client} released a lock that it does not hold",
+            )
+        if not succeeded and lock.holder == client:
+            return Violation(
+                "release_by_owner_refused", f"client {client} could not release its lock"
+            )
+        lock.holder = None if succeeded else lock.holder
+    lock.pending.discard(transaction)
+    return lock
+
+
+@dataclass
+class _Account:
+    name: str
+    balance: Decimal | None = None
+    asked: dict[str, Decimal] = field(default_factory=dict)
+
+
+@lru_cache(maxsize=1)
+def _opening(balances: str) -> dict[str, Decimal]:
+    pairs = re.findall(rf"\[\s*([\w-]{{1,200}})\s*,\s*({_NUMBER})\s*\]", balances)
+    return {account: Decimal(balance) for account, balance in pairs}
+
+
+def _accounts(line: Line) -> list[str]:
+    return list(_opening(line["Message"])) if "Message" in line else [line["AccountID"]]
+
+
+def _bank_step(account: _Account, line: Line) -> _Account | Violation:
+    if "Message" in line:
+        account.balance = _opening(line["Message"])[account.name]
+        return account
+    amount, transaction = Decimal(line["Amount"]), line["TransactionID"]
+    if line["MessageType"].upper() == "REQUEST":
+        account.asked[transaction] = amount
+        return account
+    asked, old = account.asked.get(transaction), account.balance
+    succeeded = line["Result"].upper() == "SUCCESS"
+    if amount < _BALANCE_MIN:
+        return Violation("below_minimum", f"the balance is {amount}, below {_BALANCE_MIN}")
+    if asked is not None and old is not None:
+        if amount != (expected := old - asked if succeeded else old):
+            return Violation("wrong_balance", f"the balance is {amount}, and should be {expected}")
+        if not succeeded and old - asked >= _BALANCE_MIN:
+            return Violation("wrong_refusal", f"a withdrawal of {asked} from {old} was refused")
+    account.balance = amount
+    account.asked.pop(transaction, None)
+    return account
+
+
+def _increasing_step(last: Decimal | None, line: Line) -> Decimal | Violation:
+    value = Decimal(line["value"])
+    if last is not None and value <= last:
+        return Violation("not_increasing", f"{value} follows {last}")
+    return value
+
+
+def _alternating_step(last: str | None, line: Line) -> str | Violation:
+    value = line["value"]
+    if value == last or value not in ("0", "1"):
+        return Violation("not_alternating", f"{value} follows {last or 'nothing'}")
+    return value
+
+
+@dataclass
+class _Counts:
+    wanted: tuple[int, ...] = ()
+    seen: Counter[str] = field(default_factory=Counter)
+
+
+def _counts_step(counts: _Counts, line: Line) -> _Counts | Violation:
+    if "total" in line:
+        return _Counts(tuple(int(line[name]) for name in ("n1", "n2", "total")))
+    if "node" in line:
+        counts.seen["lines"] += 1
+        counts.seen[f"node {line['node']}"] += line["value"] == "1"
+        return counts
+    seen = tuple(counts.seen[name] for name in ("node 1", "node 2", "lines"))
+    if counts.wanted and seen != counts.wanted:
+        said = "ones from node 1, from node 2 and lines are {}, {} and {}, not {}, {} and {}"
+        return Violation("wrong_counts", said.format(*seen, *counts.wanted))
+    return _Counts()
+
+
+def _pairs_step(running: dict[str, bool], line: Line) -> dict[str, bool] | Violation:
+    if "event" not in line:
+        if unended := [event for event, runs in running.items() if runs]:
+            return Violation("never_ended", f"event {unended[0]} started and never ended")
+        return {}
+    event, starts = line["event"], line["edge"].lower() == "start"
+    if starts and event in running:
+        return Violation("started_twice", f"event {event} started twice")
+    if not starts and not running.get(event):
+        return Violation("ended_without_start", f"event {event} ended, and was not running")
+    running[event] = starts
+    return running
+
+
+_MESSAGE: Final = {"MessageType": "REQUEST|RESPONSE", "TransactionID": _WORD, "Result": _WORD}
+MONITORS: Final = {
+    monitor.name: monitor
+    for monitor in (
+        Monitor(
+            name="lock_server",
+            pattern=_pairs(**_MESSAGE, ClientID=_WORD, LockID=_WORD, TransactionType="LOCK|RELEASE")
+            + _STAMP,
+            key="LockID",
+            init=lambda _key: _Lock(),
+            step=_lock_step,
+        ),
+        Monitor(
+            name="bank_balance",
+            pattern=(
+                _pairs(**_MESSAGE, AccountID=_WORD, TransactionType="WITHDRAW", Amount=_NUMBER)
+                + _STAMP,
+                _pairs(TransactionType="CREATE_ACCOUNT", Message=r"\[.*") + _STAMP,
+            ),
+            key=_accounts,
+            init=_Account,
+            step=_bank_step,
+        ),
+        Monitor(
+            name="increasing_per_key",
+            pattern=_fields(_TIME, _KEY, f"(?P<value>{_NUMBER})"),
+            step=_increasing_step,
+        ),
+        Monitor(
+            name="alternating_per_key",
+            pattern=_fields(_TIME, _KEY, f"(?P<value>{_NUMBER})"),
+            step=_alternating_step,
+        ),
+        Monitor(
+            name="counts_per_node",
+            pattern=(
+                _fields(
+                    "params", _TIME, _KEY, *(rf"(?P<{n}>\d{{1,18}})" for n in ("n1", "n2", "total"))
+                ),
+                _fields("finished", _TIME, _KEY),
+                _fields(_TIME, _KEY, f"(?P<node>{_WORD})", f"(?P<value>{_NUMBER})"),
+            ),
+            init=lambda _key: _Counts(),
+            step=_counts_step,
+        ),
+        Monitor(
+            name="start_end_pairs",
+            pattern=(
+                _fields(_TIME, _KEY, f"(?P<event>{_WORD})", "(?P<edge>start|end)"),
+                _fields(_TIME, _KEY, "finished"),
+            ),
+            init=lambda _key: {},
+            step=_pairs_step,
+        ),
+    )
+}
