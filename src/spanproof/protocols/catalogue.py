@@ -1,0 +1,24 @@
+"""The protocols that come with spanproof, by name; each is loaded when it is asked for."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import Final
+
+from spanproof.protocols.protocol import Protocol
+
+HOMES: Final = {
+    "raft": "raft.protocol:RAFT",
+    "paxos": "paxos.protocol:PAXOS",
+    "multi-paxos": "paxos.protocol:MULTI_PAXOS",
+    "two-phase-commit": "two_phase_commit:TWO_PHASE_COMMIT",
+    "reliable-broadcast": "broadcast:RELIABLE",
+    "causal-broadcast": "broadcast:CAUSAL",
+    "total-order-broadcast": "broadcast:TOTAL_ORDER",
+}
+
+
+def protocol(name: str) -> Protocol:
+    """Raises KeyError for a name that is not in `HOMES`."""
+    module, _colon, value = HOMES[name].partition(":")
+    return getattr(import_module(f"spanproof.protocols.{module}"), value)

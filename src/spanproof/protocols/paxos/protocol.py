@@ -1,0 +1,161 @@
+"""Paxos and Multi-Paxos for the world: clients, when they have settled, invariants, mutants."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from typing import Any, Final
+
+from spanproof.protocols import store
+from spanproof.protocols.node import Request
+from spanproof.protocols.paxos.multi import MultiPaxos
+from spanproof.protocols.paxos.synod import ROUND, Accepted, Promise, Synod, ballot_above
+from spanproof.protocols.protocol import Mutant, Nodes, Protocol, Space, View, ranks
+from spanproof.vocabulary.consensus import FAMILIES, Kind
+
+RECORDED: Final = (*FAMILIES["paxos"], Kind.CONFIGURATION_CHANGED)
+
+
+class _PromiseForgotten(Synod):
+    def recovered(self) -> None:
+        self.promised = self.accepted
+
+
+class _AcceptOnlyAbove(Synod):
+    def may_accept(self, ballot: int) -> bool:
+        return ballot > self.promised
+
+
+class _HighestByArrival(Synod):
+    def value_for(self, reports: list[Promise]) -> Any:
+        return reports[-1].value if reports else self.wish
+
+
+class _BallotReused(Synod):
+    def recovered(self) -> None:
+        self.ballot = 0
+
+    def next_ballot(self) -> int:
+        return ballot_above(max(self.ballot, self.seen), self.id)
+
+
+class _LearnerCountsValues(Synod):
+    def counted_by(self, accepted: Accepted) -> Hashable:
+        return accepted.value
+
+
+class _OwnValue(Synod):
+    def value_for(self, _reports: list[Promise]) -> Any:
+        return self.wish
+
+
+def _proposal(view: View) -> tuple[int, Request] | None:
+    idle = [node for node in view.nodes if node.wish is None and not node.learned]
+    return (view.one_of(idle).id, ("propose", f"v{len(view.asked) + 1}")) if idle else None
+
+
+def _synod_shape(nodes: Nodes) -> Hashable:
+    order = ranks(
+        ballot for node in nodes for ballot in (0, node.ballot, node.promised, node.accepted)
+    )
+    values = [node.value for node in nodes]
+    return tuple(
+        sorted(
+            (order[node.ballot], order[node.promised], order[node.accepted], values.count(node.value),
+             node.promises is None, node.wish is None, bool(node.learned))
+            for node in nodes
+        )
+    )  # fmt: skip
+
+
+PAXOS: Final = Protocol(
+    name="paxos",
+    node=Synod,
+    request=_proposal,
+    last=_proposal,
+    settled=lambda nodes: all(node.learned for node in nodes) or None,
+    leads=lambda node: node.promises is not None,
+    shape=_synod_shape,
+    recorded=RECORDED,
+    mutants={
+        "promise-forgotten": Mutant(_PromiseForgotten, "a restart forgets the promise", ("paxos.promise_kept",), strategy="guided"),
+        "accept-only-above": Mutant(_AcceptOnlyAbove, "phase 2b wants a ballot above the promise", ("paxos.progress",)),
+        "highest-by-arrival": Mutant(_HighestByArrival, "the value of the last promise wins", ("paxos.value_rule",), strategy="guided"),
+        "ballot-reused": Mutant(_BallotReused, "a restarted proposer begins at its first ballot", ("paxos.one_value_per_proposal",), strategy="guided"),
+        "learner-counts-values": Mutant(_LearnerCountsValues, "a learner counts a value over several ballots", ("paxos.agreement",), strategy="guided"),
+        "own-value": Mutant(_OwnValue, "a proposer sends its own value despite a promise", ("paxos.agreement",)),
+    },
+    space=Space(
+        always={"paxos.agreement": lambda nodes: len({v for node in nodes for v in node.learned}) < 2},
+        sometimes={"a value is learned": lambda nodes: any(node.learned for node in nodes)},
+        requests=lambda ids: [(node, ("propose", f"v{node}")) for node in ids[:2]],
+        epoch=lambda node: node.ballot // ROUND,
+        epochs=1,
+    ),
+)  # fmt: skip
+
+
+def _request(view: View) -> tuple[int, Request]:
+    leaders = [node for node in view.nodes if leads(node)]
+    node = view.one_of(leaders if leaders and view.draw(4) else view.nodes)
+    if node.settings.membership and view.draw(8) == 0:
+        kept = {view.one_of(node.cluster) for _ in range(len(node.cluster) + 1)}
+        return node.id, ("acceptors", *sorted(kept))
+    return node.id, store.operation(view)
+
+
+def leads(node: MultiPaxos) -> bool:
+    return node.leader == node.id
+
+
+def log_settled(nodes: Nodes) -> Hashable:
+    """One leader, with nothing under way, and all have executed what it has."""
+    states = {(node.leader, node.executed) for node in nodes}
+    idle = any(leads(node) and node.executed and not (node.open or node.queue) for node in nodes)
+    return states.pop() if idle and len(states) == 1 else None
+
+
+def log_shape(nodes: Nodes) -> Hashable:
+    order = ranks(ballot for node in nodes for ballot in (node.ballot, node.promised))
+    most = max(node.executed for node in nodes)
+    return tuple(
+        sorted(
+            (order[node.ballot], order[node.promised], leads(node), node.executed < most,
+             min(len(node.open), 2), max(node.accepted, default=0) > most, len(node.acceptors[-1][1]))
+            for node in nodes
+        )
+    )  # fmt: skip
+
+
+def logs_agree(nodes: Nodes) -> bool:
+    chosen = {each for node in nodes for each in node.chosen.items()}
+    return len(chosen) == len({slot for slot, _command in chosen})
+
+
+MULTI_PAXOS: Final = Protocol(
+    name="multi-paxos",
+    node=MultiPaxos,
+    settings={
+        "alpha": (4, 1, 16),
+        "reads": ("log", "lease"),
+        "membership": (False, True),
+        "drift": (0.01,),
+    },
+    tolerates=lambda settings: ("crash", "drift", *["jump"] * (settings.reads != "lease")),
+    request=_request,
+    last=lambda view: next(
+        ((node.id, store.put(view)) for node in view.nodes if leads(node)), None
+    ),
+    settled=log_settled,
+    leads=leads,
+    shape=log_shape,
+    recorded=RECORDED,
+    assumes=store.lease_assumption,
+    space=Space(
+        always={"paxos.agreement": logs_agree},
+        sometimes={"a command is executed": lambda nodes: any(node.executed for node in nodes)},
+        requests=lambda ids: [(node, ("put", node, 1, "x", int(node))) for node in ids[:2]],
+        epoch=lambda node: node.ballot // ROUND,
+        epochs=1,
+        messages=4,
+    ),
+)

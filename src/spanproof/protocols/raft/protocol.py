@@ -1,0 +1,171 @@
+"""Raft for the world: its settings, its clients, when it has settled, and its invariants."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator
+from itertools import combinations
+from typing import Final
+
+from spanproof.protocols import store
+from spanproof.protocols.node import NOBODY, Request, Settings
+from spanproof.protocols.protocol import Nodes, Protocol, Space, View, ranks
+from spanproof.protocols.raft.follower import LEADER
+from spanproof.protocols.raft.mutants import MUTANTS
+from spanproof.protocols.raft.node import Raft
+from spanproof.vocabulary.consensus import FAMILIES, Kind
+
+
+def _fits(settings: Settings) -> bool:
+    """A lease rests on check-quorum; removed nodes disturb a cluster with neither guard."""
+    guarded = settings.pre_vote or settings.check_quorum
+    leased = settings.check_quorum or settings.reads != "lease"
+    return leased and (guarded if settings.membership else not settings.spare)
+
+
+def _tolerates(settings: Settings) -> Iterator[str]:
+    yield from ("crash", "drift")
+    if settings.reads != "lease":
+        yield "jump"
+    if settings.pre_vote and settings.check_quorum and not settings.membership:
+        yield "deaf"
+
+
+def _leader(nodes: Nodes) -> Raft | None:
+    return max((n for n in nodes if n.role == LEADER), key=lambda node: node.term, default=None)
+
+
+def _request(view: View) -> tuple[int, Request]:
+    node = view.one_of([node for node in view.nodes if node.role == LEADER] or view.nodes)
+    if node.settings.membership and view.draw(3) == 0:
+        return node.id, _change(view, node)
+    if node.settings.transfers and view.draw(12) == 0:
+        return node.id, ("transfer", view.one_of(node.cluster))
+    return node.id, store.operation(view)
+
+
+def _change(view: View, node: Raft) -> Request:
+    def one() -> str:
+        other = view.one_of(node.cluster)
+        return view.one_of("rrl" if other in node.configuration.voters else "vvl") + str(other)
+
+    if node.configuration.outgoing:
+        return ("change", "leave", "")
+    how = view.one_of(("simple", "simple", "joint", "auto-joint"))
+    return ("change", how, " ".join(one() for _ in range(1 if how == "simple" else 2)))
+
+
+def _last(view: View) -> tuple[int, Request] | None:
+    leader = _leader(view.nodes)
+    return (leader.id, store.put(view)) if leader else None
+
+
+def _members(nodes: Nodes) -> Nodes:
+    leader = _leader(nodes)
+    return [node for node in nodes if not leader or node.id in leader.configuration.members]
+
+
+def _settled(nodes: Nodes) -> Hashable:
+    if (leader := _leader(nodes)) is None or leader.successor != NOBODY:
+        return None
+    state = (leader.id, leader.term, leader.log.last)
+    agreed = all((node.leader, node.term, node.commit) == state for node in _members(nodes))
+    return state if agreed else None
+
+
+def _shape(nodes: Nodes) -> Hashable:
+    """Role, term gap and commit gap of each node, and how its log ends."""
+    logs = ranks(term for node in nodes for term in (node.log.end[0], node.log.term(node.commit)))
+    term, commit = max(node.term for node in nodes), max(node.commit for node in nodes)
+    return tuple(
+        sorted(
+            (
+                node.role == LEADER,
+                node.term < term,
+                node.commit < commit,
+                max(-1, min(node.log.last - commit, 2)),
+                logs[node.log.end[0]],
+                len(node.configuration.voters)
+                * (1 if node.id in node.configuration.voters else -1),
+                bool(node.configuration.outgoing),
+            )
+            for node in nodes
+        )
+    )
+
+
+# -- figure 3, as properties of a state
+
+
+def _terms(node: Raft, last: int) -> list[int]:
+    return [node.log.term(index) for index in range(1, last + 1)]
+
+
+def _election_safety(nodes: Nodes) -> bool:
+    terms = [node.term for node in nodes if node.role == LEADER]
+    return len(terms) == len(set(terms))
+
+
+def _log_matching(nodes: Nodes) -> bool:
+    return all(
+        a.log.entries[:index] == b.log.entries[:index]
+        for a, b in combinations(nodes, 2)
+        for index in range(1, min(a.log.last, b.log.last) + 1)
+        if a.log.term(index) == b.log.term(index)
+    )
+
+
+def _leader_completeness(nodes: Nodes) -> bool:
+    return all(
+        _terms(leader, node.commit) == _terms(node, node.commit)
+        for leader in nodes
+        for node in nodes
+        if leader.role == LEADER and node.term <= leader.term
+    )
+
+
+def _state_machine_safety(nodes: Nodes) -> bool:
+    pairs = ((a, b, min(a.commit, b.commit)) for a, b in combinations(nodes, 2))
+    return all(a.log.entries[:commit] == b.log.entries[:commit] for a, b, commit in pairs)
+
+
+RAFT: Final = Protocol(
+    name="raft",
+    node=Raft,
+    settings={
+        "pre_vote": (True, False),
+        "check_quorum": (True, False),
+        "reads": ("index", "lease", "log"),
+        "batch": (8, 1, 1, 2),
+        "inflight": (8, 1, 2),
+        "snapshot_every": (0, 0, 2, 8),
+        "membership": (False, False, True),
+        "spare": (0, 1),
+        "transfers": (False, False, True),
+        "drift": (0.01,),
+    },
+    fits=_fits,
+    tolerates=_tolerates,
+    request=_request,
+    last=_last,
+    settled=_settled,
+    correct=_members,
+    leads=lambda node: node.role == LEADER,
+    shape=_shape,
+    recorded=(*FAMILIES["raft"], Kind.CONFIGURATION_CHANGED),
+    assumes=store.lease_assumption,
+    mutants=MUTANTS,
+    space=Space(
+        always={
+            "raft.election_safety": _election_safety,
+            "raft.log_matching": _log_matching,
+            "raft.leader_completeness": _leader_completeness,
+            "raft.state_machine_safety": _state_machine_safety,
+        },
+        sometimes={"an entry is committed": lambda nodes: any(node.commit for node in nodes)},
+        settings={"pre_vote": False, "check_quorum": False, "batch": 1},
+        epoch=lambda node: node.term,
+        epochs=2,
+        messages=3,
+        symmetric=lambda ids: ids,
+    ),
+)

@@ -1,0 +1,1 @@
+"""A deterministic world that drives protocols: time, network, disks, faults, all interleavings."""

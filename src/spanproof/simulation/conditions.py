@@ -1,0 +1,270 @@
+"""`Conditions`: the timing model, the rates of faults, and faults at given times; and their text."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, fields, replace
+from decimal import Decimal
+from pathlib import Path
+from typing import Any, Final
+
+from spanproof.errors import UsageError, suggestion
+from spanproof.protocols.node import TIMEOUT_NS
+from spanproof.simulation.faults import KINDS, LEADER, PPM, Fault
+from spanproof.simulation.streams import Stream
+
+MS: Final = 10**6
+SECOND: Final = 10**9
+_UNITS: Final = {"ns": 1, "us": 1000, "µs": 1000, "ms": MS, "s": SECOND, "min": 60 * SECOND}
+_TIME_MAX: Final = 3600 * SECOND
+_RATE_MAX: Final = 10_000
+TIMES: Final = ("duration", "delay", "disk", "gst")
+CHANCES: Final = ("loss", "duplicate", "reorder", "drift", "deaf")
+CHOICES: Final = {
+    "timing": ("synchronous", "lock-step", "asynchronous", "partial"),
+    "tie": ("fifo", "random"),
+    "signatures": (False, True),
+}
+MEANINGS: Final = {
+    "duration": "how long faults and requests go on; then the network is calm",
+    "requests": "requests of clients, per second",
+    "timing": "synchronous (delays up to `delay`), lock-step (rounds of `delay`), asynchronous "
+    "(any finite delay), partial (asynchronous until `gst`, then synchronous)",
+    "delay": "Δ, the longest delay of a timely message",
+    "gst": "when a partially synchronous network becomes timely",
+    "tie": "which of two messages with the same time comes first: fifo or random",
+    "disk": "the longest fsync; 0: none takes time",
+    "signatures": "a forged message fails verification",
+    "loss": "chance that a message is lost",
+    "duplicate": "chance that a message arrives twice",
+    "reorder": "chance that a message takes up to three election time-outs",
+    "drift": "the largest drift of a clock, such as 0.01; rates change once a second",
+    "deaf": "chance that the leader stops receiving for good",
+    "crash": "crashes with a restart, per second",
+    "stop": "crashes for good, of a minority at most, per second",
+    "partition": "halves, one node, bridge, ring or one-way, per second",
+    "flap": "partitions that come and go quickly, per second",
+    "omission": "a node drops what it sends, receives or both, per second",
+    "pause": "a process stops while its clock runs, per second",
+    "slow": "a node's messages are late, per second",
+    "slow_disk": "a node's fsyncs are late, per second",
+    "lossy": "a node's links lose half, per second",
+    "jump": "a clock is set, per second",
+    "lying_fsync": "a disk begins to keep nothing that is synced, per second",
+    "byzantine": "a node equivocates, forges, replays, is silent or corrupts, per second",
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Conditions:
+    """`MEANINGS` describes the fields; times are nanoseconds. `planned`: (time, fault)."""
+
+    duration: int = 3 * SECOND
+    requests: float = 20
+    timing: str = "synchronous"
+    delay: int = 10 * MS
+    gst: int = SECOND
+    tie: str = "fifo"
+    disk: int = 2 * MS
+    signatures: bool = False
+    loss: float = 0
+    duplicate: float = 0
+    reorder: float = 0
+    drift: float = 0
+    deaf: float = 0
+    crash: float = 0
+    stop: float = 0
+    partition: float = 0
+    flap: float = 0
+    omission: float = 0
+    pause: float = 0
+    slow: float = 0
+    slow_disk: float = 0
+    lossy: float = 0
+    jump: float = 0
+    lying_fsync: float = 0
+    byzantine: float = 0
+    planned: tuple[tuple[int, Fault], ...] = ()
+
+    def changes(self) -> dict[str, Any]:
+        """What differs from the defaults."""
+        return {
+            f.name: value for f in fields(self) if (value := getattr(self, f.name)) != f.default
+        }
+
+
+_SWARM: Final[dict[str, tuple[Any, ...]]] = {
+    "timing": ("synchronous", "synchronous", "lock-step", "asynchronous", "partial"),
+    "tie": CHOICES["tie"],
+    "disk": (0, 2 * MS, 20 * MS),
+    "loss": (0, 0.02, 0.2),
+    "duplicate": (0, 0.05),
+    "reorder": (0, 0.05, 0.3),
+    "partition": (0, 1, 4),
+    **dict.fromkeys(("flap", "omission", "pause", "slow", "slow_disk", "lossy"), (0, 0, 1)),
+    "crash": (0, 1, 4, 8),
+    "stop": (0, 1),
+    "jump": (0, 1),
+    "drift": (0, 0.01),
+    "deaf": (0, 1),
+}
+_IF_TOLERATED: Final = frozenset({"crash", "stop", "jump", "drift", "deaf"})
+
+
+@dataclass(frozen=True)
+class Weather:
+    """What `--faults` says: fixed values, and whether the others are drawn anew for each seed."""
+
+    fixed: Mapping[str, Any]
+    drawn: bool
+
+    def conditions(self, seed: int, tolerated: Collection[str]) -> Conditions:
+        """Each run leaves some kinds of fault out (swarm testing: Groce et al. 2012)."""
+        stream = Stream(seed, "conditions")
+        drawn = {name: stream.one_of(values) for name, values in _SWARM.items() if self.drawn}
+        kept = {
+            name: value
+            for name, value in drawn.items()
+            if name in tolerated or name not in _IF_TOLERATED
+        }
+        return replace(Conditions(**kept), **self.fixed)
+
+
+def weather(text: str) -> Weather:
+    """Of "random", "none", "loss=0.1,crash=2", "random,drift=0" or a TOML file. Raises UsageError."""
+    if text.endswith(".toml") or Path(text).is_file():
+        return _of_file(text)
+    words = [word.strip() for word in text.split(",") if word.strip()]
+    fixed = {}
+    for word in words:
+        name, equals, value = word.partition("=")
+        if equals:
+            fixed[name.strip().replace("-", "_")] = value.strip()
+        elif word not in ("random", "none"):
+            raise UsageError(
+                f"--faults {word}: no such file, and no NAME=VALUE",
+                "write random, none, or such as loss=0.1,crash=2",
+            )
+    return Weather(checked(fixed), "random" in words)
+
+
+def checked(said: Mapping[str, Any]) -> dict[str, Any]:
+    """Values of `Conditions`, from text or numbers. Raises UsageError."""
+    values: dict[str, Any] = {}
+    for name, value in said.items():
+        if name not in MEANINGS:
+            hint = suggestion(name, MEANINGS, f"there are {', '.join(MEANINGS)}")
+            raise UsageError(f"there is no fault or condition {name!r:.40}", hint)
+        if name in TIMES:
+            values[name] = nanoseconds(value, name, least=1000 if name == "delay" else 0)
+        elif name in CHOICES:
+            values[name] = choice(name, value, CHOICES[name])
+        else:
+            values[name] = number(
+                name, value, 0.9 if name == "drift" else 1 if name in CHANCES else _RATE_MAX
+            )
+    if values.get("duplicate") == 1:
+        raise UsageError("duplicate=1 would copy each message for ever", "choose less than 1")
+    return values
+
+
+def choice(name: str, value: Any, choices: Collection[Any]) -> Any:
+    spelt = {str(each).lower(): each for each in choices}
+    if str(value).lower() not in spelt:
+        raise UsageError(f"{name} cannot be {value!r:.40}", f"choose {', '.join(spelt)}")
+    return spelt[str(value).lower()]
+
+
+def number(name: str, value: Any, most: float, least: float = 0) -> float:
+    try:
+        found = float(value)
+    except (TypeError, ValueError, OverflowError):
+        found = least - 1
+    if not least <= found <= most:
+        raise UsageError(f"{name} is {value!r:.40}, not a number from {least:g} to {most:g}")
+    return found
+
+
+def nanoseconds(value: Any, name: str, least: int = 0) -> int:
+    """Of "150ms" or "2.5s". Raises UsageError."""
+    match = re.fullmatch(r"(-?\d{1,19}(?:\.\d{1,9})?) ?(\w*)", str(value), re.UNICODE)
+    if match and (match[2] in _UNITS or match[0] == "0"):
+        found = int(Decimal(match[1]) * _UNITS.get(match[2], 0))
+        if least <= found <= _TIME_MAX:
+            return found
+    raise UsageError(
+        f"{name} is {value!r:.40}, not a time within an hour", "write such as 150ms or 2.5s"
+    )
+
+
+def _of_file(path: str) -> Weather:
+    try:
+        said = tomllib.loads(Path(path).read_text("utf-8-sig"))
+    except (OSError, ValueError) as error:
+        raise UsageError(
+            f"{path}: {getattr(error, 'strerror', error)}", "write a TOML file of faults"
+        ) from None
+    listed, drawn = said.pop("fault", []), said.pop("random", False)
+    try:
+        fixed = checked(said)
+        if not (isinstance(listed, list) and all(isinstance(each, dict) for each in listed)):
+            raise UsageError("fault is not a list of tables", "write [[fault]]")  # noqa: TRY301 - to name the file
+        planned = [(nanoseconds(each.pop("at", "0"), "at"), fault_of(each)) for each in listed]
+    except UsageError as error:
+        raise UsageError(f"{path}: {error.message}", error.hint) from None
+    if planned:
+        last = max(at + fault.lasts for at, fault in planned)
+        fixed = {
+            "duration": max(Conditions.duration, last + TIMEOUT_NS),
+            **fixed,
+            "planned": tuple(planned),
+        }
+    return Weather(fixed, bool(drawn))
+
+
+def fault_of(said: Mapping[str, Any]) -> Fault:
+    """Of a table with `kind`, and what applies of node, nodes, how, amount, lasts."""
+    if strange := said.keys() - {"kind", "node", "nodes", "how", "amount", "lasts"}:
+        raise UsageError(
+            f"a fault has no {min(strange)!r}", "it has at, kind, node, nodes, how, amount, lasts"
+        )
+    kind = choice("kind", said.get("kind"), KINDS)
+    hows, unit = KINDS[kind]
+    node, group = said.get("node", -1), said.get("nodes", [])
+    if not isinstance(group, list) or any(
+        type(each) is not int for each in [*group, -1 if node == "leader" else node]
+    ):
+        raise UsageError(
+            f"a node of the fault {kind} is not a number",
+            'write node = 2, node = "leader" or nodes = [1, 2]',
+        )
+    if node == -1 and kind != "heal" and not (kind == "partition" and group):
+        raise UsageError(f"the fault {kind} names no node", 'add node = 2 or node = "leader"')
+    amount = said.get("amount", 0)
+    if unit == "ns":
+        amount = nanoseconds(amount, "amount", -_TIME_MAX if kind == "jump" else 0)
+    elif unit == "ppm":
+        amount = round(PPM * number("amount", amount, 1, -0.9 if kind == "drift" else 0))
+    else:
+        amount = int(number("amount", amount, 2**32))
+    how = choice("how", said.get("how", hows[0]), hows) if hows else ""
+    lasts = nanoseconds(said.get("lasts", 0), "lasts")
+    return Fault(kind, LEADER if node == "leader" else node, how, amount, tuple(group), lasts)
+
+
+def table_of(fault: Fault) -> dict[str, Any]:
+    """What `fault_of` reads."""
+    amount = {"ns": f"{fault.amount}ns", "ppm": fault.amount / PPM}.get(
+        KINDS[fault.kind][1], fault.amount
+    )
+    said = {
+        "kind": fault.kind,
+        "how": fault.how,
+        "amount": fault.amount and amount,
+        "nodes": list(fault.group),
+    }
+    return {name: value for name, value in said.items() if value} | (
+        {"node": fault.node} if fault.node >= 0 else {}
+    )
