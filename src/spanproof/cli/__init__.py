@@ -13,7 +13,7 @@ from typing import Final, NoReturn, TextIO
 from spanproof.errors import suggestion
 
 COMMANDS: Final = {  # name: what it does; its code is the module of that name here, - as _
-    "check": "judge traces: causality, clocks, threads, channels, actors",
+    "check": "judge traces: causality, clocks, threads, channels, actors, consensus",
     "info": "say what a file of traces holds",
     "show": "draw a trace in the terminal, violations marked",
     "draw": "draw a trace as a space-time diagram, in the terminal or as SVG",
@@ -27,7 +27,8 @@ COMMANDS: Final = {  # name: what it does; its code is the module of that name h
     "skew": "find by how much clocks differ, or why no offsets fit",
     "record": "run a Python program and record what its threads do with locks",
     "convert": "translate traces into another format",
-    "run": "play a system on virtual time: supervisors and their children",
+    "run": "play a system on virtual time: Raft, Paxos, Turing machines, supervisors",
+    "explore": "check every interleaving of a few nodes of a protocol",
     "workload": "let clients ask a store, and judge it from their traces",
     "conform": "check recorded traces against a CSP, CCS or π specification",
     "collector": "find where an OpenTelemetry Collector configuration can lose data",

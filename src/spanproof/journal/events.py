@@ -192,8 +192,8 @@ class Writer:
         n = len(self.rows) * len(_STORED)
         try:
             table = np.fromiter(chain.from_iterable(self.rows), np.int64, n)
-        except OverflowError:
-            raise TraceError("a number does not fit 64 bits") from None
+        except (OverflowError, TypeError, ValueError):
+            raise TraceError("a term or an index is not a whole number of 64 bits") from None
         columns = dict(zip(_STORED, table.reshape(-1, len(_STORED)).T.copy(), strict=True))
         for name in ("term", "index", "mark"):
             if (wrong := np.flatnonzero((columns[name] < -1) | (columns[name] > NUMBER_MAX))).size:

@@ -170,7 +170,7 @@ RELIABLE: Final = Protocol(
     name="reliable-broadcast",
     node=Reliable,
     settled=_settled,
-    shape=_shape,
+    shapes=lambda nodes: [_shape(nodes)],
     recorded=FAMILIES["broadcast"],
     space=Space(
         always={
@@ -178,7 +178,7 @@ RELIABLE: Final = Protocol(
         },
         sometimes=_SOMETIMES,
         requests=_two_of_one,
-        messages=4,
+        messages=3,
     ),
     **_COMMON,
 )
@@ -206,7 +206,7 @@ TOTAL_ORDER: Final = Protocol(
     ),
     settled=lambda nodes: None if any(node.waiting for node in nodes) else paxos.log_settled(nodes),
     leads=paxos.leads,
-    shape=paxos.log_shape,
+    shapes=paxos.MULTI_PAXOS.shapes,
     recorded=(*FAMILIES["broadcast"], *paxos.RECORDED),
     space=paxos.MULTI_PAXOS.space._replace(requests=_two_of_one),
     **_COMMON,

@@ -45,7 +45,8 @@ class Space(NamedTuple):
 
     settings    those that differ from the defaults
     requests    ids → (node, request); each may arrive once, at any time
-    epoch       a node's term or round, which is bounded
+    epoch       a node's term or round, which is bounded; `epochs`, `messages` and `depth` are the
+                default bounds
     symmetric   ids → those that may be exchanged
     network     "unordered": each message arrives at most once; "duplicating": any number of times
     remember    (memory, node, request, result) → memory, for each output; properties then get the
@@ -60,6 +61,7 @@ class Space(NamedTuple):
     epoch: Callable[[Any], int] | None = None
     epochs: int = 0
     messages: int = 0
+    depth: int = 0
     symmetric: Callable[[tuple[int, ...]], tuple[int, ...]] = lambda _ids: ()
     network: str = "unordered"
     remember: Callable[[Any, int, Request, Any], Hashable] | None = None
@@ -80,7 +82,7 @@ class Protocol:
     settled    nodes → something that stays the same once all is done, None before
     correct    nodes → those of which the end is asked
     leads      whether a node takes itself for the leader
-    shape      nodes → an abstraction of their state; guided search seeks new ones
+    shapes     nodes → abstractions of their state; guided search seeks those that are rare
     recorded   the kinds of event that it notes whenever they occur
     assumes    settings → what its safety rests on beyond the fault model, a sentence each
     """
@@ -96,7 +98,7 @@ class Protocol:
     settled: Callable[[Nodes], Hashable] | None = None
     correct: Callable[[Nodes], Nodes] = lambda nodes: nodes
     leads: Callable[[Any], bool] = lambda _node: False
-    shape: Callable[[Nodes], Hashable] | None = None
+    shapes: Callable[[Nodes], Iterable[Hashable]] = lambda _nodes: ()
     recorded: Iterable[int] = ()
     assumes: Callable[[Settings], Iterable[str]] = lambda _settings: ()
     mutants: Mapping[str, Mutant] = field(default_factory=dict)

@@ -131,7 +131,7 @@ TWO_PHASE_COMMIT: Final = Protocol(
     ids=lambda n: tuple(range(n + 1)),
     settled=lambda nodes: _all(nodes, COMMITTED, ABORTED) or None,
     leads=lambda node: node.id == COORDINATOR,
-    shape=lambda nodes: tuple(sorted((node.id == COORDINATOR, node.state) for node in nodes)),
+    shapes=lambda nodes: [tuple(sorted((node.id == COORDINATOR, node.state) for node in nodes))],
     recorded=(*FAMILIES["commit"], Kind.CONFIGURATION_CHANGED),
     mutants={
         "coordinator-forgets": Mutant(

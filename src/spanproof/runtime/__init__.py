@@ -4,7 +4,8 @@
 tracker that makes spans of it, `propagation` the clock's way through W3C baggage. `locks` and
 `aio` have the traced synchronisation of threads and of asyncio, `memory` and `attributes`
 shared variables, `channels` and `pi` what is sent between tasks, `actors` those that handle one
-message after another and who restarts them, `parallel` tasks on several workers at once;
+message after another and who restarts them, `parallel` tasks on several workers at once,
+`consensus` the steps of Raft and Paxos;
 `instrument` puts traced locks in the place of the standard library's. What needs OpenTelemetry is
 loaded when it is asked for.
 """
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from spanproof.runtime.actors import Actor, ActorSystem, Child, Supervisor
     from spanproof.runtime.attributes import traced_attributes
     from spanproof.runtime.channels import Channel, Topic
+    from spanproof.runtime.consensus import PaxosTracer, RaftTracer
     from spanproof.runtime.instrumentation import instrument, uninstrument
     from spanproof.runtime.memory import TracedCell, TracedDict, TracedList
     from spanproof.runtime.pi import PiCalculusContext
@@ -38,7 +40,9 @@ __all__ = [
     "Delivery",
     "LamportClock",
     "Missing",
+    "PaxosTracer",
     "PiCalculusContext",
+    "RaftTracer",
     "Record",
     "Recorder",
     "Stamp",
@@ -59,7 +63,9 @@ _LATER: Final = {  # name: the module here that has it, and OpenTelemetry with i
     "ActorSystem": "actors",
     "Channel": "channels",
     "Child": "actors",
+    "PaxosTracer": "consensus",
     "PiCalculusContext": "pi",
+    "RaftTracer": "consensus",
     "Recorder": "recorder",
     "Supervisor": "actors",
     "Topic": "channels",

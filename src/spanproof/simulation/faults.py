@@ -43,8 +43,8 @@ class Fault(NamedTuple):
 
     def __str__(self) -> str:
         unit = KINDS[self.kind][1]
-        amount = {"ns": duration(self.amount), "ppm": f"{self.amount / PPM:.4%}"}.get(unit, "")
-        how = f"keeping {self.how} of the unsynced records" if self.kind == "crash" else self.how
+        amount = {"ns": duration(self.amount), "ppm": f"{self.amount / PPM:+.2%}"}.get(unit, "")
+        how = "" if (self.kind, self.how) == ("crash", "none") else self.how
         return " ".join(filter(None, (self.kind, how, amount, ",".join(map(str, self.group)))))
 
     def ending(self) -> Fault:

@@ -157,7 +157,7 @@ class Host:
 
     def output(self, request: Request, result: Hashable) -> None:
         if self.held is None:
-            self.world.outputs.append((self.world.now, request, result))
+            self.world.outputs.append((len(self._steps), request, result))
         else:
             self.held.append((_OUTPUT, (request, result)))
 

@@ -99,7 +99,10 @@ def spoken(value: Any) -> str:
 
 def operations_of(world: World) -> list[Operation]:
     """Each write and each answered read of a key, from its first request to its first answer."""
-    answers = {request: (at, result) for at, request, result in reversed(world.outputs)}
+    answers = {
+        request: (world.steps[step - 1][0], result)
+        for step, request, result in reversed(world.outputs)
+    }
     asked = {step[4]: step[0] for step in reversed(world.steps) if step[3] == REQUEST}
     found = []
     for request, at in reversed(asked.items()):
@@ -129,8 +132,9 @@ def table_of(world: World, config_hash: str) -> Table:
 
 
 def _calls(world: World) -> Iterator[Call]:
-    for op in operations_of(world):
+    for number, op in enumerate(operations_of(world), 1):
         said = {
+            operations.SESSION: f"call {number}",  # clients do not wait for their answers
             operations.OBJECT: "register",
             operations.LEVEL: "linearizable",
             operations.COMPLETE: True,

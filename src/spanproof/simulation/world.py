@@ -27,8 +27,16 @@ _LOCAL_MAX: Final = 100_000  # messages of nodes to themselves within one step
 _LATE_NS: Final = 3 * TIMEOUT_NS
 
 
+class _Hosts(dict[int, Host]):
+    def __missing__(self, node: int) -> Host:
+        raise UsageError(
+            f"something was sent to node {node!r:.40}, and there is none",
+            "send to ids of `self.cluster`",
+        )
+
+
 class World:
-    """`steps` are the events that happened, `notes` what nodes recorded, with their step's number."""
+    """`steps` are the events that happened, `notes` and `outputs` have their step's number."""
 
     def __init__(self, setup: Setup, *, traced: bool = True) -> None:
         self.setup, self.ids, self.now = setup, setup.ids, 0
@@ -50,7 +58,7 @@ class World:
         self.loss, self.duplicate = conditions.loss, conditions.duplicate
         self.blocked: set[tuple[int, int]] = set()
         self.troubled = bool(self.loss or self.duplicate)
-        self.hosts = {node: Host(self, node) for node in self.ids}
+        self.hosts = _Hosts({node: Host(self, node) for node in self.ids})
         for node in self.ids:
             self.perform((0, 0, node, START, None, 0))
 

@@ -5,6 +5,7 @@ from typing import Final
 SYSTEMS: Final = {  # name: what is played; its code is the module of that name here, - as _
     "busy-beaver": "all Turing machines of a size: which halt last, and which never do",
     "meta-tracing": "a tracer that is traced, and what each level of that costs",
+    "mutants": "known bugs of Raft, Paxos and others: which property catches each, and how soon",
     "parallel": "tasks on more and more workers: how much faster that is, and why not more",
     "pram": "parallel programs in lockstep, and what their model of memory forbids",
     "process": "a CCS, CSP or π process, step by step: at random, from a seed or by hand",

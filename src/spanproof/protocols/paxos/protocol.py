@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterator
+from itertools import pairwise
 from typing import Any, Final
 
 from spanproof.protocols import store
@@ -53,18 +54,21 @@ def _proposal(view: View) -> tuple[int, Request] | None:
     return (view.one_of(idle).id, ("propose", f"v{len(view.asked) + 1}")) if idle else None
 
 
-def _synod_shape(nodes: Nodes) -> Hashable:
-    order = ranks(
-        ballot for node in nodes for ballot in (0, node.ballot, node.promised, node.accepted)
+def _synod_shapes(nodes: Nodes) -> Iterator[Hashable]:
+    """How the ballots stand to each other; and the values, by the ballots that they are in."""
+    order = ranks(ballot for node in nodes for ballot in (0, node.ballot, node.promised))
+    yield tuple(
+        sorted((order[n.ballot], order[n.promised], n.accepted == n.promised) for n in nodes)
     )
-    values = [node.value for node in nodes]
-    return tuple(
-        sorted(
-            (order[node.ballot], order[node.promised], order[node.accepted], values.count(node.value),
-             node.promises is None, node.wish is None, bool(node.learned))
-            for node in nodes
-        )
-    )  # fmt: skip
+    ranked = sorted(nodes, key=lambda node: node.accepted)
+    values = [None, *(node.value for node in ranked)]
+    learned = {value for node in nodes for value in node.learned}
+    heard = max(len(node.acceptors) for node in nodes) > 1
+    yield (
+        tuple((values.index(node.value), node.value in learned) for node in ranked),
+        tuple(a.accepted < b.accepted for a, b in pairwise(ranked)),
+        heard,
+    )
 
 
 PAXOS: Final = Protocol(
@@ -74,7 +78,7 @@ PAXOS: Final = Protocol(
     last=_proposal,
     settled=lambda nodes: all(node.learned for node in nodes) or None,
     leads=lambda node: node.promises is not None,
-    shape=_synod_shape,
+    shapes=_synod_shapes,
     recorded=RECORDED,
     mutants={
         "promise-forgotten": Mutant(_PromiseForgotten, "a restart forgets the promise", ("paxos.promise_kept",), strategy="guided"),
@@ -114,7 +118,7 @@ def log_settled(nodes: Nodes) -> Hashable:
     return states.pop() if idle and len(states) == 1 else None
 
 
-def log_shape(nodes: Nodes) -> Hashable:
+def _log_shape(nodes: Nodes) -> Hashable:
     order = ranks(ballot for node in nodes for ballot in (node.ballot, node.promised))
     most = max(node.executed for node in nodes)
     return tuple(
@@ -147,7 +151,7 @@ MULTI_PAXOS: Final = Protocol(
     ),
     settled=log_settled,
     leads=leads,
-    shape=log_shape,
+    shapes=lambda nodes: [_log_shape(nodes)],
     recorded=RECORDED,
     assumes=store.lease_assumption,
     space=Space(
@@ -156,6 +160,7 @@ MULTI_PAXOS: Final = Protocol(
         requests=lambda ids: [(node, ("put", node, 1, "x", int(node))) for node in ids[:2]],
         epoch=lambda node: node.ballot // ROUND,
         epochs=1,
-        messages=4,
+        messages=2,
+        depth=12,
     ),
 )

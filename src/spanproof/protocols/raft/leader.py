@@ -117,7 +117,7 @@ class Leader(Follower):
             self.round += 1
             self.rounds[self.id], self.begun[self.round] = self.round, io.now
         for follower, progress in self.progress.items():
-            if progress.probing:  # the probe may be lost
+            if progress.next <= self.log.snapshot.last:  # the snapshot may be lost
                 progress.inflight.clear()
             self._replicate(io, follower, even_empty=True)
         self._serve_reads(io)

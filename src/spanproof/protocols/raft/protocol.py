@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
-from itertools import combinations
+from itertools import combinations, permutations
 from typing import Final
 
 from spanproof.protocols import store
 from spanproof.protocols.node import NOBODY, Request, Settings
-from spanproof.protocols.protocol import Nodes, Protocol, Space, View, ranks
+from spanproof.protocols.protocol import Nodes, Protocol, Space, View
 from spanproof.protocols.raft.follower import LEADER
 from spanproof.protocols.raft.mutants import MUTANTS
 from spanproof.protocols.raft.node import Raft
@@ -19,14 +19,14 @@ def _fits(settings: Settings) -> bool:
     """A lease rests on check-quorum; removed nodes disturb a cluster with neither guard."""
     guarded = settings.pre_vote or settings.check_quorum
     leased = settings.check_quorum or settings.reads != "lease"
-    return leased and (guarded if settings.membership else not settings.spare)
+    return leased and (not settings.spare if settings.membership == "fixed" else guarded)
 
 
 def _tolerates(settings: Settings) -> Iterator[str]:
     yield from ("crash", "drift")
     if settings.reads != "lease":
         yield "jump"
-    if settings.pre_vote and settings.check_quorum and not settings.membership:
+    if settings.pre_vote and settings.check_quorum and settings.membership == "fixed":
         yield "deaf"
 
 
@@ -36,7 +36,7 @@ def _leader(nodes: Nodes) -> Raft | None:
 
 def _request(view: View) -> tuple[int, Request]:
     node = view.one_of([node for node in view.nodes if node.role == LEADER] or view.nodes)
-    if node.settings.membership and view.draw(3) == 0:
+    if node.settings.membership != "fixed" and view.draw(2):
         return node.id, _change(view, node)
     if node.settings.transfers and view.draw(12) == 0:
         return node.id, ("transfer", view.one_of(node.cluster))
@@ -50,7 +50,7 @@ def _change(view: View, node: Raft) -> Request:
 
     if node.configuration.outgoing:
         return ("change", "leave", "")
-    how = view.one_of(("simple", "simple", "joint", "auto-joint"))
+    how = "simple" if node.settings.membership == "simple" else view.one_of(("joint", "auto-joint"))
     return ("change", how, " ".join(one() for _ in range(1 if how == "simple" else 2)))
 
 
@@ -72,25 +72,30 @@ def _settled(nodes: Nodes) -> Hashable:
     return state if agreed else None
 
 
-def _shape(nodes: Nodes) -> Hashable:
-    """Role, term gap and commit gap of each node, and how its log ends."""
-    logs = ranks(term for node in nodes for term in (node.log.end[0], node.log.term(node.commit)))
-    term, commit = max(node.term for node in nodes), max(node.commit for node in nodes)
-    return tuple(
-        sorted(
-            (
-                node.role == LEADER,
-                node.term < term,
-                node.commit < commit,
-                max(-1, min(node.log.last - commit, 2)),
-                logs[node.log.end[0]],
-                len(node.configuration.voters)
-                * (1 if node.id in node.configuration.voters else -1),
-                bool(node.configuration.outgoing),
-            )
-            for node in nodes
+def _shapes(nodes: Nodes) -> Iterator[Hashable]:
+    """For every two nodes: their roles, which is ahead in term, log, commit and membership, and
+    whether the second has a log that could win an election."""
+    middle = sorted(node.log.end for node in nodes)[len(nodes) // 2]
+    states = dict.fromkeys(
+        (
+            n.role == LEADER,
+            n.term,
+            *n.log.end,
+            n.commit,
+            n.log.term(n.commit),
+            n.configuration,
+            n.lease_until > 0,
         )
+        for n in nodes
     )
+    for a, b in permutations(states, 2):
+        leads, term, last_term, last, commit, commit_term, configuration, leased = a
+        if leads or not b[0]:
+            yield (
+                leads, leased, b[0], term > b[1], last_term > b[2], last_term < b[2], last > b[3],
+                commit > b[4], commit_term < b[2], commit < last, commit_term == term, b[2:4] >= middle,
+                len(configuration.voters - b[6].voters), len(b[6].voters - configuration.voters),
+            )  # fmt: skip
 
 
 # -- figure 3, as properties of a state
@@ -138,7 +143,7 @@ RAFT: Final = Protocol(
         "batch": (8, 1, 1, 2),
         "inflight": (8, 1, 2),
         "snapshot_every": (0, 0, 2, 8),
-        "membership": (False, False, True),
+        "membership": ("fixed", "fixed", "fixed", "simple", "joint"),
         "spare": (0, 1),
         "transfers": (False, False, True),
         "drift": (0.01,),
@@ -150,7 +155,7 @@ RAFT: Final = Protocol(
     settled=_settled,
     correct=_members,
     leads=lambda node: node.role == LEADER,
-    shape=_shape,
+    shapes=_shapes,
     recorded=(*FAMILIES["raft"], Kind.CONFIGURATION_CHANGED),
     assumes=store.lease_assumption,
     mutants=MUTANTS,
@@ -165,7 +170,7 @@ RAFT: Final = Protocol(
         settings={"pre_vote": False, "check_quorum": False, "batch": 1},
         epoch=lambda node: node.term,
         epochs=2,
-        messages=3,
+        messages=2,
         symmetric=lambda ids: ids,
     ),
 )

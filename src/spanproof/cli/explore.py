@@ -1,0 +1,103 @@
+"""`spanproof explore PROTOCOL`: every interleaving of a small configuration."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+import time
+from typing import Final
+
+from spanproof.cli import options, protocols
+from spanproof.cli.progress import doing
+
+_EPILOG: Final = (
+    f"protocols: {', '.join(protocols.PROTOCOLS)}, or FILE.py:NAME\n"
+    + """
+Any message may overtake any other, or never arrive; any timer may fire. A bound of 0 is no bound.
+The defaults of each protocol take some seconds. States per second go to standard error.
+
+try:
+  spanproof explore two-phase-commit --nodes 5 --symmetry
+  spanproof explore two-phase-commit --stops 1          why it blocks
+  spanproof explore raft --mutant vote-not-persisted --crashes 1
+
+exit status: 0 passed within the bounds, 1 failed, 2 usage, 3 unknown
+"""
+)
+
+
+def parser() -> argparse.ArgumentParser:
+    parser = options.parser(
+        "explore",
+        "Walk all interleavings of a few nodes, and check the protocol's properties in every state.",
+        _EPILOG,
+    )
+    parser.add_argument("protocol", metavar="PROTOCOL", help="one of those below")
+    protocols.add_setup(parser)
+    bounds = parser.add_argument_group("bounds")
+    for option, what in (
+        ("terms", "the highest term, or round of ballots (default: the protocol's)"),
+        (
+            "messages",
+            "messages in flight; of more, any may be the lost ones (default: the protocol's)",
+        ),
+        ("depth", "steps (default: the protocol's)"),
+        ("crashes", "crashes, each with a restart (default: none)"),
+        ("stops", "crashes for good (default: none)"),
+        ("max-states", "states to keep, some 400 bytes each (default: 2000000)"),
+    ):
+        bounds.add_argument(f"--{option}", type=protocols.seed, metavar="N", help=what)
+    parser.add_argument(
+        "--network",
+        choices=("unordered", "duplicating"),
+        help="whether a message can arrive more than once (default: the protocol's)",
+    )
+    parser.add_argument(
+        "--symmetry",
+        nargs="?",
+        const="exact",
+        choices=("exact", "sorted"),
+        help="count states once that differ only in the nodes' names: all such (exact), or those "
+        "that sorting the nodes finds (sorted)",
+    )
+    options.add_output(parser, ("text", "json"))
+    return parser
+
+
+def run(args: argparse.Namespace) -> int:
+    from spanproof.cli.loading import owned
+    from spanproof.experiments import explorations
+    from spanproof.experiments.trials import trial
+    from spanproof.simulation.exploration import STATES_MAX, Bounds, explored
+
+    form = options.output_form(args, ("text", "json"), [])
+    protocol = protocols.protocol_of(args.protocol)
+    space = protocol.space
+    settings = {**space.settings, **dict(args.set)}
+    setup = trial(
+        protocol, nodes=args.nodes, faults="none", settings=settings, mutant=args.mutant or ""
+    ).setup(0)
+    bounds = Bounds(
+        epochs=space.epochs if args.terms is None else args.terms,
+        messages=space.messages if args.messages is None else args.messages,
+        depth=space.depth if args.depth is None else args.depth,
+        crashes=args.crashes or 0,
+        stops=args.stops or 0,
+        states=STATES_MAX if args.max_states is None else args.max_states or sys.maxsize,
+        network=args.network or space.network,
+        symmetry=args.symmetry or "",
+    )
+    began = time.perf_counter()
+    with owned(args.protocol):
+        found = explored(setup, bounds, lambda n: doing(f"exploring: {n:,} states"))
+        rate = found.n_states / (time.perf_counter() - began)
+        replay = explorations.replayed(found)
+    path = args.save or protocols.file_name(protocol.name, setup.mutant, "explored")
+    command = protocols.saved(replay, args.protocol, path) if replay else None
+    if form == "json":
+        options.write(args, json.dumps(explorations.content(found, command), indent=2) + "\n")
+    else:
+        options.write(args, explorations.text(found, replay, command))
+    sys.stderr.write(f"{rate:,.0f} states/s\n")
+    return explorations.verdict_of(found).exit_status

@@ -1,0 +1,86 @@
+"""What `run PROTOCOL`, `run mutants` and `explore` share: names, options, and schedules as files."""
+
+from __future__ import annotations
+
+import argparse
+import re
+import shlex
+from typing import TYPE_CHECKING, Final
+
+from spanproof.cli import options
+
+if TYPE_CHECKING:
+    from spanproof.protocols import Protocol
+    from spanproof.simulation.schedules import Replay
+
+PROTOCOLS: Final = {  # as in `protocols/catalogue.py`, which --help does not load
+    "raft": "elections, replication, snapshots, membership changes, reads",
+    "paxos": "single-decree Paxos",
+    "multi-paxos": "a replicated log, with leases and reconfiguration",
+    "two-phase-commit": "a coordinator (node 0) and N participants",
+    "reliable-broadcast": "all correct nodes deliver the same messages",
+    "causal-broadcast": "and none before its causes",
+    "total-order-broadcast": "all in the same order, by Multi-Paxos",
+}
+
+
+def protocol_of(name: str) -> Protocol:
+    """One of ours, or FILE.py:NAME. Raises UsageError."""
+    from spanproof.cli.loading import loaded
+    from spanproof.protocols import Protocol, catalogue
+
+    return (
+        catalogue.protocol(name)
+        if name in PROTOCOLS
+        else loaded(name, Protocol, "a protocol", PROTOCOLS)
+    )
+
+
+def add_setup(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--nodes", type=options.rows, metavar="N", help="how many (default: 3)")
+    parser.add_argument(
+        "--mutant", metavar="NAME", help="plant a bug: `spanproof run mutants --list`"
+    )
+    parser.add_argument(
+        "--set",
+        action="extend",
+        type=_settings,
+        default=[],
+        metavar="NAME=VALUE,…",
+        help="fix settings of the protocol, such as pre_vote=false",
+    )
+    parser.add_argument(
+        "--save",
+        metavar="FILE",
+        help="where a failing schedule goes (default: a name from protocol, mutant and seed)",
+    )
+
+
+def _settings(text: str) -> list[tuple[str, str]]:
+    pairs = [word.partition("=") for word in text.split(",")]
+    if not all(equals for _name, equals, _value in pairs):
+        raise argparse.ArgumentTypeError(f"{text!r} is not NAME=VALUE,…")
+    return [(name.strip(), value.strip()) for name, _equals, value in pairs]
+
+
+def seed(text: str) -> int:
+    if not (text.isascii() and text.isdecimal() and len(text) < 20 and int(text) < 2**63):
+        raise argparse.ArgumentTypeError(f"{text!r} is not a whole number from 0 to 2^63 − 1")
+    return int(text)
+
+
+def file_name(*parts: object) -> str:
+    return (
+        re.sub(r"[^\w.-]+", "-", "-".join(str(part) for part in parts if part != ""))
+        + ".replay.json"
+    )
+
+
+def saved(replay: Replay, name: str, path: str) -> str:
+    """Write the schedule; the command that repeats it."""
+    from spanproof.recording.output import written
+    from spanproof.simulation.schedule_files import text_of
+
+    with written(path) as file:
+        file.write(text_of(replay).encode())
+    return shlex.join(["spanproof", "run", name, "--replay", path])

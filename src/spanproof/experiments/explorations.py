@@ -1,0 +1,124 @@
+"""What is said of an exploration, as text and as JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any, Final
+
+from spanproof.experiments.report import WORD, pairs, subject
+from spanproof.experiments.story import story
+from spanproof.findings import Verdict
+from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
+from spanproof.simulation.exploration import Exploration
+from spanproof.simulation.schedules import Replay
+
+SCHEMA: Final = "spanproof.explore/1"
+
+
+def unreached(found: Exploration) -> list[str]:
+    return [name for name in found.setup.protocol.space.sometimes if name not in found.reached]
+
+
+def verdict_of(found: Exploration) -> Verdict:
+    """What is never reached fails only if no bound may have kept it out."""
+    if found.counterexample or (found.finished and unreached(found) and not found.n_cut):
+        return Verdict.VIOLATED
+    return Verdict.HOLDS if found.finished and not unreached(found) else Verdict.UNKNOWN
+
+
+def replayed(found: Exploration) -> Replay | None:
+    """The counterexample, run in the world."""
+    setup = replace(found.setup, conditions=replace(found.setup.conditions, disk=0))
+    return Replay(setup, found.counterexample.steps) if found.counterexample else None
+
+
+def bounds_of(found: Exploration) -> str:
+    bounds = found.bounds
+    said = [
+        f"{bounds.network} network",
+        f"{bounds.crashes} {'crash' if bounds.crashes == 1 else 'crashes'}",
+    ]
+    said += [plural(bounds.stops, "stop")] * bool(bounds.stops)
+    said += [f"terms or rounds up to {bounds.epochs}"] * bool(bounds.epochs)
+    said += [f"{plural(bounds.messages, 'message')} in flight"] * bool(bounds.messages)
+    said += [plural(bounds.depth, "step")] * bool(bounds.depth)
+    return ", ".join(said)
+
+
+def _properties(found: Exploration) -> Iterator[tuple[str, str, Verdict]]:
+    space, failed = found.setup.protocol.space, found.counterexample
+    for kind, names in (
+        ("always", space.always),
+        ("sometimes", space.sometimes),
+        ("eventually", space.eventually),
+    ):
+        for name in names:
+            verdict = Verdict.HOLDS if found.finished else Verdict.UNKNOWN
+            if failed and (failed.kind, failed.name) == (kind, name):
+                verdict = Verdict.VIOLATED
+            elif kind == "sometimes":
+                never = Verdict.VIOLATED if found.finished and not found.n_cut else Verdict.UNKNOWN
+                verdict = Verdict.HOLDS if name in found.reached else never
+            elif kind == "eventually" and not found.bounds.are_fair:
+                continue
+            yield kind, name, verdict
+
+
+def content(found: Exploration, replay: str | None) -> dict[str, Any]:
+    failed = found.counterexample
+    return {
+        "schema": SCHEMA,
+        "protocol": found.setup.protocol.name,
+        "nodes": found.setup.n_nodes,
+        "mutant": found.setup.mutant or None,
+        "verdict": verdict_of(found).value,
+        "bounds": found.bounds._asdict(),
+        "states": found.n_states,
+        "transitions": found.n_transitions,
+        "depth": found.depth,
+        "cut": found.n_cut,
+        "finished": found.finished,
+        "properties": [
+            {"kind": k, "name": name, "verdict": v.value} for k, name, v in _properties(found)
+        ],
+        "counterexample": failed
+        and {"property": failed.name, "steps": len(failed.steps), "cycle": failed.cycle},
+        "replay": replay,
+    }
+
+
+def text(found: Exploration, replay: Replay | None, command: str | None) -> str:
+    verdict, failed = verdict_of(found), found.counterexample
+    amount = f"{plural(found.n_states, 'state')} of {subject(found.setup)}"
+    if failed:
+        how = "fails after" if failed.kind == "always" else "is never reached after"
+        head = f"failed: {printable(failed.name)} {how} {plural(len(failed.steps) - failed.cycle, 'step')}; {amount}"
+    elif not found.finished:
+        head = (
+            f"unknown: no failure in the first {amount}; help: raise --max-states, or lower a bound"
+        )
+    elif unreached(found):
+        head = f"{WORD[verdict]}: no state in which {printable(unreached(found)[0])}; {amount}"
+    else:
+        head = f"passed within the bounds: all {amount}"
+    reduced = f"; {found.bounds.symmetry} symmetry" if found.bounds.symmetry else ""
+    cut = f"; the bounds kept out {plural(found.n_cut, 'move')}" if found.n_cut else ""
+    lines = [head, f"  bounds: {bounds_of(found)}; no clocks, no fsync delays{reduced}"]
+    lines += [f"  settings: {settings}"] if (settings := pairs(vars(found.setup.settings))) else []
+    lines.append(f"  {plural(found.n_transitions, 'transition')}, depth {found.depth}{cut}")
+    lines += [
+        f"  {WORD[each]}: {kind} {printable(name)}" for kind, name, each in _properties(found)
+    ]
+    if failed and replay:
+        lines += ["", *story(replay.world)]
+        if failed.kind == "eventually":
+            ending = (
+                f"the last {plural(failed.cycle, 'step')} can repeat for ever"
+                if failed.cycle
+                else "nothing more can happen"
+            )
+            lines.append(f"      {ending}")
+        lines += ["", f"replay: {command}"]
+    return "".join(f"{line}\n" for line in lines)

@@ -1,0 +1,125 @@
+"""A schedule as a JSON file, a step a line: what `--replay` reads. It names no code to run."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Hashable
+from pathlib import Path
+from typing import Any, Final
+
+from spanproof.errors import UsageError
+from spanproof.protocols import Protocol
+from spanproof.simulation.conditions import Weather, checked, fault_of, nanoseconds, table_of
+from spanproof.simulation.schedules import Replay, Step, for_schedules
+from spanproof.simulation.setup import NODES_MAX, Setup, checked_mutant, checked_settings, setup_of
+
+SCHEMA: Final = "spanproof.schedule/1"
+_BYTES_MAX: Final = 2**26
+_NAMED: Final = ("deliver", "redeliver", "timer")
+_HELP: Final = "docs/reference/simulation.md describes schedules"
+
+
+def text_of(replay: Replay) -> str:
+    setup = replay.world.setup
+    changes = {**setup.conditions.changes(), "disk": setup.conditions.disk}
+    conditions = {name: f"{v}ns" if type(v) is int else v for name, v in changes.items()}
+    head = {
+        "schema": SCHEMA,
+        "protocol": setup.protocol.name,
+        "nodes": setup.n_nodes,
+        "seed": setup.seed,
+        "mutant": setup.mutant,
+        "settings": vars(setup.settings),
+        "conditions": conditions,
+    }
+    lines = [f"  {json.dumps(name)}: {json.dumps(value)},\n" for name, value in head.items()]
+    steps = ",\n".join(f"    {json.dumps(_said(step))}" for step in replay.taken)
+    return f'{{\n{"".join(lines)}  "steps": [\n{steps}\n  ]\n}}\n'
+
+
+def _said(step: Step) -> dict[str, Any]:
+    if step.kind == "fault":
+        said: dict[str, Any] = {"fault": table_of(step.what)}
+    elif step.kind in ("sync", "calm"):
+        said = {step.kind: step.node}
+    elif step.source >= 0:
+        said = {step.kind: step.what, "from": step.source, "to": step.node}
+    else:
+        said = {step.kind: step.what, "node": step.node}
+    return (
+        said | ({"nth": step.nth} if step.nth else {}) | ({"at": f"{step.at}ns"} if step.at else {})
+    )
+
+
+def read(path: str, protocol: Protocol, mutant: str | None = None) -> tuple[Setup, list[Step]]:
+    """`mutant` replaces the file's; "" is the protocol as it should be. Raises UsageError."""
+    try:
+        with Path(path).open("rb") as file:
+            said = json.loads(file.read(_BYTES_MAX))
+    except (OSError, ValueError, RecursionError) as error:
+        raise UsageError(
+            f"{path}: {getattr(error, 'strerror', error)}", "name a file that `spanproof run` wrote"
+        ) from None
+    if not isinstance(said, dict) or said.get("schema") != SCHEMA:
+        raise UsageError(f"{path} is not a schedule: it has no schema {SCHEMA}", _HELP)
+    if said.get("protocol") != protocol.name:
+        raise UsageError(
+            f"{path} is a schedule of {said.get('protocol')!r:.40}, not of {protocol.name}"
+        )
+    where = ""
+    try:
+        n_nodes, seed = (
+            _whole(said["nodes"], 1, NODES_MAX),
+            _whole(said.get("seed", 0), 0, 2**63 - 1),
+        )
+        planted = checked_mutant(
+            protocol, str(said.get("mutant", "")) if mutant is None else mutant
+        )
+        fixed = Weather({"disk": 0, **checked(dict(said.get("conditions", {})))}, drawn=False)
+        setup = setup_of(
+            protocol,
+            n_nodes,
+            seed,
+            fixed,
+            checked_settings(protocol, dict(said.get("settings", {}))),
+            planted,
+        )
+        steps: list[Step] = []
+        for each in said["steps"]:
+            where = f"step {len(steps) + 1}: "
+            steps.append(_step(dict(each)))
+    except UsageError as error:
+        raise UsageError(f"{path}: {where}{error.message}", error.hint) from None
+    except (KeyError, TypeError, ValueError, RecursionError) as error:
+        found = f"{error} is missing" if isinstance(error, KeyError) else error
+        raise UsageError(f"{path}: {where}{found}", _HELP) from None
+    return for_schedules(setup), steps
+
+
+def _whole(value: Any, least: int = -1, most: int = NODES_MAX) -> int:
+    if type(value) is not int or not least <= value <= most:
+        raise ValueError(f"{value!r:.40} is not a whole number from {least} to {most}")
+    return value
+
+
+def _step(said: dict[str, Any]) -> Step:
+    at = nanoseconds(said.get("at", 0), "at")
+    if "fault" in said:
+        fault = fault_of(dict(said["fault"]))._replace(lasts=0)
+        return Step("fault", fault.node, fault, at=at)
+    if "request" in said:
+        return Step("request", _whole(said["node"]), _tupled(list(said["request"])), at=at)
+    if kind := next((kind for kind in ("sync", "calm") if kind in said), ""):
+        return Step(kind, _whole(said[kind]), at=at)
+    if not (kind := next((kind for kind in _NAMED if kind in said), "")):
+        raise ValueError("it is none of deliver, redeliver, timer, sync, request, fault and calm")
+    if kind == "timer":
+        return Step(kind, _whole(said["node"]), str(said[kind]), at=at)
+    nth = _whole(said.get("nth", 0), 0, 2**31)
+    return Step(kind, _whole(said["to"]), str(said[kind]), _whole(said["from"]), at, nth=nth)
+
+
+def _tupled(value: Any) -> Hashable:
+    if isinstance(value, dict):
+        raise TypeError("a request holds text, numbers and lists")
+    return tuple(map(_tupled, value)) if isinstance(value, list) else value
