@@ -15,7 +15,7 @@ _EPILOG: Final = (
     f"protocols: {', '.join(protocols.PROTOCOLS)}, or FILE.py:NAME\n"
     + """
 Any message may overtake any other, or never arrive; any timer may fire. A bound of 0 is no bound.
-The defaults of each protocol take some seconds. States per second go to standard error.
+The defaults of each protocol take less than half a minute. States per second go to standard error.
 
 try:
   spanproof explore two-phase-commit --nodes 5 --symmetry

@@ -178,7 +178,7 @@ RELIABLE: Final = Protocol(
         },
         sometimes=_SOMETIMES,
         requests=_two_of_one,
-        messages=3,
+        messages=2,
     ),
     **_COMMON,
 )
@@ -208,6 +208,6 @@ TOTAL_ORDER: Final = Protocol(
     leads=paxos.leads,
     shapes=paxos.MULTI_PAXOS.shapes,
     recorded=(*FAMILIES["broadcast"], *paxos.RECORDED),
-    space=paxos.MULTI_PAXOS.space._replace(requests=_two_of_one),
+    space=paxos.MULTI_PAXOS.space._replace(requests=_two_of_one, depth=10),
     **_COMMON,
 )

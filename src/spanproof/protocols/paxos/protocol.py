@@ -84,8 +84,8 @@ PAXOS: Final = Protocol(
         "promise-forgotten": Mutant(_PromiseForgotten, "a restart forgets the promise", ("paxos.promise_kept",), strategy="guided"),
         "accept-only-above": Mutant(_AcceptOnlyAbove, "phase 2b wants a ballot above the promise", ("paxos.progress",)),
         "highest-by-arrival": Mutant(_HighestByArrival, "the value of the last promise wins", ("paxos.value_rule",), strategy="guided"),
-        "ballot-reused": Mutant(_BallotReused, "a restarted proposer begins at its first ballot", ("paxos.one_value_per_proposal",), strategy="guided"),
-        "learner-counts-values": Mutant(_LearnerCountsValues, "a learner counts a value over several ballots", ("paxos.agreement",), strategy="guided"),
+        "ballot-reused": Mutant(_BallotReused, "a restarted proposer begins at its first ballot", ("paxos.one_value_per_proposal",), faults="duplicate=0.7,reorder=0.3,crash=50,requests=200,duration=300ms"),
+        "learner-counts-values": Mutant(_LearnerCountsValues, "a learner counts a value over several ballots", ("paxos.agreement",), faults="loss=0.4,reorder=0.5,requests=100,duration=2s"),
         "own-value": Mutant(_OwnValue, "a proposer sends its own value despite a promise", ("paxos.agreement",)),
     },
     space=Space(
@@ -160,7 +160,7 @@ MULTI_PAXOS: Final = Protocol(
         requests=lambda ids: [(node, ("put", node, 1, "x", int(node))) for node in ids[:2]],
         epoch=lambda node: node.ballot // ROUND,
         epochs=1,
-        messages=2,
+        messages=1,
         depth=12,
     ),
 )

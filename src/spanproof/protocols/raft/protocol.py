@@ -170,7 +170,7 @@ RAFT: Final = Protocol(
         settings={"pre_vote": False, "check_quorum": False, "batch": 1},
         epoch=lambda node: node.term,
         epochs=2,
-        messages=2,
+        messages=1,
         symmetric=lambda ids: ids,
     ),
 )
