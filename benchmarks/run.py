@@ -8,12 +8,14 @@ actors, channels, locks, recording, encoding, fastotel, history_logs, history_ap
 levels, linear_logs, linear_together, linear_register, linear_rules, linear_specification,
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
 metric_histograms, signals, minimisation, weak_minimisation, explanations, refinement, cspm, pi,
-conformance, collector. A measured piece and its baseline take turns, in processor time of one
+conformance, collector, consensus, simulation, exploration, guided.
+
+A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
 stand beside it, since machines are noisy.
 
-history_logs, linear_logs, cspm and one row of versions read others' files in ../shared/data.
-Without it they are left out, and --keep leaves all figures of these four as they are.
+history_logs, linear_logs, cspm and one row each of versions and consensus read others' files in
+../shared/data. Without it they are left out, and --keep leaves all figures of these as they are.
 """
 
 from __future__ import annotations
@@ -137,6 +139,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import channels
     import collector
     import conformance
+    import consensus
     import critical_path
     import cspm
     import deadlocks
@@ -153,6 +156,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import refinement
     import rules
     import signals
+    import simulation
     import starting
     import turing
     import universal
@@ -186,6 +190,8 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         pi,
         conformance,
         collector,
+        consensus,
+        simulation,
     ):
         own |= module.PARTS
     return own

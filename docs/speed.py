@@ -78,6 +78,13 @@ CHAPTERS: Final = (
         "Traces have 8 chains. The first figure, which the goal is for, covers all three questions "
         "and the repair;\nthe whole command also starts Python and reads JSON.",
     ),
+    Chapter(
+        "Consensus, and the simulator",
+        ("consensus", "simulation", "exploration", "guided"),
+        "In ping-pong, eight pairs of nodes answer each other over links with a random delay. "
+        "Tracing keeps\nevery delivery with its cause; spans are made of that afterwards, "
+        "if a file is asked for.",
+    ),
 )
 
 README: Final = (  # part, which of its rows
@@ -95,6 +102,8 @@ README: Final = (  # part, which of its rows
     ("minimisation", 21),
     ("refinement", 1),
     ("conformance", 0),
+    ("consensus", 0),
+    ("simulation", 0),
     ("turing", 0),
     ("metric_groups", 0),
 )

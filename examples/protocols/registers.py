@@ -67,7 +67,8 @@ class Client(Member):
 
 
 class PaxosServer(Member):
-    """The first write that is chosen stays. A server that knows it answers reads, and nothing else."""
+    """The first write that is chosen stays. A server that knows it answers reads, and nothing
+    else."""
 
     def on_start(self, _io):
         self.ballot, self.accepted, self.decided = (0, 0), (), False

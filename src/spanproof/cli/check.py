@@ -22,8 +22,8 @@ def parser() -> argparse.ArgumentParser:
         "check",
         "Judge traces: can every cause have come before its effects, can clocks explain what is\n"
         "timed otherwise, is every trace a tree? Where threads, channels or actors were recorded:\n"
-        "did they race, deadlock, lose messages, or would they in another run? Did the nodes of Raft\n"
-        "or Paxos keep their promises?\n"
+        "did they race, deadlock, lose messages, or would they in another run?\n"
+        "Did the nodes of Raft or Paxos keep their promises?\n"
         "The verdict is holds, violated or unknown; every finding comes with its evidence.",
         options.FORMATS_READ
         + "\nexit status: 0 holds, 1 violated, 2 usage or unreadable input, 3 unknown",
@@ -67,7 +67,8 @@ def _add_threads(parser: argparse.ArgumentParser) -> None:
         choices=("complete", "cut"),
         default="cut",
         help="complete: no thread did anything after the last event, so that who waits then waits "
-        "for ever, and no event of a consensus protocol is missing; cut: the recording was stopped (default)",
+        "for ever, and no event of a consensus protocol is missing; cut: the recording was "
+        "stopped (default)",
     )
     group.add_argument(
         "--non-reentrant",

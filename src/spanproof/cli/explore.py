@@ -13,7 +13,7 @@ from spanproof.cli.progress import doing
 
 _EPILOG: Final = (
     f"protocols: {', '.join(protocols.PROTOCOLS)}, or FILE.py:NAME\n"
-    + """
+    """
 Any message may overtake any other, or never arrive; any timer may fire. A bound of 0 is no bound.
 The defaults of each protocol take less than half a minute. States per second go to standard error.
 
@@ -30,7 +30,8 @@ exit status: 0 passed within the bounds, 1 failed, 2 usage, 3 unknown
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "explore",
-        "Walk all interleavings of a few nodes, and check the protocol's properties in every state.",
+        "Walk all interleavings of a few nodes, and check the protocol's properties in every "
+        "state.",
         _EPILOG,
     )
     parser.add_argument("protocol", metavar="PROTOCOL", help="one of those below")

@@ -1,4 +1,4 @@
-"""What `run PROTOCOL`, `run mutants` and `explore` share: names, options, and schedules as files."""
+"""What `run PROTOCOL`, `run mutants` and `explore` share: names, options, saved schedules."""
 
 from __future__ import annotations
 

@@ -94,7 +94,10 @@ def text(found: Exploration, replay: Replay | None, command: str | None) -> str:
     amount = f"{plural(found.n_states, 'state')} of {subject(found.setup)}"
     if failed:
         how = "fails after" if failed.kind == "always" else "is never reached after"
-        head = f"failed: {printable(failed.name)} {how} {plural(len(failed.steps) - failed.cycle, 'step')}; {amount}"
+        head = (
+            f"failed: {printable(failed.name)} {how} "
+            f"{plural(len(failed.steps) - failed.cycle, 'step')}; {amount}"
+        )
     elif not found.finished:
         head = (
             f"unknown: no failure in the first {amount}; help: raise --max-states, or lower a bound"

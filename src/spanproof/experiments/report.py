@@ -89,13 +89,20 @@ def _lines(result: Result, *, with_story: bool) -> Iterator[str]:
     run, setup, outcome = result.run, result.run.world.setup, result.run.outcome
     first = run.sought or outcome.first_of(())
     searched = f"run {run.n_runs:,} of a guided search, " if run.n_runs > 1 else ""
-    amount = f"{subject(setup)}, seed {run.seed}: {searched}{plural(run.world.n_deliveries, 'delivery')} in {duration(run.world.now)} of virtual time"
+    amount = (
+        f"{subject(setup)}, seed {run.seed}: "
+        f"{searched}{plural(run.world.n_deliveries, 'delivery')} in {duration(run.world.now)} of "
+        "virtual time"
+    )
     if first:
         yield f"failed {first.code}: {printable(first.message, _MESSAGE_MAX)}"
         yield f"  {amount}"
     else:
         n = len(outcome.passed)
-        yield f"{WORD[outcome.verdict]}: {plural(n, 'property')} {'holds' if n == 1 else 'hold'}; {amount}"
+        yield (
+            f"{WORD[outcome.verdict]}: {plural(n, 'property')} {'holds' if n == 1 else 'hold'}; "
+            f"{amount}"
+        )
     yield from (
         f"  also {v.code}: {printable(v.message, _MESSAGE_MAX)}"
         for v in outcome.violations
@@ -174,12 +181,16 @@ class Sweep:
             if self.verdict is Verdict.HOLDS
             else f"{len(seeds):,} of {plural(self.n_runs, 'seed')}"
         )
-        amount = f"{plural(self.n_deliveries, 'delivery')} in {duration(self.virtual_ns)} of virtual time"
+        amount = (
+            f"{plural(self.n_deliveries, 'delivery')} in {duration(self.virtual_ns)} of virtual "
+            "time"
+        )
         lines = [f"{WORD[self.verdict]}: {which}; {subject(self.shown.run.world.setup)}; {amount}"]
         if self.verdict is not Verdict.HOLDS:
             lines += [f"  {n:,} × {code}" for code, n in self.codes.most_common()]
             lines.append(
-                f"  seeds: {', '.join(map(str, seeds[:_SEEDS_MAX]))}{', …' * (len(seeds) > _SEEDS_MAX)}"
+                "  seeds: "
+                f"{', '.join(map(str, seeds[:_SEEDS_MAX]))}{', …' * (len(seeds) > _SEEDS_MAX)}"
             )
         failure = f"\n{text(self.shown)}" if self.verdict is Verdict.VIOLATED else ""
         return "".join(f"{line}\n" for line in lines) + failure

@@ -68,10 +68,10 @@ def story(world: World) -> list[str]:
                     did[number],
                 )
             )
-    widths = [max((len(row[at]) for row in rows), default=0) for at in (0, 1)]
+    first, second = [max((len(row[at]) for row in rows), default=0) for at in (0, 1)]
     return [
         printable(
-            f"{nth:>4}  {who:<{widths[0]}}  {what:<{min(widths[1], 28)}}  {', '.join(done)}".rstrip(),
+            f"{nth:>4}  {who:<{first}}  {what:<{min(second, 28)}}  {', '.join(done)}".rstrip(),
             _LINE_MAX,
         )
         for nth, (who, what, done) in enumerate(rows, 1)

@@ -41,8 +41,8 @@ class Run(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Trial:
-    """`strategy`: "random", "pct:D", "delay:D", "guided", or an adversary. A guided search ends at a
-    violation of one of `until` (with none, of any property), or after `n_runs`."""
+    """`strategy`: "random", "pct:D", "delay:D", "guided", or an adversary. A guided search ends at
+    a violation of one of `until` (with none, of any property), or after `n_runs`."""
 
     protocol: Protocol
     n_nodes: int
@@ -100,7 +100,8 @@ def trial(
     until: tuple[str, ...] = (),
     runs: int | None = None,
 ) -> Trial:
-    """What is left out is the mutant's own, else three nodes and random faults. Raises UsageError."""
+    """What is left out is the mutant's own, else three nodes and random faults. Raises
+    UsageError."""
     planted = protocol.mutants.get(checked_mutant(protocol, mutant))
     nodes = nodes or (planted.n_nodes if planted else 3)
     if not 1 <= nodes <= NODES_MAX:

@@ -44,8 +44,10 @@ _JOURNALS: Final = {
     "raft-etcd": (rb'"role"\s*:\s*"State[FCLP]|"tag"\s*:\s*"meta"',),
     "raft-ccf": (rb'"current_view"\s*:', rb'"my_node_id"\s*:'),
     "consensus-events": (rb'"event"\s*:\s*"(?:%s)"' % "|".join(NAMED).encode(), rb'"node"\s*:'),
-    "paxos-messages": (rb'(?i)[\s,;|"](?:Prepare|Promise|Decide|DecideRes)[\s,;|"]{1,4}\d+[\s,;|"]{1,4}\S{1,64}:\d',),
-}  # fmt: skip
+    "paxos-messages": (
+        rb'(?i)[\s,;|"](?:Prepare|Promise|Decide|DecideRes)[\s,;|"]{1,4}\d+[\s,;|"]{1,4}\S{1,64}:\d',
+    ),
+}
 _FORMATS: Final = (
     "OTLP (protobuf or JSON), Jaeger JSON, Zipkin v2 JSON, Parquet written by spanproof, events of "
     "threads (STD), a log with vector clocks (--log-regex says how one is written), a log of Raft "

@@ -194,7 +194,9 @@ class Writer:
             table = np.fromiter(chain.from_iterable(self.rows), np.int64, n)
         except (OverflowError, TypeError, ValueError):
             raise TraceError("a term or an index is not a whole number of 64 bits") from None
-        columns = dict(zip(_STORED, table.reshape(-1, len(_STORED)).T.copy(), strict=True))
+        columns: dict[str, Any] = dict(
+            zip(_STORED, table.reshape(-1, len(_STORED)).T.copy(), strict=True)
+        )
         for name in ("term", "index", "mark"):
             if (wrong := np.flatnonzero((columns[name] < -1) | (columns[name] > NUMBER_MAX))).size:
                 found = f"{columns[name][wrong[0]]} is not a term or an index (0 to 2^53)"

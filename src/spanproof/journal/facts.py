@@ -63,7 +63,8 @@ def _of_paxos(journal: Journal) -> dict[str, Any]:
 
 
 class Acceptors:
-    """Who decides each slot: by the recorded configurations, else all that answered as acceptors."""
+    """Who decides each slot: by the recorded configurations, else all that answered as
+    acceptors."""
 
     def __init__(self, journal: Journal) -> None:
         changes = journal.rows(Kind.CONFIGURATION_CHANGED)

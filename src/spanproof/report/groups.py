@@ -91,7 +91,10 @@ def headline(report: Report) -> str:
     ):
         return f"{printable(first.message, _HEADLINE_MAX)}; {told}"
     if len(unanswered) > _NAMED_MAX and all("." in name for name in unanswered):
-        told += f"; {len(report.checks) - len(unanswered)} of {len(report.checks)} properties hold, the others are undecided"
+        told += (
+            f"; {len(report.checks) - len(unanswered)} of {len(report.checks)} properties hold, "
+            "the others are undecided"
+        )
     elif unanswered:
         told += "; no answer from " + ", ".join(unanswered)
     return told

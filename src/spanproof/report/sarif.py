@@ -38,7 +38,9 @@ def content(report: Report) -> dict[str, Any]:
     results = report.findings[:RESULTS_MAX]
     found = groups(report)
     n_left_out = sum(group.n for group in found) - len(results)
-    asked = {each.check.partition(".")[0] for each in (*report.checks, *results)}
+    asked = {row.check.partition(".")[0] for row in report.checks} | {
+        told.check for told in results
+    }
     codes = [code for code in CODES if code.partition(".")[0] in asked]
     codes += [group.code for group in found if group.code not in CODES]
     run = {

@@ -1,4 +1,4 @@
-"""`Conditions`: the timing model, the rates of faults, and faults at given times; and their text."""
+"""`Conditions`: the timing model, rates of faults and planned faults; and how they are written."""
 
 from __future__ import annotations
 
@@ -133,7 +133,8 @@ class Weather:
 
 
 def weather(text: str) -> Weather:
-    """Of "random", "none", "loss=0.1,crash=2", "random,drift=0" or a TOML file. Raises UsageError."""
+    """Of "random", "none", "loss=0.1,crash=2", "random,drift=0" or a TOML file. Raises
+    UsageError."""
     if text.endswith(".toml") or Path(text).is_file():
         return _of_file(text)
     words = [word.strip() for word in text.split(",") if word.strip()]

@@ -235,7 +235,7 @@ def _path(tree: Tree, to: int) -> list[int]:
 def _tour(edges: Edges, component: list[int], owed: Tree) -> list[int]:
     """A cycle from the first state through all others, with each of these moves: (from, to)."""
     inside, at, moves = set(component), component[0], list[int]()
-    visits = [(state, [], state) for state in component]
+    visits = [(state, list[int](), state) for state in component]
     for state, move, after in [*visits, *((a, [m], b) for m, (a, b) in owed.items()), visits[0]]:
         moves += _path(_paths(edges, at, inside.__contains__), state) + move
         at = after

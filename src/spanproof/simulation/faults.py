@@ -1,4 +1,4 @@
-"""What can go wrong, as values: Cachin, Guerraoui & Rodrigues 2011, 2.2; Huang et al. 2017 (gray)."""
+"""What can go wrong, as values: Cachin et al. 2011, 2.2; gray failures: Huang et al. 2017."""
 
 from __future__ import annotations
 

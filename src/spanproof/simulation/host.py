@@ -1,4 +1,4 @@
-"""`Host`: the machine that one node runs on, with its clock, timers and disk. It is its `Effects`."""
+"""`Host`: the machine that a node runs on, with clock, timers and disk; the node's `Effects`."""
 
 from __future__ import annotations
 
@@ -25,10 +25,30 @@ _ORIGIN_MAX: Final = 10**9  # of a clock, at time 0
 
 class Host:
     __slots__ = (
-        "_heap", "_steps", "_tie", "byzantine", "deferred", "direct", "disk", "drift", "held",
-        "id", "loss", "node", "omits", "origin", "paused", "sent", "since", "slow", "slow_disk", "stream", "sync",
-        "timers", "world",
-    )  # fmt: skip
+        "_heap",
+        "_steps",
+        "_tie",
+        "byzantine",
+        "deferred",
+        "direct",
+        "disk",
+        "drift",
+        "held",
+        "id",
+        "loss",
+        "node",
+        "omits",
+        "origin",
+        "paused",
+        "sent",
+        "since",
+        "slow",
+        "slow_disk",
+        "stream",
+        "sync",
+        "timers",
+        "world",
+    )
 
     def __init__(self, world: World, id: int) -> None:  # noqa: A002
         self.world, self.id = world, id

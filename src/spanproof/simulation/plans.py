@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from heapq import heapify
 from typing import Final
 
@@ -18,7 +18,18 @@ CALM_MAX_NS: Final = 100 * TIMEOUT_NS
 _POLL_NS: Final = TIMEOUT_NS // 2
 _N_QUIET: Final = 3  # polls that must see the same
 _LASTS_MAX: Final = 5 * TIMEOUT_NS
-_RATES: Final = ("crash", "partition", "omission", "pause", "slow", "slow_disk", "lossy", "jump", "lying_fsync", "byzantine")  # fmt: skip
+_RATES: Final = (
+    "crash",
+    "partition",
+    "omission",
+    "pause",
+    "slow",
+    "slow_disk",
+    "lossy",
+    "jump",
+    "lying_fsync",
+    "byzantine",
+)
 
 
 def plan(world: World) -> None:
@@ -128,7 +139,8 @@ def calm(world: World, deaf: int = -1) -> None:
     if protocol.settled is None:
         world.run(world.now + 2 * TIMEOUT_NS)
         return
-    seen, n_quiet, probed, deadline = None, 0, False, world.now + CALM_MAX_NS
+    seen: Hashable = None
+    n_quiet, probed, deadline = 0, False, world.now + CALM_MAX_NS
     while n_quiet < _N_QUIET and world.now < deadline:
         if seen is None or not probed:  # once more when all looks done: the cluster must still work
             probed = seen is not None

@@ -57,7 +57,8 @@ def setup_of(
     pinned: Mapping[str, Any],
     mutant: str = "",
 ) -> Setup:
-    """Under random faults, the settings that are not pinned are drawn too; else they are defaults."""
+    """Under random faults, the settings that are not pinned are drawn too; else they are
+    defaults."""
     stream = Stream(seed, "settings")
     for attempt in range(_N_TRIES):
         choices = protocol.settings.items()

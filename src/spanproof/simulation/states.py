@@ -142,7 +142,7 @@ class System:
         self._room = room
         self._setup, self._space, self._duplicating = setup, setup.protocol.space, duplicating
         self.ids = tuple(map(Id, setup.ids))
-        self._place = {node: place for place, node in enumerate(self.ids)}
+        self._place: dict[int, int] = {node: place for place, node in enumerate(self.ids)}
         self._with_disk = crashes > 0
         self.locals = [Local(None, (), ())]
         self.snapshots: list[Hashable] = [None]

@@ -37,8 +37,8 @@ Adversary = Callable[[View, Sequence[Choice]], Choice | Fault]
 
 
 def pct(world: World, depth: int) -> Adversary:
-    """Random priorities, and d − 1 random steps at which the running node drops to the bottom: a bug
-    of depth d is found with probability ≥ 1/(n·k^(d−1)) (Burckhardt et al. 2010)."""
+    """Random priorities, and d − 1 random steps at which the running node drops to the bottom: a
+    bug of depth d is found with probability ≥ 1/(n·k^(d−1)) (Burckhardt et al. 2010)."""
     stream = Stream(world.setup.seed, "pct")
     priority = {node: depth + rank for rank, node in enumerate(stream.shuffled(world.ids))}
     changes = {stream.below(_length(world)): low for low in range(1, depth)}

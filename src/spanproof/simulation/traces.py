@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from importlib.metadata import version
 from typing import Any, Final
 
 import numpy as np
 
-from spanproof import __version__
 from spanproof.history import Operation
 from spanproof.journal import Journal, Writer
 from spanproof.journal.spans import Call, spans_of
@@ -122,7 +122,7 @@ def table_of(world: World, config_hash: str) -> Table:
     """The run as one trace."""
     setup = world.setup
     about = {
-        "service.version": __version__,
+        "service.version": version("spanproof"),
         consensus.SEED: setup.seed,
         consensus.CONFIG_HASH: config_hash,
     }

@@ -70,7 +70,8 @@ class World:
     # -- timing
 
     def _latencies(self, *, timely: bool) -> Callable[[], int]:
-        """From Δ/10 to Δ. Some are late; without synchrony, half of those twice as late, and so on."""
+        """From Δ/10 to Δ. Some are late; without synchrony, half of those twice as late, and so
+        on."""
         conditions = self.setup.conditions
         unbounded = conditions.timing in ("asynchronous", "partial") and not timely
         late = 0 if timely else int(2**16 * max(conditions.reorder, 0.05 * unbounded))

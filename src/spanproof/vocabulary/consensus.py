@@ -125,53 +125,108 @@ def _event(fields: str, meaning: str) -> Event:
 
 EVENTS: Final = {
     Kind.LOGGED: _event("| value", "anything else that the node logged"),
-    Kind.MESSAGE_RECEIVED: _event("| from message", "a message arrived; its span links to the sender's"),
+    Kind.MESSAGE_RECEIVED: _event(
+        "| from message", "a message arrived; its span links to the sender's"
+    ),
     Kind.MESSAGE_LOST: _event("| from fault", "a message did not arrive, and why"),
     Kind.TIMER_FIRED: _event("| timer", "a timer fired"),
     Kind.REQUEST_RECEIVED: _event("| value", "a client asked for something"),
     Kind.DISK_SYNCED: _event("", "an fsync returned"),
     Kind.FAULT_INJECTED: _event("| fault", "a fault began or ended"),
     Kind.EVENTS_MISSING: _event("", "events of this node were lost here"),
-    Kind.RESTARTED: _event("| term last_index vote", "the node started again, with this state from its disk; with `term` and no `vote`, it has no vote"),
+    Kind.RESTARTED: _event(
+        "| term last_index vote",
+        "the node started again, with this state from its disk; with `term` and no `vote`, it "
+        "has no vote",
+    ),
     Kind.PANICKED: _event("| error", "an assertion of the implementation failed"),
-    Kind.CONFIGURATION_CHANGED: _event("voters | slot", "the node counts by these voters from now on: `1,2,3`, joint `1,2,4&1,2,3`; in Paxos from this slot on"),
+    Kind.CONFIGURATION_CHANGED: _event(
+        "voters | slot",
+        "the node counts by these voters from now on: `1,2,3`, joint `1,2,4&1,2,3`; in Paxos "
+        "from this slot on",
+    ),
     Kind.NETWORK_CALMED: _event("", "from here on, messages between correct nodes arrive in time"),
-    Kind.SETTLED: _event("| window_ns", "the node is correct, and has had time for all that was due; the last `window_ns` were quiet"),
+    Kind.SETTLED: _event(
+        "| window_ns",
+        "the node is correct, and has had time for all that was due; the last `window_ns` were "
+        "quiet",
+    ),
     Kind.LEADER_TRUSTED: _event("| leader", "the node takes this one for the leader, or none"),
     Kind.TERM_CHANGED: _event("term", "the node's current term"),
-    Kind.BECAME_LEADER: _event("term | last_index", "it won the election, with a log that ends at `last_index`"),
-    Kind.STEPPED_DOWN: _event("| term", "it stopped leading or campaigning; `term` is its term afterwards"),
-    Kind.APPENDED_LOCALLY: _event("index entry_term | value term", "it put an entry into its log, replacing a different one and all after it"),
+    Kind.BECAME_LEADER: _event(
+        "term | last_index", "it won the election, with a log that ends at `last_index`"
+    ),
+    Kind.STEPPED_DOWN: _event(
+        "| term", "it stopped leading or campaigning; `term` is its term afterwards"
+    ),
+    Kind.APPENDED_LOCALLY: _event(
+        "index entry_term | value term",
+        "it put an entry into its log, replacing a different one and all after it",
+    ),
     Kind.LOG_TRUNCATED: _event("index | term", "it deleted its entries from `index` on"),
-    Kind.SNAPSHOT_INSTALLED: _event("index | entry_term term", "a snapshot replaced its log up to `index`"),
+    Kind.SNAPSHOT_INSTALLED: _event(
+        "index | entry_term term", "a snapshot replaced its log up to `index`"
+    ),
     Kind.ENTRY_COMMITTED: _event("index | term", "its commit index is now `index`"),
-    Kind.ENTRY_APPLIED: _event("index | entry_term value term", "it gave an entry to the state machine"),
-    Kind.STATE_PERSISTED: _event("| term vote last_index", "this much is on its disk; with `term` and no `vote`, no vote is"),
+    Kind.ENTRY_APPLIED: _event(
+        "index | entry_term value term", "it gave an entry to the state machine"
+    ),
+    Kind.STATE_PERSISTED: _event(
+        "| term vote last_index", "this much is on its disk; with `term` and no `vote`, no vote is"
+    ),
     Kind.VOTED_FOR_SELF: _event("term", "it asks for votes, as the requests leave"),
     Kind.VOTE_GRANTED: _event("term candidate", "it grants its vote, as the answer leaves"),
     Kind.VOTE_RECEIVED: _event("term voter", "a granted vote reached the candidate"),
     Kind.ENTRIES_SENT: _event("term follower index", "the leader sent entries up to `index`"),
-    Kind.ENTRIES_ACKNOWLEDGED: _event("term index | leader", "it acknowledges entries up to `index`, as the answer leaves"),
-    Kind.FOLLOWER_ACKNOWLEDGED: _event("term follower index", "an acknowledgement reached the leader"),
+    Kind.ENTRIES_ACKNOWLEDGED: _event(
+        "term index | leader", "it acknowledges entries up to `index`, as the answer leaves"
+    ),
+    Kind.FOLLOWER_ACKNOWLEDGED: _event(
+        "term follower index", "an acknowledgement reached the leader"
+    ),
     Kind.PREVOTE_STARTED: _event("term", "it asks whether it could win `term`"),
     Kind.PREVOTE_RECEIVED: _event("term voter", "a granted pre-vote reached it"),
     Kind.TRANSFER_RECEIVED: _event("term", "it was told to campaign for `term` without a pre-vote"),
-    Kind.VALUE_PROPOSED: _event("value", "a client, or a leader that fills a gap, proposed a value"),
+    Kind.VALUE_PROPOSED: _event(
+        "value", "a client, or a leader that fills a gap, proposed a value"
+    ),
     Kind.PREPARE_SENT: _event("proposal_number | slot", "phase 1a"),
-    Kind.PROMISE_GIVEN: _event("proposal_number | proposer promised slot", "phase 1b, as the answer leaves; `promised`: the highest promise that the answer names; without `slot`, for all slots"),
-    Kind.PROMISE_REJECTED: _event("proposal_number | proposer promised slot", "the acceptor refused phase 1"),
-    Kind.ACCEPTANCE_REPORTED: _event("proposal_number acceptor accepted_proposal value | slot", "the promise that follows names this accepted value"),
-    Kind.PROMISE_RECEIVED: _event("proposal_number acceptor | slot", "a promise reached the proposer"),
+    Kind.PROMISE_GIVEN: _event(
+        "proposal_number | proposer promised slot",
+        "phase 1b, as the answer leaves; `promised`: the highest promise that the answer names; "
+        "without `slot`, for all slots",
+    ),
+    Kind.PROMISE_REJECTED: _event(
+        "proposal_number | proposer promised slot", "the acceptor refused phase 1"
+    ),
+    Kind.ACCEPTANCE_REPORTED: _event(
+        "proposal_number acceptor accepted_proposal value | slot",
+        "the promise that follows names this accepted value",
+    ),
+    Kind.PROMISE_RECEIVED: _event(
+        "proposal_number acceptor | slot", "a promise reached the proposer"
+    ),
     Kind.ACCEPT_SENT: _event("proposal_number value | slot", "phase 2a"),
-    Kind.VALUE_ACCEPTED: _event("proposal_number | value slot proposer promised", "phase 2b, as the answer leaves"),
-    Kind.ACCEPT_REJECTED: _event("proposal_number | slot proposer promised", "the acceptor refused phase 2"),
-    Kind.VALUE_CHOSEN: _event("value | slot proposal_number", "a learner takes this value for chosen"),
-    Kind.MESSAGE_BROADCAST: _event("id | guarantee", "the application broadcast a message; `guarantee`: 0 reliable, 1 causal, 2 total order"),
+    Kind.VALUE_ACCEPTED: _event(
+        "proposal_number | value slot proposer promised", "phase 2b, as the answer leaves"
+    ),
+    Kind.ACCEPT_REJECTED: _event(
+        "proposal_number | slot proposer promised", "the acceptor refused phase 2"
+    ),
+    Kind.VALUE_CHOSEN: _event(
+        "value | slot proposal_number", "a learner takes this value for chosen"
+    ),
+    Kind.MESSAGE_BROADCAST: _event(
+        "id | guarantee",
+        "the application broadcast a message; `guarantee`: 0 reliable, 1 causal, 2 total order",
+    ),
     Kind.MESSAGE_DELIVERED: _event("id", "the application was given a message"),
-    Kind.PARTICIPANT_PREPARED: _event("| id", "it votes to commit transaction `id`, as the vote leaves"),
+    Kind.PARTICIPANT_PREPARED: _event(
+        "| id", "it votes to commit transaction `id`, as the vote leaves"
+    ),
     Kind.TRANSACTION_COMMITTED: _event("| id", "the node committed"),
     Kind.TRANSACTION_ABORTED: _event("| id", "the node aborted"),
-}  # fmt: skip
+}
 NAMED: Final = {kind.name.lower(): kind for kind in Kind}
 
 SPANS: Final = {  # span: (what it is, attribute: its level)
@@ -225,11 +280,23 @@ MEANINGS: Final = {  # attribute: (type, what it says, example)
     ORDER: ("int", "of an event: a logical clock; without it, events go by their times", "41"),
     SEQUENCE: ("int", "of an event: its number at its node, so that a lost one shows", "12"),
     CAUSE: ("int", f"of a received message: the sender's `{ORDER}` as it sent", "37"),
-    RECORDED: ("string", "of a resource: events that are recorded even if none occurs", "vote_granted"),
-    ANSWERS: ("string", "of a resource: logged `as they leave`, `when queued`, `in transit`", "when queued"),
+    RECORDED: (
+        "string",
+        "of a resource: events that are recorded even if none occurs",
+        "vote_granted",
+    ),
+    ANSWERS: (
+        "string",
+        "of a resource: logged `as they leave`, `when queued`, `in transit`",
+        "when queued",
+    ),
     SEED: ("int", "of a resource: the seed of a simulated run", "7"),
-    CONFIG_HASH: ("string", "of a resource: a digest of everything else that made it", "9f2c41d07be3a655"),
-}  # fmt: skip
+    CONFIG_HASH: (
+        "string",
+        "of a resource: a digest of everything else that made it",
+        "9f2c41d07be3a655",
+    ),
+}
 
 
 def voters_text(voters: tuple[object, ...], outgoing: tuple[object, ...] = ()) -> str:

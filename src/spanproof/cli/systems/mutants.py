@@ -85,7 +85,7 @@ def run(args: argparse.Namespace) -> int:
         with owned(name):
             hunt = hunted(known[name], mutant, args.seed, args.runs, doing)
         path = str(Path(args.save, protocols.file_name(mutant)))
-        rows.append(_row(hunt, hunt.shrunk and protocols.saved(hunt.shrunk, name, path)))
+        rows.append(_row(hunt, protocols.saved(hunt.shrunk, name, path) if hunt.shrunk else None))
     sys.stdout.write(
         json.dumps({"schema": SCHEMA, "mutants": rows}, indent=2) + "\n"
         if args.format == "json"

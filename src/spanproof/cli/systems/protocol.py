@@ -69,8 +69,9 @@ def parser(name: str) -> argparse.ArgumentParser:
     parser.add_argument(
         "--strategy",
         metavar="NAME",
-        help="who goes next. random: by time (default); pct:D: random priorities, for bugs of depth "
-        "D; delay:D: in order, but for D delays; guided: many short runs towards rare states; "
+        help="who goes next. random: by time (default); pct:D: random priorities, for bugs of "
+        "depth D; delay:D: in order, but for D delays; guided: many short runs towards rare "
+        "states; "
         "FILE.py:NAME: your adversary",
     )
     parser.add_argument(
@@ -99,7 +100,7 @@ def parser(name: str) -> argparse.ArgumentParser:
         "-o",
         "--output",
         metavar="OUT",
-        help="write the trace: OTLP or Parquet, by the ending; with --seeds, put {seed} in the name",
+        help="write the trace: OTLP or Parquet, by the ending; with --seeds, name it with {seed}",
     )
     return parser
 

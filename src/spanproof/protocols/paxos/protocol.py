@@ -81,21 +81,47 @@ PAXOS: Final = Protocol(
     shapes=_synod_shapes,
     recorded=RECORDED,
     mutants={
-        "promise-forgotten": Mutant(_PromiseForgotten, "a restart forgets the promise", ("paxos.promise_kept",), strategy="guided"),
-        "accept-only-above": Mutant(_AcceptOnlyAbove, "phase 2b wants a ballot above the promise", ("paxos.progress",)),
-        "highest-by-arrival": Mutant(_HighestByArrival, "the value of the last promise wins", ("paxos.value_rule",), strategy="guided"),
-        "ballot-reused": Mutant(_BallotReused, "a restarted proposer begins at its first ballot", ("paxos.one_value_per_proposal",), faults="duplicate=0.7,reorder=0.3,crash=50,requests=200,duration=300ms"),
-        "learner-counts-values": Mutant(_LearnerCountsValues, "a learner counts a value over several ballots", ("paxos.agreement",), faults="loss=0.4,reorder=0.5,requests=100,duration=2s"),
-        "own-value": Mutant(_OwnValue, "a proposer sends its own value despite a promise", ("paxos.agreement",)),
+        "promise-forgotten": Mutant(
+            _PromiseForgotten,
+            "a restart forgets the promise",
+            ("paxos.promise_kept",),
+            strategy="guided",
+        ),
+        "accept-only-above": Mutant(
+            _AcceptOnlyAbove, "phase 2b wants a ballot above the promise", ("paxos.progress",)
+        ),
+        "highest-by-arrival": Mutant(
+            _HighestByArrival,
+            "the value of the last promise wins",
+            ("paxos.value_rule",),
+            strategy="guided",
+        ),
+        "ballot-reused": Mutant(
+            _BallotReused,
+            "a restarted proposer begins at its first ballot",
+            ("paxos.one_value_per_proposal",),
+            faults="duplicate=0.7,reorder=0.3,crash=50,requests=200,duration=300ms",
+        ),
+        "learner-counts-values": Mutant(
+            _LearnerCountsValues,
+            "a learner counts a value over several ballots",
+            ("paxos.agreement",),
+            faults="loss=0.4,reorder=0.5,requests=100,duration=2s",
+        ),
+        "own-value": Mutant(
+            _OwnValue, "a proposer sends its own value despite a promise", ("paxos.agreement",)
+        ),
     },
     space=Space(
-        always={"paxos.agreement": lambda nodes: len({v for node in nodes for v in node.learned}) < 2},
+        always={
+            "paxos.agreement": lambda nodes: len({v for node in nodes for v in node.learned}) < 2
+        },
         sometimes={"a value is learned": lambda nodes: any(node.learned for node in nodes)},
         requests=lambda ids: [(node, ("propose", f"v{node}")) for node in ids[:2]],
         epoch=lambda node: node.ballot // ROUND,
         epochs=1,
     ),
-)  # fmt: skip
+)
 
 
 def _request(view: View) -> tuple[int, Request]:
@@ -124,7 +150,8 @@ def _log_shape(nodes: Nodes) -> Hashable:
     return tuple(
         sorted(
             (order[node.ballot], order[node.promised], leads(node), node.executed < most,
-             min(len(node.open), 2), max(node.accepted, default=0) > most, len(node.acceptors[-1][1]))
+             min(len(node.open), 2), max(node.accepted, default=0) > most,
+             len(node.acceptors[-1][1]))
             for node in nodes
         )
     )  # fmt: skip

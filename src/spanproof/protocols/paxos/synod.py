@@ -71,7 +71,8 @@ class Synod(Node):
         """Everything that was on disk is loaded."""
 
     def _persist(self, io: Effects) -> None:
-        """2.5: an acceptor's answer, and a proposer's highest ballot, are on disk before they leave."""
+        """2.5: an acceptor's answer, and a proposer's highest ballot, are on disk before they
+        leave."""
         io.persist((self.ballot, self.promised, self.accepted, self.value))
 
     def _to_all(self, io: Effects, message: Hashable) -> None:

@@ -20,8 +20,8 @@ from spanproof.protocols.node import (
 from spanproof.protocols.raft.configuration import Configuration
 from spanproof.protocols.raft.log import Log
 from spanproof.protocols.raft.messages import (
-    AppendEntries,
     Appended,
+    AppendEntries,
     Entry,
     InstallSnapshot,
     Rejected,

@@ -18,8 +18,8 @@ from spanproof.protocols.node import (
 from spanproof.protocols.raft.configuration import Configuration, RefusedError
 from spanproof.protocols.raft.follower import ELECTION, LEADER, Follower
 from spanproof.protocols.raft.messages import (
-    AppendEntries,
     Appended,
+    AppendEntries,
     Entry,
     InstallSnapshot,
     Rejected,
@@ -97,7 +97,8 @@ class Leader(Follower):
     # -- replication: 5.3
 
     def append(self, io: Effects, command: Request | Configuration) -> None:
-        """Followers write while the leader does; it counts itself once it has (the thesis, 10.2.1)."""
+        """Followers write while the leader does; it counts itself once it has (the thesis,
+        10.2.1)."""
         index = self.log.last + 1
         self.write(io, index, [Entry(self.term, command)])
         for follower in self._followers(index):

@@ -74,7 +74,8 @@ class Appended(NamedTuple):
 
 
 class Rejected(NamedTuple):
-    """The follower has no such `previous_index`; its entries of `hint_term` begin at `hint_index`."""
+    """The follower has no such `previous_index`; its entries of `hint_term` begin at
+    `hint_index`."""
 
     term: int
     previous_index: int

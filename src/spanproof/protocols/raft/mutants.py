@@ -174,25 +174,94 @@ _PLAIN: Final = {
 _CHANGING: Final = {**_PLAIN, "membership": "simple", "pre_vote": True, "spare": 0}
 _LEASED: Final = {**_PLAIN, "reads": "lease", "check_quorum": True}
 MUTANTS: Final = {
-    "vote-not-persisted": Mutant(_VoteNotPersisted, "a restart forgets the vote", _VOTE, strategy="guided"),
+    "vote-not-persisted": Mutant(
+        _VoteNotPersisted, "a restart forgets the vote", _VOTE, strategy="guided"
+    ),
     "vote-granted-twice": Mutant(_VoteGrantedTwice, "every candidate gets the vote", _VOTE),
-    "no-up-to-date-check": Mutant(_NoUpToDateCheck, "votes ignore the candidate's log", _COMPLETENESS),
-    "index-before-term": Mutant(_IndexBeforeTerm, "the longer log wins over the later one", _COMPLETENESS),
-    "figure-8": Mutant(_Figure8, "entries of earlier terms commit by counting", _COMPLETENESS, strategy="guided"),
+    "no-up-to-date-check": Mutant(
+        _NoUpToDateCheck, "votes ignore the candidate's log", _COMPLETENESS
+    ),
+    "index-before-term": Mutant(
+        _IndexBeforeTerm, "the longer log wins over the later one", _COMPLETENESS
+    ),
+    "figure-8": Mutant(
+        _Figure8, "entries of earlier terms commit by counting", _COMPLETENESS, strategy="guided"
+    ),
     "last-entries-lost": Mutant(_LastEntriesLost, "a restart loses the last entry", _DURABLE),
-    "answer-before-fsync": Mutant(_AnswerBeforeFsync, "entries are acknowledged before they are on disk", _DURABLE),
-    "truncate-always": Mutant(_TruncateAlways, "every AppendEntries truncates the log", _DIVERGENCE, strategy="guided"),
-    "commit-beyond-covered": Mutant(_CommitBeyondCovered, "a follower commits entries that the request did not cover", _DIVERGENCE),
+    "answer-before-fsync": Mutant(
+        _AnswerBeforeFsync, "entries are acknowledged before they are on disk", _DURABLE
+    ),
+    "truncate-always": Mutant(
+        _TruncateAlways, "every AppendEntries truncates the log", _DIVERGENCE, strategy="guided"
+    ),
+    "commit-beyond-covered": Mutant(
+        _CommitBeyondCovered,
+        "a follower commits entries that the request did not cover",
+        _DIVERGENCE,
+    ),
     "half-quorum": Mutant(_HalfQuorum, "⌊n/2⌋ votes win an election", _QUORUMS),
-    "self-counted-after-removal": Mutant(_SelfCountedAfterRemoval, "a removed leader counts itself", _QUORUMS, _CHANGING),
-    "joint-one-majority": Mutant(_JointOneMajority, "a joint configuration needs only the new majority", _QUORUMS, {**_CHANGING, "membership": "joint"}),
-    "configuration-applied-late": Mutant(_ConfigurationAppliedLate, "a configuration counts only once it is committed", _TWO_MAJORITIES, _CHANGING, strategy="guided"),
-    "change-before-own-term-commit": Mutant(_ChangeBeforeOwnTermCommit, "a new leader changes membership at once", _TWO_MAJORITIES, _CHANGING, n_nodes=4, strategy="guided"),
-    "snapshot-keeps-conflict": Mutant(_SnapshotKeepsConflict, "a snapshot keeps a conflicting suffix", _DIVERGENCE, {"snapshot_every": 2}),
-    "sessions-not-in-snapshot": Mutant(_SessionsNotInSnapshot, "a snapshot leaves out the clients' sessions", _READS, {"snapshot_every": 2}),
-    "read-on-old-round": Mutant(_ReadOnOldRound, "a read trusts a heartbeat round from before it", _READS, {"reads": "index"}),
-    "lease-ignores-pause": Mutant(_LeaseIgnoresPause, "a timer ends the lease, not the clock", _READS, _LEASED),
-    "lease-ignores-drift": Mutant(_LeaseIgnoresDrift, "the lease lasts a whole time-out", _READS, {**_LEASED, "drift": 0.5}, "drift=0.5,partition=4,requests=100"),
-    "pre-vote-raises-term": Mutant(_PreVoteRaisesTerm, "asking for pre-votes raises the term", ("raft.leader_undisturbed",), {"pre_vote": True}),
-    "no-check-quorum": Mutant(_NoCheckQuorum, "a leader that hears nobody stays leader", ("raft.progress",), {**_PLAIN, "pre_vote": True, "check_quorum": True}),
-}  # fmt: skip
+    "self-counted-after-removal": Mutant(
+        _SelfCountedAfterRemoval, "a removed leader counts itself", _QUORUMS, _CHANGING
+    ),
+    "joint-one-majority": Mutant(
+        _JointOneMajority,
+        "a joint configuration needs only the new majority",
+        _QUORUMS,
+        {**_CHANGING, "membership": "joint"},
+    ),
+    "configuration-applied-late": Mutant(
+        _ConfigurationAppliedLate,
+        "a configuration counts only once it is committed",
+        _TWO_MAJORITIES,
+        _CHANGING,
+        strategy="guided",
+    ),
+    "change-before-own-term-commit": Mutant(
+        _ChangeBeforeOwnTermCommit,
+        "a new leader changes membership at once",
+        _TWO_MAJORITIES,
+        _CHANGING,
+        n_nodes=4,
+        strategy="guided",
+    ),
+    "snapshot-keeps-conflict": Mutant(
+        _SnapshotKeepsConflict,
+        "a snapshot keeps a conflicting suffix",
+        _DIVERGENCE,
+        {"snapshot_every": 2},
+    ),
+    "sessions-not-in-snapshot": Mutant(
+        _SessionsNotInSnapshot,
+        "a snapshot leaves out the clients' sessions",
+        _READS,
+        {"snapshot_every": 2},
+    ),
+    "read-on-old-round": Mutant(
+        _ReadOnOldRound,
+        "a read trusts a heartbeat round from before it",
+        _READS,
+        {"reads": "index"},
+    ),
+    "lease-ignores-pause": Mutant(
+        _LeaseIgnoresPause, "a timer ends the lease, not the clock", _READS, _LEASED
+    ),
+    "lease-ignores-drift": Mutant(
+        _LeaseIgnoresDrift,
+        "the lease lasts a whole time-out",
+        _READS,
+        {**_LEASED, "drift": 0.5},
+        "drift=0.5,partition=4,requests=100",
+    ),
+    "pre-vote-raises-term": Mutant(
+        _PreVoteRaisesTerm,
+        "asking for pre-votes raises the term",
+        ("raft.leader_undisturbed",),
+        {"pre_vote": True},
+    ),
+    "no-check-quorum": Mutant(
+        _NoCheckQuorum,
+        "a leader that hears nobody stays leader",
+        ("raft.progress",),
+        {**_PLAIN, "pre_vote": True, "check_quorum": True},
+    ),
+}

@@ -103,7 +103,8 @@ class Raft(Leader):
         io.send(source, PreVoteReply(request.term if granted else self.term, granted))
 
     def on_RequestVote(self, io: Effects, source: int, request: RequestVote) -> None:
-        """Only voters are asked. One that takes itself for a learner has been promoted, and answers."""
+        """Only voters are asked. One that takes itself for a learner has been promoted, and
+        answers."""
         granted = self.is_free_for(source) and self.is_up_to_date(
             request.last_term, request.last_index
         )
@@ -117,7 +118,8 @@ class Raft(Leader):
     # -- campaigning
 
     def may_campaign(self) -> bool:
-        """A voter whose removal is not committed may be the only one who can win (the thesis, 4.2.2)."""
+        """A voter whose removal is not committed may be the only one who can win (the thesis,
+        4.2.2)."""
         return (
             self.id
             in self.configuration.electorate | self.log.configuration_at(self.commit).electorate

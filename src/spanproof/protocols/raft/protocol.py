@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 from itertools import combinations, permutations
-from typing import Final
+from typing import Final, NamedTuple
 
 from spanproof.protocols import store
 from spanproof.protocols.node import NOBODY, Request, Settings
@@ -72,30 +72,36 @@ def _settled(nodes: Nodes) -> Hashable:
     return state if agreed else None
 
 
+class _Standing(NamedTuple):
+    leads: bool
+    leased: bool
+    term: int
+    end: tuple[int, int]  # of the log: its last term and index
+    commit: int
+    commit_term: int
+    voters: frozenset[int]
+
+
 def _shapes(nodes: Nodes) -> Iterator[Hashable]:
     """For every two nodes: their roles, which is ahead in term, log, commit and membership, and
     whether the second has a log that could win an election."""
     middle = sorted(node.log.end for node in nodes)[len(nodes) // 2]
-    states = dict.fromkeys(
-        (
-            n.role == LEADER,
-            n.term,
-            *n.log.end,
-            n.commit,
-            n.log.term(n.commit),
-            n.configuration,
-            n.lease_until > 0,
+    standings = dict.fromkeys(
+        _Standing(
+            n.role == LEADER, n.lease_until > 0, n.term, n.log.end, n.commit, n.log.term(n.commit),
+            n.configuration.voters,
         )
         for n in nodes
-    )
-    for a, b in permutations(states, 2):
-        leads, term, last_term, last, commit, commit_term, configuration, leased = a
-        if leads or not b[0]:
+    )  # fmt: skip
+    for a, b in permutations(standings, 2):
+        if a.leads or not b.leads:
             yield (
-                leads, leased, b[0], term > b[1], last_term > b[2], last_term < b[2], last > b[3],
-                commit > b[4], commit_term < b[2], commit < last, commit_term == term, b[2:4] >= middle,
-                len(configuration.voters - b[6].voters), len(b[6].voters - configuration.voters),
-            )  # fmt: skip
+                (a.leads, a.leased, b.leads, a.term > b.term),
+                (a.end[0] > b.end[0], a.end[0] < b.end[0], a.end[1] > b.end[1], b.end >= middle),
+                (a.commit > b.commit, a.commit < a.end[1]),
+                (a.commit_term < b.end[0], a.commit_term == a.term),
+                (len(a.voters - b.voters), len(b.voters - a.voters)),
+            )
 
 
 # -- figure 3, as properties of a state

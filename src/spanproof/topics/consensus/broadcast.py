@@ -8,7 +8,7 @@ sender delivered since its last broadcast).
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Final
+from typing import Any, Final
 
 from spanproof.journal import Journal
 from spanproof.topics.consensus.breaches import Breaches, shown
@@ -41,7 +41,7 @@ def judge(journal: Journal, breaches: Breaches) -> None:
     places: defaultdict[int, int] = defaultdict(int)
     for row, kind, node, *_, message in events:
         name, text = journal.name(node), shown(journal, message)
-        about = {"node": name, "id": journal.text(message)}
+        about: dict[str, Any] = {"node": name, "id": journal.text(message)}
         if kind == Kind.MESSAGE_BROADCAST:
             causes.setdefault(message, since[node])
             since[node] = [message]
@@ -74,7 +74,10 @@ def judge(journal: Journal, breaches: Breaches) -> None:
             first = sequence[places[node]]
             places[node] += 1
             if journal.value[first] != message:
-                other = f"node {journal.name(journal.node[first])} delivered {shown(journal, journal.value[first])}"
+                other = (
+                    f"node {journal.name(journal.node[first])} delivered "
+                    f"{shown(journal, journal.value[first])}"
+                )
                 said = f"node {name} delivered {text} as number {places[node]}, where {other}"
                 breaches.say("broadcast.total_order", row, first, said, certain=False, **about)
                 places[node] = -1  # all that follows is out of place for the same cause
@@ -90,9 +93,12 @@ def _agreement(
     for node in nodes:
         if lacking := [message for message in due if message not in delivered[node]]:
             first, name = due[lacking[0]], journal.name(node)
-            said = f"node {name} never delivered {shown(journal, lacking[0])}, which node {journal.name(journal.node[first])} did"
+            said = (
+                f"node {name} never delivered {shown(journal, lacking[0])}, which node "
+                f"{journal.name(journal.node[first])} did"
+            )
             if settled:
-                about = {"node": name, "id": journal.text(lacking[0]), "undelivered": len(lacking)}
+                about: dict[str, Any] = {"node": name, "id": journal.text(lacking[0])}
                 breaches.say(
                     "broadcast.agreement", settled[node], first, said, certain=False, **about
                 )

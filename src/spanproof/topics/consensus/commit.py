@@ -27,7 +27,10 @@ def judge(journal: Journal, breaches: Breaches) -> None:
             committer, aborter = (
                 journal.name(journal.node[first[transaction][each]]) for each in outcomes
             )
-            said = f"node {committer} committed {_named(journal, transaction)}, and node {aborter} aborted it"
+            said = (
+                f"node {committer} committed {_named(journal, transaction)}, and node {aborter} "
+                "aborted it"
+            )
             earlier = min(first[transaction].values())
             breaches.say("commit.atomicity", row, earlier, said, nodes=[committer, aborter])
     changes = journal.rows(Kind.CONFIGURATION_CHANGED)

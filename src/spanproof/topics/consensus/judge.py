@@ -9,7 +9,7 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import Final
 
-from spanproof.findings import Judgement
+from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
 from spanproof.topics.consensus.properties import judgement, properties
 
@@ -22,7 +22,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     ordered = []
     several = len(recording.inputs) > 1
     for path, journal in recording.journals:
-        found = []
+        found: list[tuple[int, Finding]] = []
         for one in properties(journal, complete=recording.threads.complete, limit=limit):
             by_code[one.code].append(judgement(journal, one, path if several else ""))
             rows = (breach.row for breach in one.breaches)

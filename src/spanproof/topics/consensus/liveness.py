@@ -17,8 +17,13 @@ from spanproof.vocabulary.consensus import Kind
 _DECISIONS: Final = {  # family: its code, the events of progress, whether old ones count, its lack
     "raft": ("raft.progress", (Kind.ENTRY_COMMITTED,), False, "committed nothing"),
     "paxos": ("paxos.progress", (Kind.VALUE_CHOSEN,), True, "learned no value"),
-    "commit": ("commit.termination", (Kind.TRANSACTION_COMMITTED, Kind.TRANSACTION_ABORTED), True, "did not decide"),
-}  # fmt: skip
+    "commit": (
+        "commit.termination",
+        (Kind.TRANSACTION_COMMITTED, Kind.TRANSACTION_ABORTED),
+        True,
+        "did not decide",
+    ),
+}
 
 
 def judge(journal: Journal, breaches: Breaches) -> None:
@@ -72,7 +77,10 @@ def _detector(journal: Journal, breaches: Breaches, settled: dict[int, int]) -> 
                 trust,
             )
         elif leader != journal.peer[first]:
-            other = f"node {journal.name(journal.node[first])} trusts {journal.name(journal.peer[first])}"
+            other = (
+                f"node {journal.name(journal.node[first])} trusts "
+                f"{journal.name(journal.peer[first])}"
+            )
             said, earlier = (
                 f"in the end node {name} trusts {journal.name(leader)}, and {other}",
                 first,
@@ -120,5 +128,8 @@ def _undisturbed(journal: Journal, breaches: Breaches) -> None:
             and term not in earned
         ):
             name, rival = journal.name(node), journal.name(journal.node[asked[term]])
-            said = f"leader {name} of term {led} was deposed by term {term}, for which node {rival} won no pre-vote"
+            said = (
+                f"leader {name} of term {led} was deposed by term {term}, for which node {rival} "
+                "won no pre-vote"
+            )
             breaches.say(code, row, asked[term], said, certain=False, node=name, term=term)

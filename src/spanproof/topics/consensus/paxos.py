@@ -74,7 +74,7 @@ class _Paxos:
     ) -> None:
         journal = self._journal
         number, slot = int(journal.term[row]), int(journal.index[row])
-        about = {"node": journal.name(journal.node[row])}
+        about: dict[str, Any] = {"node": journal.name(journal.node[row])}
         about |= {"proposal": journal.proposal(number)} if number >= 0 else {}
         said += f" (slot {slot})" if slot >= 0 else ""
         evidence = {**about, **({"index": slot} if slot >= 0 else {}), **more}
@@ -120,7 +120,10 @@ class _Paxos:
         promises = self.promises[number, _ALL_SLOTS] | self.promises[number, slot]
         promised = [acceptor for acceptor in promises if acceptor in acceptors]
         if 2 * len(promised) <= len(acceptors):
-            said = f"{proposal} went to phase 2 with promises from {len(promised)} of {len(acceptors)} acceptors"
+            said = (
+                f"{proposal} went to phase 2 with promises from {len(promised)} of "
+                f"{len(acceptors)} acceptors"
+            )
             self._say("majority_before_decide", row, -1, said, certain=False)
         else:
             self._value_rule(row, number, slot, value, promised, len(acceptors))
@@ -142,7 +145,8 @@ class _Paxos:
             return
         highest = max(named, key=lambda at: journal.mark[at])
         said = (
-            f"proposal {journal.proposal(number)} carries {shown(journal, value)}, but its promises "
+            f"proposal {journal.proposal(number)} carries {shown(journal, value)}, but its "
+            "promises "
             f"require {shown(journal, journal.value[highest])}, accepted in "
             f"{journal.proposal(int(journal.mark[highest]))}"
         )
@@ -180,7 +184,8 @@ class _Paxos:
             self._changed.add(row)
             journal = self._journal
             said = (
-                f"{shown(journal, chosen)} was chosen in proposal {journal.proposal(lowest)}, yet the "
+                f"{shown(journal, chosen)} was chosen in proposal {journal.proposal(lowest)}, "
+                "yet the "
                 f"higher {journal.proposal(number)} carries {shown(journal, value)}"
             )
             self._say("chosen_value_stays", max(row, since), min(row, since), said)
@@ -199,7 +204,7 @@ class _Paxos:
         """In the order of their numbers, an acceptor's answers keep its promises, unless a promise
         leaves out what it accepted below. Then which came first cannot be told."""
         journal = self._journal
-        taken = defaultdict(list)
+        taken: defaultdict[tuple[int, int], list[int]] = defaultdict(list)
         for (slot, number, _value), acceptors in self._accepted.items():
             for acceptor in acceptors:
                 insort(taken[acceptor, slot], number)
@@ -209,5 +214,8 @@ class _Paxos:
                 rows = self._reports[number, slot].get(acceptor, ())
                 named = max((int(journal.mark[at]) for at in rows if at >= 0), default=-1)
                 if below and taken[acceptor, slot][below - 1] > named:
-                    said = f"a promise of acceptor {journal.name(acceptor)} leaves out a lower proposal that it accepted"
+                    said = (
+                        f"a promise of acceptor {journal.name(acceptor)} leaves out a lower "
+                        "proposal that it accepted"
+                    )
                     self._breaches.unseen("paxos.promise_kept", row, said, "acceptor's order")

@@ -61,6 +61,7 @@ def searched(journal: Journal, limit: int | None) -> tuple[Int64, Int64]:
     voters_of[distinct] = np.arange(len(distinct))
     halves = [half for value in distinct for half in [*journal.halves(value), [], []][:2]]
     offsets = np.array([0, *accumulate(map(len, halves))], np.int64)
+    members = np.fromiter(chain(*halves), np.int64)
     most = max(limit or 100, 1)
     while True:
         shape = (kernel.N_PROPERTIES, kernel.N_GRADES)
@@ -68,7 +69,7 @@ def searched(journal: Journal, limit: int | None) -> tuple[Int64, Int64]:
         counts = np.zeros(kernel.N_COUNTS + shape[0] * shape[1], np.int64)
         kernel.judge(
             journal.kind, journal.node, journal.term, journal.index, journal.peer, journal.mark,
-            journal.value, voters_of, offsets, np.fromiter(chain(*halves), np.int64), _options(journal),
+            journal.value, voters_of, offsets, members, _options(journal),
             np.empty(k * kernel.N_FIELDS, np.int64), np.full(2 * k * k, -1, np.int64),
             np.full(2 * k * k, -1, np.int64), np.full(64 << (n // 64).bit_length(), -1, np.int32),
             np.empty(16 * n + 4, np.int64), np.empty(n, np.int64), np.empty(4 * n, np.int64),
@@ -137,13 +138,19 @@ def _breach(journal: Journal, code: str, row: int, earlier: int, detail: int) ->
             said = f"nodes {other} and {node} both became leader of term {term}"
         case "votes_suffice":
             index = -1
-            said = f"node {node} became leader of term {term} without votes from a majority of {_voters(journal, row)}"
+            said = (
+                f"node {node} became leader of term {term} without votes from a majority of "
+                f"{_voters(journal, row)}"
+            )
         case "leader_append_only":
             term = at("term", earlier)
             said = f"leader {node} of term {term} removed its own entry {index}"
         case "log_matching":
             term = at("mark")
-            said = f"nodes {other} and {node} hold entry {index} of term {term} after different entries"
+            said = (
+                f"nodes {other} and {node} hold entry {index} of term {term} after different "
+                "entries"
+            )
             if not detail:
                 values = (shown(journal, at("value", event)) for event in (earlier, row))
                 said = "entry {} of term {} is {} on node {} and {} on node {}".format(  # noqa: UP032
@@ -156,7 +163,10 @@ def _breach(journal: Journal, code: str, row: int, earlier: int, detail: int) ->
         case "state_machine_safety":
             index = detail or index
             own = "another entry" if detail else _entry(journal, row)
-            said = f"at index {index} node {other} applied {_entry(journal, earlier)}, and node {node} {own}"
+            said = (
+                f"at index {index} node {other} applied {_entry(journal, earlier)}, and node "
+                f"{node} {own}"
+            )
         case "commit_rule":
             term = at("term", earlier)
             why = (
@@ -175,7 +185,10 @@ def _breach(journal: Journal, code: str, row: int, earlier: int, detail: int) ->
         case "durable_before_answer" if detail == 1:
             said, index = f"node {node} restarted without the vote that it gave in term {term}", -1
         case "durable_before_answer" if detail == 2:
-            said = f"node {node} acknowledged entry {at('index', earlier)} and restarted with entries up to {index} only"
+            said = (
+                f"node {node} acknowledged entry {at('index', earlier)} and restarted with "
+                f"entries up to {index} only"
+            )
             index += 1
         case "durable_before_answer":
             if at("kind") in (Kind.VOTE_RECEIVED, Kind.FOLLOWER_ACKNOWLEDGED):
