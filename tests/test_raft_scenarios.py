@@ -88,27 +88,11 @@ LEFT_OUT = [
     ("slow_follower_after_compaction", (19,), ("log",), COMPACT),
     ("snapshot_succeed_via_app_resp", (11,), ("commit",), SNAPSHOT),
     ("snapshot_succeed_via_app_resp", (13,), ("match", "probing"), SNAPSHOT),
+    ("probe_and_replicate", (73,), ("rejections",), "the paper's hint skips one term at a time"),
     ("candidate_viability", (81,), ("commit_idx",), REPAIR),
     ("pre_vote_split", (17, 20), ("commit_idx",), ONE_CHANGE),
     ("retire_backup", (15, 16), ("commit_idx",), ONE_CHANGE),
 ]
-
-LATE_COMMIT = "a follower that answers its probe after the commit hears of it only by a heartbeat"
-FULL_WINDOW = "each commit is sent even to a follower whose window is full"
-SHORT_HINT = "the hint of a log that is too short names no term, which costs a second rejection"
-# (scenario, steps, aspects, what is wrong): comparisons that should agree, and do not yet.
-DEFECTS = [
-    ("async_storage_writes", (2,), ("commit",), LATE_COMMIT),
-    ("campaign", (3,), ("commit",), LATE_COMMIT),
-    ("checkquorum", (14,), ("commit",), LATE_COMMIT),
-    ("confchange_v2_replace_leader", (11,), ("commit",), LATE_COMMIT),
-    ("prevote", (15,), ("commit",), LATE_COMMIT),
-    ("soft_rollback", (54,), ("state_sync",), LATE_COMMIT),
-    ("replicate_pause", (14,), ("lost",), FULL_WINDOW),
-    ("slow_follower_after_compaction", (18,), ("lost",), FULL_WINDOW),
-    ("probe_and_replicate", (72, 73), ("rejections",), SHORT_HINT),
-]
-PANICS = {"forget_leader": "a leader that is asked to forget its leader raises ValueError"}
 
 
 def run(name, **changes):
@@ -133,16 +117,11 @@ def differences(cluster):
 
 
 def unexplained(name, cluster):
-    known = listed(name, LEFT_OUT + DEFECTS)
+    known = listed(name, LEFT_OUT)
     return [each for each in differences(cluster) if (each.step, each.aspect) not in known]
 
 
-def failing(*arguments, why):
-    marks = [pytest.mark.xfail(reason=why, raises=AssertionError, strict=True)] if why else []
-    return pytest.param(*arguments, marks=marks, id=arguments[0])
-
-
-@pytest.mark.parametrize("name", [failing(name, why=PANICS.get(name)) for name in ETCD | CCF])
+@pytest.mark.parametrize("name", ETCD | CCF)
 def test_our_raft_does_what_the_scenario_asserts(name):
     cluster = run(name)
     assert unexplained(name, cluster) == []
@@ -154,19 +133,11 @@ def test_our_raft_does_what_the_scenario_asserts(name):
     assert "raft.election_safety" in outcome.passed
 
 
-@pytest.mark.parametrize(
-    ("name", "steps", "aspects"), [failing(*row[:3], why=row[3]) for row in DEFECTS]
-)
-def test_what_should_agree_too(name, steps, aspects):
-    different = differences(run(name))
-    assert [each for each in different if each.step in steps and each.aspect in aspects] == []
-
-
 def test_the_tables_name_every_scenario_once():
     assert sorted(ETCD) == sorted(etcd_scenarios.scenarios())
     assert sorted([*CCF, *NOT_RUN]) == sorted(ccf_scenarios.scenarios())
     assert not ETCD.keys() & CCF.keys()
-    assert {row[0] for row in LEFT_OUT + DEFECTS} <= {*ETCD, *CCF}
+    assert {row[0] for row in LEFT_OUT} <= {*ETCD, *CCF}
 
 
 def test_only_scenarios_of_retirement_are_not_run():

@@ -28,8 +28,8 @@ formats, recognised by content: OTLP protobuf (one message, or delimited by vari
 four big-endian bytes), OTLP/JSON (a document or lines, as the Collector, Tempo and others
 write it), Jaeger JSON (UI, API, domain), Zipkin v2 JSON, Parquet that spanproof wrote,
 events of threads as RAPID has them (STD), logs with vector clocks as ShiViz has them (others:
---log-regex), Raft traces of etcd and CCF, Paxos messages, consensus events as JSON lines
-(others: --log-map); each plain, gzip or zstd.
+--log-regex), Raft logs of etcd, CCF and hashicorp/raft, Paxos messages, consensus events as JSON
+lines (others: --log-map); each plain, gzip or zstd.
 "-" is standard input; directories and globs are read in parallel.
 """
 

@@ -37,6 +37,7 @@ _DID: Final = {
     Kind.TRANSACTION_COMMITTED: "commits",
     Kind.TRANSACTION_ABORTED: "aborts",
 }
+_LOADED: Final = ("appends", "installs", "voters")
 _LINE_MAX: Final = 160
 
 
@@ -58,8 +59,8 @@ def story(world: World) -> list[str]:
                 ("all", "a calm network" + (f", but node {what} is deaf" if what >= 0 else ""), [])
             )
             break
-        if source == START and rows:  # the restart before it
-            rows[-1][2].extend(did[number])
+        if source == START and rows:  # the restart before it: what it loads is nothing new
+            rows[-1][2].extend(said for said in did[number] if not said.startswith(_LOADED))
         elif source != START:
             rows.append(
                 (

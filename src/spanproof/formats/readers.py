@@ -172,8 +172,8 @@ def _journal(source: Source, name: str, how: How) -> Reading:
     from spanproof.formats.journals.lines import Lines
 
     lines = Lines(source, keep_going=how.keep_going)
-    if how.log_map is not None:
-        journal = mapped.of_text(lines, source.path, how.log_map)
+    if mapping := how.log_map or mapped.shipped(name):
+        journal = mapped.of_text(lines, source.path, mapping)
     else:
         reader = {"raft-etcd": etcd, "raft-ccf": ccf, "paxos-messages": paxos}.get(name)
         journal = reader.journal_of(lines) if reader else mapped.of_events(lines)

@@ -42,6 +42,8 @@ _EVENT: Final = re.compile(
 _OF_SPANS: Final = (b'"traceId"', b'"traceID"', b'"trace_id"', b'"resource', b'"processes"')
 _JOURNALS: Final = {
     "raft-etcd": (rb'"role"\s*:\s*"State[FCLP]|"tag"\s*:\s*"meta"',),
+    "raft-etcd-server": (rb"\b[0-9a-f]{1,16} became (?:follower|candidate|leader) at term \d",),
+    "raft-hashicorp": (rb"raft: entering (?:follower|candidate|leader) state:",),
     "raft-ccf": (rb'"current_view"\s*:', rb'"my_node_id"\s*:'),
     "consensus-events": (rb'"event"\s*:\s*"(?:%s)"' % "|".join(NAMED).encode(), rb'"node"\s*:'),
     "paxos-messages": (

@@ -2,7 +2,7 @@
 
 Ongaro & Ousterhout 2014, figures 2 and 3. Only each node's own order of events is relied on.
 Log matching is checked by induction: an (index, term) has one value and one predecessor's term.
-Oracle: tests/oracles/raft.py (whole logs, compared as lists).
+Oracle: tests/oracles/consensus.py (whole logs, compared as lists).
 """
 
 from spanproof.kernels._jit import i4, i8, inline, kernel, out, ro

@@ -155,8 +155,9 @@ def calm(world: World, deaf: int = -1) -> None:
         nodes = _hearing(world, deaf)
         before, seen = seen, protocol.settled(nodes) if nodes else None
         n_quiet = n_quiet + 1 if seen is not None and seen == before else 0
-    for node in protocol.correct(_hearing(world, deaf)):
-        world.steps.append((world.now, 0, node.id, SETTLE, _N_QUIET * _POLL_NS, 0))
+    correct = protocol.correct(_hearing(world, deaf))
+    for node in correct:
+        world.steps.append((world.now, 0, node.id, SETTLE, (_N_QUIET * _POLL_NS, len(correct)), 0))
 
 
 def _restarts(world: World) -> bool:

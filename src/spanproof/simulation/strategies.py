@@ -59,13 +59,14 @@ def delay_bounded(world: World, n_delays: int) -> Adversary:
     stream = Stream(world.setup.seed, "delays")
     points = {stream.below(_length(world)) for _ in range(n_delays)}
     steps = iter(range(2**62))
-    delayed: list[Choice] = []
+    delayed: list[tuple[type, Choice]] = []  # with the type: tuples of two types can be equal
 
     def choose(_view: View, choices: Sequence[Choice]) -> Choice:
-        delayed[:] = [choice for choice in choices if choice in delayed]
+        typed = [(type(choice.what), choice) for choice in choices]
+        delayed[:] = [each for each in typed if each in delayed]
         if next(steps) in points:
-            delayed.append(choices[0])
-        return next((choice for choice in choices if choice not in delayed), choices[0])
+            delayed.append(typed[0])
+        return next((each for each in typed if each not in delayed), typed[0])[1]
 
     return choose
 
@@ -89,8 +90,10 @@ def run_by(world: World, adversary: Adversary, until: int) -> None:
         n_faults = n_faults + 1 if isinstance(chosen, Fault) else 0
         if isinstance(chosen, Fault) and n_faults < _IDLE_MAX:
             world.perform((world.now, 0, -1, FAULT, chosen, 0))
-        elif chosen in choices:
-            event = due[choices.index(chosen)]
+        elif taken := [
+            event for event, choice in zip(due, choices, strict=True) if choice is chosen
+        ]:
+            event = taken[0]
             heap.remove(event)
             heapify(heap)
             world.perform(event)

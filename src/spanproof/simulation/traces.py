@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from importlib.metadata import version
 from typing import Any, Final
@@ -52,27 +52,9 @@ def journal_of(world: World, *, with_steps: bool = True) -> Journal:
     ]
     for number, (at, _tie, node, source, what, cause) in enumerate(steps, 1):
         if with_steps or source in (CALM, SETTLE):
-            peer, index, value = max(source, -1), -1, what
-            if source >= 0:
-                value = type(what).__name__
-            elif source == LOST:
-                peer, value = what
-            elif source in (START, CALM, SETTLE):
-                index, value = (
-                    what if source == SETTLE else -1,
-                    "start" if source == START else None,
-                )
-            kind = _KINDS.get(source, Kind.MESSAGE_RECEIVED)
-            head = (
-                kind,
-                nodes[node],
-                -1,
-                index,
-                nodes[peer],
-                -1,
-                values[str(value) if source == FAULT else value],
-            )
-            writer.rows.append((*head, cause or -1, number, at))
+            index, peer, mark, value = _columns(source, what)
+            head = (_KINDS.get(source, Kind.MESSAGE_RECEIVED), nodes[node], -1, index, nodes[peer])
+            writer.rows.append((*head, mark, values[value], cause or -1, number, at))
     writer.rows = sorted(
         writer.rows + rows, key=lambda row: row[8]
     )  # stable: a step, then its notes
@@ -80,6 +62,22 @@ def journal_of(world: World, *, with_steps: bool = True) -> Journal:
     caused = journal.cause > 0
     journal.cause[caused] = np.searchsorted(journal.place, journal.cause[caused], side="right") - 1
     return replace(journal, values=list(map(spoken, journal.values)))
+
+
+def _columns(source: int, what: Any) -> tuple[int, int, int, Hashable]:
+    """Index, peer, mark and value of a step's own event."""
+    if source >= 0:
+        return -1, source, -1, type(what).__name__
+    if source == LOST:
+        return -1, what[0], -1, what[1]
+    if source == SETTLE:
+        return what[0], -1, what[1], None
+    return (
+        -1,
+        -1,
+        -1,
+        {START: "start", CALM: None}.get(source, str(what) if source == FAULT else what),
+    )
 
 
 def spoken(value: Any) -> str:

@@ -112,7 +112,9 @@ _COLUMN_OF: Final = {
     **dict.fromkeys(
         ("from", "candidate", "voter", "follower", "leader", "vote", "proposer", "acceptor"), "peer"
     ),
-    **dict.fromkeys(("entry_term", "accepted_proposal", "promised", "guarantee"), "mark"),
+    **dict.fromkeys(
+        ("entry_term", "accepted_proposal", "promised", "guarantee", "correct"), "mark"
+    ),
     **dict.fromkeys(("value", "message", "timer", "fault", "error", "voters", "id"), "value"),
 }
 
@@ -147,8 +149,8 @@ EVENTS: Final = {
     ),
     Kind.NETWORK_CALMED: _event("", "from here on, messages between correct nodes arrive in time"),
     Kind.SETTLED: _event(
-        "| window_ns",
-        "the node is correct, and has had time for all that was due; the last `window_ns` were "
+        "| window_ns correct",
+        "it is one of `correct` correct nodes, and has had time enough; the last `window_ns` were "
         "quiet",
     ),
     Kind.LEADER_TRUSTED: _event("| leader", "the node takes this one for the leader, or none"),

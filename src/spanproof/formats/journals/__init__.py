@@ -1,1 +1,1 @@
-"""Logs of consensus protocols: etcd's, CCF's, Paxos messages, and any other by a mapping."""
+"""Logs of consensus protocols: etcd's, CCF's, HashiCorp's, Paxos messages, others by a mapping."""

@@ -17,6 +17,7 @@ from spanproof.journal import Answers, Journal, Writer
 from spanproof.vocabulary.consensus import EVENTS, NAMED, Kind
 
 _HELP: Final = "docs/reference/consensus.md describes mappings"
+_OF_OWN_TERM: Final = (Kind.TERM_CHANGED, Kind.VOTED_FOR_SELF, Kind.RESTARTED)
 _LINE_MAX: Final = 8192  # characters that a pattern sees
 
 
@@ -32,6 +33,12 @@ class LogMap(NamedTuple):
     rules: list[Rule]
     voters: list[str]
     answers: Answers
+
+
+def shipped(format_name: str) -> str:
+    """The path of the mapping that reads this format; "" if code does."""
+    path = Path(__file__).with_name(f"{format_name}.toml")
+    return str(path) if path.is_file() else ""
 
 
 def of_events(lines: Lines) -> Journal:
@@ -53,13 +60,15 @@ def of_events(lines: Lines) -> Journal:
 
 
 def of_text(lines: Lines, path: str, mapping: str) -> Journal:
-    """Every rule that matches a line adds its event. Without a group `node`, the file is the node.
+    """Every rule that matches a line adds its event. Without a group `node`, the file is the node;
+    a term that is needed and not given is the last that the node said it was in.
 
     O(lines · rules). Raises TraceError where no line matches, UsageError for a wrong mapping.
     """
     rules, voters, answers = read_map(mapping)
     writer, n = Writer(), 0
     configured = set()
+    terms: dict[str, Any] = {}
     for number, line in lines:
         found = [
             (rule, match) for rule in rules if (match := rule.pattern.search(line, 0, _LINE_MAX))
@@ -72,6 +81,10 @@ def of_text(lines: Lines, path: str, mapping: str) -> Journal:
             if voters and node not in configured:
                 configured.add(node)
                 writer.add(Kind.CONFIGURATION_CHANGED, node, {"voters": voters}, number)
+            if rule.kind in _OF_OWN_TERM and "term" in said:
+                terms[node] = said["term"]
+            elif "term" in _required(rule.kind):
+                said.setdefault("term", terms.get(node))
             try:
                 writer.add(rule.kind, node, said, number)
             except ValueError as error:
@@ -106,6 +119,10 @@ def read_map(path: str) -> LogMap:
     )
 
 
+def _required(kind: Kind) -> list[str]:
+    return list(EVENTS[kind].fields)[: EVENTS[kind].n_required]
+
+
 def _rule(said: dict[str, Any], where: str) -> Rule:
     name = str(said.get("event"))
     if name not in NAMED:
@@ -122,6 +139,6 @@ def _rule(said: dict[str, Any], where: str) -> Rule:
     if strange := given - set(known):
         hint = f"{name} has {', '.join(known)}"
         raise UsageError(f"{where}: unknown field {min(strange)!r}", hint)
-    if missing := [field for field in known[1 : event.n_required + 1] if field not in given]:
+    if missing := [field for field in _required(NAMED[name]) if field not in {*given, "term"}]:
         raise UsageError(f"{where}: {name} needs {missing[0]}", f"add a group (?P<{missing[0]}>…)")
     return Rule(NAMED[name], pattern, constants)

@@ -135,9 +135,10 @@ class Follower(Node):
         log, previous = self.log, request.previous_index
         if previous < log.snapshot.last:  # all of that is committed
             self.acknowledge(io, leader, log.snapshot.last, request.round, None)
-        elif (term := log.term(previous)) != request.previous_term:
-            begins = log.last + 1 if term < 0 else log.first_of(term)
-            io.send(leader, Rejected(self.term, previous, term, begins, request.round))
+        elif log.term(previous) != request.previous_term:
+            term = log.term(min(previous, log.last))
+            hint = (term, log.first_of(term), log.last)
+            io.send(leader, Rejected(self.term, previous, *hint, request.round))
         else:
             first = self.first_new(request)
             if first is not None:

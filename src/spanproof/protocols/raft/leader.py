@@ -165,13 +165,14 @@ class Leader(Follower):
             return
         elif reply.match > progress.match or (progress.probing and reply.match == progress.match):
             io.note(Kind.FOLLOWER_ACKNOWLEDGED, self.term, reply.match, source)
+            missed_commits = progress.probing and self.commit > 0
             if progress.probing:
                 progress.probing, progress.next = False, 0
                 progress.inflight.clear()
             progress.match, progress.next = reply.match, max(progress.next, reply.match + 1)
             while progress.inflight and progress.inflight[0] <= reply.match:
                 progress.inflight.popleft()
-            self._replicate(io, source)
+            self._replicate(io, source, even_empty=missed_commits)
             if source == self.successor and progress.match == self.log.last:
                 io.send(source, TimeoutNow(self.term))
         self._advance(io)
@@ -180,13 +181,9 @@ class Leader(Follower):
     def on_Rejected(self, io: Effects, source: int, reply: Rejected) -> None:
         if (progress := self._answered(source, reply.round)) is None:
             return
-        current = (
-            reply.previous_index == progress.next - 1
-            if progress.probing
-            else reply.previous_index > progress.match
-        )
-        if current:
-            common = self.log.last_of(reply.hint_term)
+        awaited = not progress.probing or reply.previous_index == progress.next - 1
+        if awaited and reply.previous_index > progress.match:
+            common = min(self.log.last_of(reply.hint_term), reply.last_index)
             guess = common + 1 if self.log.term(common) == reply.hint_term else reply.hint_index
             progress.next = max(min(guess, reply.previous_index), progress.match + 1)
             progress.probing = True
@@ -215,7 +212,8 @@ class Leader(Follower):
             return
         self.commit_to(io, index)
         for follower, progress in self.progress.items():
-            self._replicate(io, follower, even_empty=not progress.probing)
+            if not progress.probing and len(progress.inflight) < self.settings.inflight:
+                self._replicate(io, follower, even_empty=True)
         at, latest = self.log.configurations[-1]
         if at <= self.commit:
             self._followers(self.log.last + 1)

@@ -74,13 +74,14 @@ class Appended(NamedTuple):
 
 
 class Rejected(NamedTuple):
-    """The follower has no such `previous_index`; its entries of `hint_term` begin at
-    `hint_index`."""
+    """The follower has no such entry. There, or at the end of its shorter log, it has `hint_term`,
+    whose entries begin at `hint_index`."""
 
     term: int
     previous_index: int
     hint_term: int
     hint_index: int
+    last_index: int
     round: int
 
 

@@ -198,6 +198,7 @@ MUTANTS: Final = {
         _CommitBeyondCovered,
         "a follower commits entries that the request did not cover",
         _DIVERGENCE,
+        strategy="guided",
     ),
     "half-quorum": Mutant(_HalfQuorum, "⌊n/2⌋ votes win an election", _QUORUMS),
     "self-counted-after-removal": Mutant(

@@ -67,6 +67,8 @@ class Raft(Leader):
                 self.trust(io, NOBODY)
             case ("compact",):
                 self.compact(io)
+            case ("campaign" | "forget-leader",):
+                pass
             case _ if self.role != LEADER or self.successor != NOBODY:
                 pass
             case ("get", _, _, _) if self.settings.reads != "log":

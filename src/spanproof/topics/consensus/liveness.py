@@ -60,9 +60,10 @@ def _detector(journal: Journal, breaches: Breaches, settled: dict[int, int]) -> 
     for row, _kind, node, _term, _index, leader, *_ in journal.rows(Kind.LEADER_TRUSTED):
         if node not in last or journal.peer[last[node]] != leader:
             last[node] = row
-    if not settled:
+    if not settled or len(settled) < journal.mark[max(settled.values())]:
+        settled = {}
         breaches.unseen(
-            code, max(last.values()), "the recording does not say that it has settled", "settled"
+            code, max(last.values()), "the recording does not say that all have settled", "settled"
         )
     first = -1
     for node, row in settled.items():

@@ -1,0 +1,436 @@
+"""Consensus as people record it: others' logs, mappings, lost spans, and the tracers."""
+
+import gzip
+import json
+import random
+from pathlib import Path
+
+import numpy as np
+import pytest
+from opentelemetry.exporter.otlp.proto.common.trace_encoder import encode_spans
+from opentelemetry.sdk.trace import TracerProvider
+from opentelemetry.sdk.trace.export import SimpleSpanProcessor
+from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
+from tests.shared import rows_in, shared
+
+import spanproof
+from spanproof import Threads, TraceError, UsageError, Verdict
+from spanproof.experiments.trials import trial
+from spanproof.protocols.catalogue import HOMES, protocol
+from spanproof.protocols.raft.cases import answer
+from spanproof.runtime import PaxosTracer, RaftTracer
+from spanproof.simulation.traces import journal_of, table_of
+from spanproof.topics.consensus.properties import properties
+from spanproof.vocabulary.consensus import NAMED, Kind
+
+EXAMPLES = Path(__file__).parents[1] / "examples/consensus"
+COMPLETE = Threads(complete=True)
+
+
+def verdicts(source, **options):
+    report = spanproof.check(source, only="consensus", **options)
+    return {row.check: row.verdict.value for row in report.checks}
+
+
+def failed(source, **options):
+    return {code for code, verdict in verdicts(source, **options).items() if verdict == "violated"}
+
+
+def written(tmp_path, lines, name="log"):
+    path = tmp_path / name
+    path.write_text("".join(f"{x if isinstance(x, str) else json.dumps(x)}\n" for x in lines))
+    return path
+
+
+def short(name, seed=3, **more):
+    return trial(protocol(name), faults="random,duration=1500ms", **more).run(seed)
+
+
+# -- our own traces
+
+
+@pytest.mark.parametrize(
+    ("name", "mutant"),
+    [*((name, "") for name in HOMES), ("raft", "half-quorum"), ("paxos", "own-value")],
+)
+def test_the_trace_gets_the_verdict_of_the_run(name, mutant):
+    run = short(name, seed=1, mutant=mutant)
+    report = spanproof.check(table_of(run.world, ""), threads=COMPLETE)
+    assert set(report.counts) == {each.code for each in run.outcome.violations}
+    assert bool(report.counts) == bool(mutant)
+    assert report.verdict is run.outcome.verdict
+
+
+@pytest.mark.parametrize("name", HOMES)
+def test_no_prefix_of_a_correct_run_fails(name):
+    journal = journal_of(short(name).world)
+    for n in [*range(0, len(journal), 37), *range(len(journal) - 8, len(journal))]:
+        found = properties(journal.prefix(n), complete=True, limit=1)
+        assert [(one.code, one.breaches) for one in found if one.n] == []
+
+
+@pytest.mark.parametrize("name", HOMES)
+def test_lost_spans_accuse_nobody(name):
+    table = table_of(short(name).world, "")
+    for seed, share in enumerate((0.3, 0.7, 0.95)):
+        kept = table.keep(np.random.default_rng(seed).random(len(table)) < share)
+        assert failed(kept) == failed(kept, threads=COMPLETE) == set()
+
+
+def test_the_spans_of_raft_and_paxos_say_what_the_manual_does():
+    def spans(name):
+        table = table_of(trial(protocol(name), faults="duration=1s").run(0).world, "")
+        keys = (
+            "term",
+            "candidate",
+            "votes",
+            "won",
+            "follower",
+            "success",
+            "phase",
+            "role",
+            "promises",
+            "majority",
+        )
+        columns = {key: table.attribute("spans", key) for key in keys}
+        events = [[] for _ in range(len(table))]
+        for row in table.events.to_pylist():
+            events[row["parent_id"]].append(row["name"])
+        return [
+            row | {"events": events[at]} | {key: column[at] for key, column in columns.items()}
+            for at, row in enumerate(table.spans.to_pylist())
+        ], table
+
+    raft, table = spans("raft")
+    (election,) = (span for span in raft if span["name"] == "raft_election")
+    assert (election["term"], election["votes"], election["won"]) == (1, 2, True)
+    assert election["events"] == ["voted_for_self", "vote_received", "became_leader"]
+    entry = next(span for span in raft if span["name"] == "raft_log_replication")
+    assert entry["events"] == ["appended_locally", "entry_committed"]
+    children = [span for span in raft if span["parent_span_id"] == entry["span_id"]]
+    assert [(s["name"], s["success"], s["events"]) for s in children] == [
+        ("append_entries", True, ["follower_acknowledged"])
+    ] * 2
+    assert {election["candidate"], *(span["follower"] for span in children)} == {"1", "2", "3"}
+    assert table.links.num_rows == sum("message_received" in span["events"] for span in raft)
+    paxos = {
+        (s["name"], s["phase"], s["role"], s["promises"], s["majority"])
+        for s in spans("paxos")[0]
+        if s["phase"]
+    }
+    assert paxos == {
+        ("paxos_prepare", "prepare", "proposer", 2, True),
+        ("paxos_prepare", "prepare", "acceptor", None, None),
+        ("paxos_accept", "accept", "proposer", None, True),
+        ("paxos_accept", "accept", "acceptor", None, None),
+        ("paxos_learn", "learn", "learner", None, True),
+    }
+
+
+def test_two_runs_in_one_table_are_two_clusters():
+    tables = [table_of(short("raft", seed).world, "") for seed in (1, 2)]
+    assert set(verdicts(spanproof.Table.concat(tables), threads=COMPLETE).values()) == {"holds"}
+
+
+# -- the tracers
+
+
+@pytest.fixture
+def sdk(tmp_path):
+    exporter, provider = InMemorySpanExporter(), TracerProvider()
+    provider.add_span_processor(SimpleSpanProcessor(exporter))
+
+    def file():
+        spans = list(exporter.get_finished_spans())
+        random.Random(0).shuffle(spans)
+        (tmp_path / "spans.otlp").write_bytes(encode_spans(spans).SerializeToString())
+        return tmp_path / "spans.otlp"
+
+    return provider.get_tracer("test"), file
+
+
+@pytest.mark.parametrize(
+    ("name", "mutant"), [("raft", ""), ("raft", "no-up-to-date-check"), ("paxos", "own-value")]
+)
+def test_a_tracer_gives_the_spans_and_the_verdict_of_the_simulator(sdk, name, mutant):
+    run = short(name, seed=1, mutant=mutant)
+    journal, kind = journal_of(run.world), {"raft": RaftTracer, "paxos": PaxosTracer}[name]
+    tracers = {node: kind(journal.name(node), tracer=sdk[0]) for node in journal.actors}
+    names = list(NAMED)
+    for row, event, node, *_ in journal.rows(*range(len(names))):
+        if node >= 0 and event != Kind.SETTLED:  # whose window is one of virtual time
+            tracers[node].record(names[event], **journal.fields(row))
+    for tracer in tracers.values():
+        tracer.close()
+    assert failed(sdk[1](), threads=COMPLETE) == {each.code for each in run.outcome.violations} - {
+        "consistency.linearizable"
+    }
+
+    def phases(table):
+        return sorted(
+            n for n in table.spans["name"].to_pylist() if n.startswith((name + "_", "append_"))
+        )
+
+    assert phases(spanproof.read(sdk[1]())) == phases(table_of(run.world, "")) != []
+
+
+def test_raft_tracer_by_hand(sdk):
+    a, b = (RaftTracer(node, "abc", tracer=sdk[0]) for node in "ab")
+    with a, b:
+        a.term_changed(1), a.state_persisted(1, "a", 0), a.voted_for_self(1)
+        b.received("a", a.sending(), "RequestVote")
+        b.term_changed(1), b.state_persisted(1, "a", 0), b.vote_granted(1, "a")
+        a.received("b", b.sending()), a.vote_received(1, "b"), a.became_leader(1, 0)
+        a.appended_locally(1, 1, "x"), a.entries_sent(1, "b", 1), a.state_persisted(1, "a", 1)
+        b.appended_locally(1, 1, "x"), b.state_persisted(1, "a", 1), b.entries_acknowledged(1, 1)
+        a.follower_acknowledged(1, "b", 1), a.entry_committed(1, 1), a.entry_applied(1, 1, "x")
+    assert set(verdicts(sdk[1]()).values()) == {"holds"}
+    with RaftTracer("b", "abc", tracer=sdk[0]) as b:
+        b.restarted(1, None, 1), b.received("c", "no stamp"), b.vote_granted(1, "c")
+    report = spanproof.check(sdk[1](), only="raft.one_vote_per_term")
+    assert [f.message for f in report.findings] == ["node b voted for both a and c in term 1"]
+    assert report.findings[0].evidence["cone_frontier"].keys() == {"a", "b"}
+    with pytest.raises(ValueError, match="no event became_king"):
+        a.record("became_king")
+
+
+def test_paxos_tracer_by_hand(sdk):
+    a, b = (PaxosTracer(node, "abc", tracer=sdk[0]) for node in "ab")
+    with a, b:
+        a.value_proposed("x"), a.prepare_sent(1), a.promise_given(1), b.promise_given(1)
+        a.promise_received(1, "a"), a.promise_received(1, "b"), a.accept_sent(1, "x")
+        a.value_accepted(1, "x"), b.value_accepted(1, "x"), a.value_chosen(1, "x")
+    assert set(verdicts(sdk[1]()).values()) == {"holds"}
+    with b:
+        b.prepare_sent(2), b.promise_received(2, "b", [(None, 1, "x")]), b.promise_received(2, "c")
+        b.accept_sent(2, "y")
+    assert failed(sdk[1](), threads=COMPLETE) == {"paxos.value_rule", "paxos.chosen_value_stays"}
+
+
+def test_bare_election_spans_are_judged_too(sdk):
+    for candidate in "ab":
+        sdk[0].start_span(
+            "raft_election", attributes={"term": 4, "candidate": candidate, "won": True}
+        ).end()
+    assert failed(sdk[1](), threads=COMPLETE) == {"raft.election_safety"}
+
+
+# -- logs
+
+
+def etcd(node, name, term, *, role="Follower", commit=0, log=0, vote="0", **message):
+    state = {"term": term, "vote": vote, "commit": commit}
+    event = {
+        "name": name,
+        "nid": node,
+        "state": state,
+        "role": f"State{role}",
+        "log": log,
+        "conf": [["1", "2", "3"], []],
+    }
+    return {
+        "tag": "trace",
+        "event": event | ({"msg": {"term": term, "from": node} | message} if message else {}),
+    }
+
+
+GRANT = {"name": "SendRequestVoteResponse", "type": "MsgVoteResp"}
+TWO_VOTES = [
+    etcd("1", term=2, to="2", **GRANT),
+    etcd("1", "Ready", 2),
+    etcd("1", term=2, to="3", **GRANT),
+]
+
+
+@pytest.mark.parametrize(
+    "spelt",
+    [
+        "\r\n".join,
+        lambda lines: "\ufeff" + "\n".join(lines),
+        lambda lines: "\n".join(f"[2026-01-01T10:00:00Z] pod/etcd-0 {line}" for line in lines),
+        lambda lines: json.dumps(list(map(json.loads, lines)), indent=2),
+        lambda lines: "\n".join([*lines, '{"level": "info", "msg": "bye"}', "exit 0"]),
+    ],
+)
+def test_etcd_s_lines_as_people_have_them(tmp_path, spelt):
+    (tmp_path / "log").write_text(spelt(list(map(json.dumps, TWO_VOTES))), newline="")
+    (finding,) = spanproof.check(tmp_path / "log").findings
+    assert [finding.evidence[key] for key in ("event", "earlier_event", "node", "nodes")] == [
+        3,
+        1,
+        "1",
+        ["2", "3"],
+    ]
+
+
+def test_a_restart_is_no_fall_of_the_term_and_takes_back_a_vote_that_never_left(tmp_path):
+    restart = [
+        etcd("1", "InitState", 0),
+        etcd("1", "ApplyConfChange", 0),
+        etcd("1", "BecomeFollower", 2),
+    ]
+    assert failed(written(tmp_path, [TWO_VOTES[0], *restart, TWO_VOTES[2]])) == set()
+    assert failed(written(tmp_path, [*TWO_VOTES[:2], *restart, TWO_VOTES[2]])) == {
+        "raft.one_vote_per_term"
+    }
+
+
+def test_an_absence_counts_only_in_a_complete_recording(tmp_path):
+    path = written(tmp_path, [etcd("1", "BecomeLeader", 2, role="Leader")])
+    assert verdicts(path)["raft.votes_suffice"] == "unknown"
+    assert failed(path, threads=COMPLETE) == {"raft.votes_suffice"}
+    missing = {row.check: row.missing for row in spanproof.check(path).checks}
+    assert (missing["raft.log_matching"], missing["raft.votes_suffice"]) == (("entries",), ())
+
+
+def test_a_leader_with_too_short_a_log_is_found_without_entries(tmp_path):
+    lines = [
+        etcd("1", "Ready", 2, commit=5, log=5),
+        etcd("2", "BecomeLeader", 3, role="Leader", log=4),
+    ]
+    assert failed(written(tmp_path, lines)) == {"raft.leader_completeness"}
+
+
+def test_ccf_s_view_is_the_term(tmp_path):
+    def line(node, function, view, commit=0):
+        state = {"my_node_id": node, "current_view": view, "last_idx": commit, "commit_idx": commit}
+        leadership = "Leader" if function == "become_leader" else "Follower"
+        return {
+            "tag": "tla",
+            "msg": {"event": {"function": function}, "leadership": leadership, "state": state},
+        }
+
+    lines = [
+        line("0", "become_leader", 2),
+        line("1", "become_leader", 2),
+        line("2", "commit", 2, 3),
+        line("2", "commit", 1),
+    ]
+    assert failed(written(tmp_path, lines)) == {
+        "raft.election_safety",
+        "raft.term_monotonic",
+        "raft.commit_monotonic",
+    }
+
+
+@pytest.mark.parametrize(
+    ("line", "said"),
+    [
+        (json.dumps(TWO_VOTES[0])[:60], "line 4: .*truncated"),
+        (json.dumps(etcd("1", "Ready", "two")), "line 4: Expected `int`"),
+        (json.dumps(etcd("1", "Ready", 2**60)), "line 4: .* is not a term"),
+        (json.dumps(etcd("1", "Ready", 2**70)), "64 bits"),
+    ],
+)
+def test_a_broken_line_is_named(tmp_path, line, said):
+    with pytest.raises(TraceError, match=said):
+        spanproof.check(written(tmp_path, [*TWO_VOTES, line]))
+
+
+def test_keep_going_judges_the_rest_and_never_passes(tmp_path):
+    found = verdicts(written(tmp_path, [*TWO_VOTES, '{"tag": "tra']), keep_going=True)
+    assert found.pop("raft.one_vote_per_term") == "violated"
+    assert set(found.values()) == {"unknown"}
+
+
+def test_a_file_for_each_node_is_one_run_and_other_files_are_runs_of_their_own(tmp_path):
+    leads = [{"event": "became_leader", "node": node, "term": 1} for node in "ab"]
+    a, b = (written(tmp_path, [event], event["node"]) for event in leads)
+    assert failed([a, b]) == {"raft.election_safety"}
+    other = written(tmp_path, [leads[1], {"event": "term_changed", "node": "c", "term": 1}])
+    assert failed([a, other]) == set()
+
+
+def test_the_logs_of_etcd_s_server_and_of_hashicorp_s_raft_are_recognised(tmp_path):
+    lines = [f"INFO: {node} became leader at term 7" for node in ("8e9e05c5", "91bc3c39")]
+    assert failed(written(tmp_path, lines)) == {"raft.election_safety"}
+    lines = [
+        '[INFO] agent.raft: entering candidate state: node="N" term=7',
+        "[INFO] agent.raft: election won: tally=2",
+    ]
+    (finding,) = spanproof.check(
+        [written(tmp_path, lines, f"{node}.log") for node in "ab"]
+    ).findings
+    assert (finding.evidence["nodes"], finding.evidence["term"]) == (["a", "b"], 7)
+
+
+@pytest.mark.parametrize(
+    ("mapping", "said"),
+    [
+        ("", "no \\[\\[rule"),
+        ("[[rule]", "Expected"),
+        ("[[rule]]\nevent='became_leeder'", "did you mean became_leader"),
+        ("[[rule]]\nevent='became_leader'", "no pattern"),
+        ("[[rule]]\nevent='became_leader'\npattern='('", "regular expression"),
+        ("[[rule]]\nevent='vote_granted'\npattern='x'", "needs candidate"),
+        ("[[rule]]\nevent='restarted'\npattern='(?P<tern>x)'", "unknown field 'tern'"),
+    ],
+)
+def test_a_wrong_mapping_says_what_is_wrong(tmp_path, mapping, said):
+    with pytest.raises(UsageError, match=said):
+        spanproof.check(EXAMPLES / "mine.log", log_map=str(written(tmp_path, [mapping])))
+
+
+def test_a_log_converts_to_spans_with_the_same_findings(tmp_path):
+    log, options = EXAMPLES / "mine.log", {"log_map": str(EXAMPLES / "mine.toml")}
+    spanproof.convert(log, str(tmp_path / "spans.json"), **options)
+    assert verdicts(tmp_path / "spans.json") == verdicts(log, **options)
+
+
+def test_answers_that_overtook_each_other_break_no_promise(tmp_path):
+    lines = ["p a Prepare 1 p:1", "q a Prepare 1 q:2", "a q Promise 1 q:2 q:2 None None True"]
+    assert failed(written(tmp_path, [*lines, "a p Promise 1 p:1 p:1 None None True"])) == set()
+    assert failed(written(tmp_path, [*lines, "a p Promise 1 p:1 q:2 None None True"])) == {
+        "paxos.promise_kept"
+    }
+
+
+# -- others' data
+
+
+def test_etcd_under_faults_fails_first_where_the_table_says():
+    folder = shared("distributed/raft-faults")
+    rows = rows_in(folder / "verdicts.csv")
+    for name in sorted({row["file"] for row in rows}):
+        report = spanproof.check(folder / name, threads=COMPLETE)
+        first = {f.code[5:]: f.evidence["event"] for f in reversed(report.findings)}
+        table = {row["property"]: int(row["first_seq"] or 0) for row in rows if row["file"] == name}
+        assert {code: first.get(code, 0) for code in table} == table, name
+        assert report.verdict is (Verdict.VIOLATED if any(table.values()) else Verdict.HOLDS)
+
+
+@pytest.mark.parametrize("name", ["raft-faults/ok_11.ndjson.gz", "raft-etcd/example.ndjson.gz"])
+def test_no_prefix_of_etcd_s_correct_runs_fails_nor_do_its_spans(tmp_path, name):
+    lines = gzip.decompress(shared(f"distributed/{name}").read_bytes()).decode().splitlines()
+    for n in range(20, len(lines), len(lines) // 9):
+        assert failed(written(tmp_path, lines[:n]), threads=COMPLETE) == set()
+        assert failed(written(tmp_path, lines[n:])) == set()
+    assert verdicts(spanproof.read(path := written(tmp_path, lines))) == verdicts(path)
+
+
+def test_ccf_s_runs_are_correct():
+    for row in rows_in(shared("distributed/raft-ccf/verdicts.csv")):
+        report = spanproof.check(shared(f"distributed/raft-ccf/{row['file']}"), threads=COMPLETE)
+        assert (report.findings, report.inputs[0].facts["leaders"]) == ((), int(row["leaders"]))
+
+
+def test_recorded_paxos_and_its_mutants(tmp_path):
+    folder = shared("distributed/paxos")
+    for line in (
+        *gzip.decompress((folder / "runs.ndjson.gz").read_bytes()).splitlines(),
+        *(folder / "mutants.ndjson").read_bytes().splitlines(),
+    ):
+        run = json.loads(line)
+        found = failed(written(tmp_path, run["lines"]), threads=COMPLETE)
+        assert (
+            found >= {f"paxos.{code}" for code in run["violated"]}
+            if "violated" in run
+            else not found
+        )
+
+
+def test_etcd_s_quorum_cases():
+    for case in map(
+        json.loads, shared("distributed/raft-etcd/quorum.ndjson").read_text().splitlines()
+    ):
+        assert str(answer(case)["answer"]) == str(case["expected"]).removeprefix("Vote").lower()
