@@ -67,10 +67,12 @@ def commands() -> str:
         modules[name] = name
         if name == "run":
             modules |= {f"run {system}": f"systems.{system}" for system in SYSTEMS}
+            modules["run PROTOCOL"] = "systems.protocol"
         if name == "lts":
             modules |= {f"lts {action}": f"lts.{action}" for action in ACTIONS}
     for name, module in modules.items():
-        parser = import_module(f"spanproof.cli.{module.replace('-', '_')}").parser()
+        face = import_module(f"spanproof.cli.{module.replace('-', '_')}")
+        parser = face.parser("raft") if name == "run PROTOCOL" else face.parser()
         text += f"\n## spanproof {name}\n\n{parser.description}\n"
         rows = [option for group in parser._action_groups for option in _options(group)]  # noqa: SLF001 - argparse has no public list
         if rows:
@@ -138,9 +140,7 @@ def checks() -> str:
             (
                 "findings",
                 ", ".join(
-                    f"[`{c}`](findings.md#{c.replace('.', '')})"
-                    for c in CODES
-                    if c.startswith(check.name + ".")
+                    f"[`{c}`](findings.md#{c.replace('.', '')})" for c in CODES if c in check.codes
                 ),
             ),
         ]
@@ -289,7 +289,8 @@ def attributes() -> str:
     text = (
         "# Attributes that are read\n\nNo other attribute changes a verdict, but for those of "
         "[concurrent programs and of operations](semantic-conventions.md), and those that a\n"
-        "[mapping of histories](mappings.md#histories) names.\nA clock is named by the first of "
+        "[mapping of histories](mappings.md#histories) names, and those of "
+        "[consensus](consensus-events.md#spans).\nA clock is named by the first of "
         "its attributes below that the resource has, in this order:\n"
         + ", ".join(code(n) for n in names.CLOCK_DOMAIN)
         + ", `service.name`.\n\n"
@@ -560,6 +561,7 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
     "consistency.md": consistency,
     "consistency.svg": pictures.history,
     "edges.md": edges,
+    "figure-8.svg": pictures.figure_8,
     "findings.md": findings,
     "normalisation.md": rules,
     "python.md": python,
@@ -584,10 +586,69 @@ def questions() -> str:
     return table(("check", "asks"), ((code(name), row.question) for name, row in CHECKS.items()))
 
 
+def needs() -> str:
+    from spanproof.topics.consensus import paxos, raft
+
+    rows = (
+        (
+            code(name),
+            ", ".join(" or ".join(code(k.name.lower()) for k in kinds) for kinds in groups),
+        )
+        for name, groups in {**raft.NEEDS, **paxos.NEEDS}.items()
+    )
+    return table(("property", "needs"), rows)
+
+
+def events() -> str:
+    from spanproof.vocabulary.consensus import EVENTS
+
+    def fields(event: Any) -> str:
+        named = enumerate(map(code, event.fields))
+        return ", ".join(name if nth < event.n_required else f"[{name}]" for nth, name in named)
+
+    rows = ((code(kind.name.lower()), fields(each), each.meaning) for kind, each in EVENTS.items())
+    return table(("event", "fields", "meaning"), rows)
+
+
+def phases() -> str:
+    from spanproof.vocabulary.consensus import MEANINGS, SPANS
+
+    spans = ((code(name), says, ", ".join(map(code, own))) for name, (says, own) in SPANS.items())
+    rows = ((code(key), kind, says, code(eg)) for key, (kind, says, eg) in MEANINGS.items())
+    return (
+        table(("span", "what it is", "attributes"), spans)
+        + "\n"
+        + table(("attribute", "type", "what it says", "example"), rows)
+    )
+
+
+def conditions() -> str:
+    from spanproof.experiments.report import pairs
+    from spanproof.simulation.conditions import MEANINGS, Conditions
+
+    defaults = {name: pairs({name: getattr(Conditions, name)}) for name in MEANINGS}
+    return table(
+        ("name and default", "meaning"), ((code(defaults[n]), says) for n, says in MEANINGS.items())
+    )
+
+
+def mutants() -> str:
+    from spanproof.protocols.catalogue import HOMES, protocol
+
+    rows = (
+        (name, code(mutant), each.what, " or ".join(map(code, each.breaks)))
+        for name in HOMES
+        for mutant, each in protocol(name).mutants.items()
+    )
+    return table(("protocol", "mutant", "bug", "caught by"), rows)
+
+
 ROOT: Final = Path(__file__).parents[1]
 PARTS: Final = {  # of pages that are written by hand: what stands between the marks of that name
     "README.md": {"checks": questions, "figures": speed.chosen},
     "docs/architecture.md": {"map": rooms.plan},
+    "docs/reference/consensus-events.md": {"properties": needs, "events": events, "spans": phases},
+    "docs/reference/simulation.md": {"conditions": conditions, "mutants": mutants},
 }
 
 

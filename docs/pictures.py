@@ -83,3 +83,12 @@ def turing_growth() -> str:
     from spanproof.topics.machines.complexity.answer import complexity
 
     return drawn.svg(complexity("copy.yaml", _machine("copy").machine, range(1, 41)))
+
+
+def figure_8() -> str:
+    from spanproof.experiments.svg import svg
+    from spanproof.protocols.catalogue import protocol
+    from spanproof.simulation.schedule_files import read
+    from spanproof.simulation.schedules import Replay
+
+    return svg(Replay(*read(f"{EXAMPLES}/protocols/figure-8.json", protocol("raft"))).world)

@@ -112,6 +112,9 @@ COVERED: Final = {
     "in_spans": "Those whose span is in the data.",
     "in_absent_spans": "Those that name a span which is not.",
     "without_time": "Log records without any time.",
+    "lines": "Lines of a log that a monitor's pattern matches.",
+    "skipped_lines": "Those that it does not.",
+    "keys": "Keys, each with an instance of the monitor.",
 }
 
 TABLES: Final = {
@@ -288,6 +291,7 @@ ATTRIBUTES: Final = {
 NOTES: Final = {
     "trailing_bytes": "Bytes after the end of gzip data; they are ignored, as gzip does.",
     "byte_order_mark": "UTF-8 text that begins with a byte order mark.",
+    "other_lines": "Lines of a consensus protocol's log that are no event; they are skipped.",
     "unknown_field": "A protobuf field that OTLP does not define; kept, and written again.",
     "wrong_wire_type": "A known field with another wire type; kept as an unknown one.",
     "unknown_group": "A protobuf group, properly closed; kept.",

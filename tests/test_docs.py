@@ -125,7 +125,15 @@ def test_generated_pages_are_fresh() -> None:
     for path, text in generated.texts():
         assert path.read_text("utf-8") == text, f"{path.name}: run python docs/generate.py"
     by_hand = {path.name for path in REFERENCE.iterdir()} - generated.PAGES.keys()
-    assert by_hand == {"conformance.md", "cspm.md", "mappings.md", "processes.md", "systems.md"}
+    assert by_hand == {
+        "conformance.md",
+        "consensus-events.md",
+        "cspm.md",
+        "mappings.md",
+        "processes.md",
+        "simulation.md",
+        "systems.md",
+    }
 
 
 def import_generator() -> Any:

@@ -128,7 +128,8 @@ def test_every_row_is_complete_and_leads_to_a_judge():
         assert all((row.sound, row.complete, row.cost, row.source))
         assert row.question.endswith("?")
         assert row.judge(Recording(Table.empty())).check == name
-    assert {code.partition(".")[0] for code in CODES} == set(CHECKS)
+    families = {name for row in CHECKS.values() for name in row.families or [row.name]}
+    assert {code.partition(".")[0] for code in CODES} == families
 
 
 def test_every_code_has_its_severity_and_its_sentences():

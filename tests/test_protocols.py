@@ -61,9 +61,18 @@ def test_a_mutant_is_caught_by_a_schedule_of_which_no_step_can_be_left_out(tmp_p
     assert [at for at in range(len(taken)) if fails(taken[:at] + taken[at + 1 :])] == []
 
 
+def test_a_restarted_leader_whose_removal_is_not_committed_campaigns():
+    """The only voter left needs its vote, and has the shorter log."""
+    path = Path(__file__).parent / "data/schedules/removed-leader-must-campaign.json"
+    setup, steps = schedule_files.read(str(path), protocol("raft"))
+    replay = Replay(setup, steps)
+    assert (len(replay.taken), judged(replay.world).violations) == (len(steps), [])
+
+
 def test_a_clock_that_is_set_back_breaks_a_lease_and_the_run_names_the_assumption(tmp_path):
     fault = '[[fault]]\nat = "500ms"\nnode = "leader"\nkind = '
-    said = f'requests = 200\nduration = "1200ms"\n{fault}"jump"\namount = "-1s"\n{fault}"pause"\nlasts = "600ms"'
+    said = f'requests = 200\nduration = "1200ms"\n{fault}"jump"\namount = "-1s"\n'
+    said += f'{fault}"pause"\nlasts = "600ms"'
     (tmp_path / "faults.toml").write_text(said)
 
     def failures(reads):

@@ -6,10 +6,12 @@ import sys
 from dataclasses import replace
 from itertools import pairwise
 from typing import NamedTuple
+from xml.etree import ElementTree as ET
 
 import pytest
 
 from spanproof.errors import UsageError
+from spanproof.experiments.svg import svg
 from spanproof.experiments.trials import trial
 from spanproof.protocols import TIMEOUT_NS, Node, Protocol
 from spanproof.protocols.catalogue import protocol
@@ -270,6 +272,14 @@ def test_an_adversary_sees_the_nodes_and_may_inject_faults():
     run = trial(protocol("raft"), faults="none", strategy=regicide).run(0)
     assert run.outcome.violations == []
     assert min(node.term for node in run.world.nodes) > 5
+
+
+def test_the_picture_has_an_arrow_for_each_delivery_and_keeps_text_as_text():
+    steps = [Step("request", 1, ("propose", "<b>&")), Step("deliver", 2, "Prepare", 1)]
+    replay = Replay(trial(protocol("paxos"), faults="disk=0").setup(0), steps)
+    root = ET.fromstring(svg(replay.world))
+    assert [mark.get("d") for mark in root if mark.get("class") == "sent"] == ["M80 96L152 118"]
+    assert "propose <b>&: prepares 101, promises 101" in [mark.text for mark in root]
 
 
 _DIGESTS = """

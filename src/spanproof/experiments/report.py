@@ -113,10 +113,13 @@ def _lines(result: Result, *, with_story: bool) -> Iterator[str]:
         for code, why in outcome.undecided.items()
     )
     if not (first or outcome.passed or outcome.undecided):
-        yield "  help: let the nodes note events that a judge knows: docs/reference/consensus.md"
+        yield (
+            "  help: let the nodes note events that a judge knows: "
+            "docs/reference/consensus-events.md"
+        )
     if settings := pairs(vars(setup.settings)):
         yield f"  settings: {settings}"
-    if faults := pairs(setup.conditions.changes()):
+    if (faults := pairs(setup.conditions.changes())) not in ("", "disk=0s"):
         yield f"  faults: {faults}"
     yield from (f"  note: {said}" for said in setup.protocol.assumes(setup.settings))
     if result.trace:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from spanproof.findings.printable import printable
 from spanproof.simulation.host import CALM, FAULT, LOST, REQUEST, START, SYNC, TIMER
@@ -41,7 +41,18 @@ _LOADED: Final = ("appends", "installs", "voters")
 _LINE_MAX: Final = 160
 
 
-def story(world: World) -> list[str]:
+class Scene(NamedTuple):
+    """One step: its number in the world, and for a message that of the step in which it left."""
+
+    step: int
+    node: int
+    source: int
+    cause: int
+    what: str
+    done: list[str]
+
+
+def scenes(world: World) -> list[Scene]:
     """Up to where the network is left to itself. An entry is written index@term."""
     did: defaultdict[int, list[str]] = defaultdict(list)
     for kind, _node, term, index, peer, mark, value, step in world.notes:
@@ -50,33 +61,33 @@ def story(world: World) -> list[str]:
                 said.format(term=term, index=index, peer=peer, mark=mark, value=spoken(value))
             )
     for step, request, result in world.outputs:
-        answer = "" if result is None else f": {result}"
-        did[step].append(f"answers {request[0]}{answer}")
-    rows: list[tuple[str, str, list[str]]] = []
-    for number, (_at, _tie, node, source, what, _cause) in enumerate(world.steps, 1):
+        did[step].append(f"answers {request[0]}" + ("" if result is None else f": {result}"))
+    found: list[Scene] = []
+    for step, (_at, _tie, node, source, what, cause) in enumerate(world.steps, 1):
         if source == CALM:
-            rows.append(
-                ("all", "a calm network" + (f", but node {what} is deaf" if what >= 0 else ""), [])
-            )
-            break
-        if source == START and rows:  # the restart before it: what it loads is nothing new
-            rows[-1][2].extend(said for said in did[number] if not said.startswith(_LOADED))
-        elif source != START:
-            rows.append(
-                (
-                    f"{source} → {node}" if source >= 0 else f"node {node}",
-                    _event(source, what),
-                    did[number],
-                )
-            )
-    first, second = [max((len(row[at]) for row in rows), default=0) for at in (0, 1)]
-    return [
-        printable(
-            f"{nth:>4}  {who:<{first}}  {what:<{min(second, 28)}}  {', '.join(done)}".rstrip(),
-            _LINE_MAX,
-        )
-        for nth, (who, what, done) in enumerate(rows, 1)
-    ]
+            deaf = f", but node {what} is deaf" if what >= 0 else ""
+            return [*found, Scene(step, -1, source, 0, f"a calm network{deaf}", [])]
+        if source != START:
+            found.append(Scene(step, node, source, cause, _event(source, what), did[step]))
+        elif found:  # the restart before it: what it loads is nothing new
+            found[-1].done.extend(said for said in did[step] if not said.startswith(_LOADED))
+    return found
+
+
+def story(world: World) -> list[str]:
+    def who(scene: Scene) -> str:
+        if scene.source >= 0:
+            return f"{scene.source} → {scene.node}"
+        return f"node {scene.node}" if scene.node >= 0 else "all"
+
+    told = scenes(world)
+    first = max((len(who(scene)) for scene in told), default=0)
+    second = min(max((len(scene.what) for scene in told), default=0), 28)
+    lines = (
+        f"{nth:>4}  {who(s):<{first}}  {s.what:<{second}}  {', '.join(s.done)}"
+        for nth, s in enumerate(told, 1)
+    )
+    return [printable(line.rstrip(), _LINE_MAX) for line in lines]
 
 
 def _event(source: int, what: Any) -> str:

@@ -1,4 +1,4 @@
-"""A journal → one trace: a span for each step of a node, and those of `phases.py`.
+"""A journal → one trace: a span for each node and each of its steps, and those of `phases.py`.
 
 Read back by `recorded.py`, the spans give the same events. The same journal has the same bytes.
 """
@@ -99,6 +99,7 @@ class _Builder:
     def _walk(self, journal: Journal, times: list[int]) -> None:
         phases = {n: Phases[_Span](journal.name(n), self) for n in range(-1, len(journal.nodes))}
         steps: dict[int, tuple[int, _Span]] = {}
+        lives = {-1: self.root}
         n_events = dict.fromkeys(phases, 0)
         step_of: list[_Span] = []
         columns = (journal.kind, journal.node, journal.place, journal.cause)
@@ -107,8 +108,15 @@ class _Builder:
         ):
             kind, said, self._now = Kind(number), journal.fields(row), times[row]
             if node not in steps or steps[node][0] != place:
-                name = said.get("message") or said.get("timer") or _EVENT_NAMES[kind]
-                steps[node] = place, self.new(node + 1, name, self.root, {})
+                if node not in lives:
+                    lives[node] = self.new(node + 1, "node", self.root, {})
+                    lives[node].end = self.root.end
+                named = said.get("value") if kind is Kind.LOGGED else None
+                named = named or said.get("message") or said.get("timer") or said.get("fault")
+                steps[node] = (
+                    place,
+                    self.new(node + 1, named or _EVENT_NAMES[kind], lives[node], {}),
+                )
             self._step = steps[node][1]
             step_of.append(self._step)
             n_events[node] += 1

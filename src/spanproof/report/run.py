@@ -164,9 +164,10 @@ def _result(judgement: Judgement, fail_on: Severity) -> CheckResult:
             reason = f"nothing against it in {_amount(judgement.covered)}"
             reason += f" (warnings: {'; '.join(told)})" if told else ""
     row = _row(judgement.check)
+    one = row.codes.get(judgement.check)  # a property
     return CheckResult(
         check=judgement.check,
-        question=row.question,
+        question=f"Is it never so that {one.title}?" if one else row.question,
         verdict=verdict,
         sound=row.sound,
         complete=row.complete,

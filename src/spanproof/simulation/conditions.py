@@ -184,7 +184,7 @@ def number(name: str, value: Any, most: float, least: float = 0) -> float:
     except (TypeError, ValueError, OverflowError):
         found = least - 1
     if not least <= found <= most:
-        raise UsageError(f"{name} is {value!r:.40}, not a number from {least:g} to {most:g}")
+        raise UsageError(f"{name} is {value!r:.40}, not a number from {least:g} to {most:,}")
     return found
 
 

@@ -85,6 +85,8 @@ class _Shrinker:
             self._try([step._replace(at=0) for step in steps])
         if setup.conditions.disk:
             self._try(self.best.taken, replace(setup, conditions=replace(setup.conditions, disk=0)))
+        if any(step.kind == "calm" for step in steps):  # other settings promise less of the end
+            return
         for name, value in vars(setup.settings).items():
             now = self.best.world.setup
             plain = Settings(**{**vars(now.settings), name: False})
@@ -94,8 +96,7 @@ class _Shrinker:
                 and now.protocol.fits(plain)
             ):
                 self._try(self.best.taken, replace(now, settings=plain))
-        if not any(step.kind == "calm" for step in steps):
-            any(self._try(*fewer) for fewer in islice(self._fewer_nodes(), _REMOVALS_MAX))
+        any(self._try(*fewer) for fewer in islice(self._fewer_nodes(), _REMOVALS_MAX))
 
     def _fewer_nodes(self) -> Iterator[tuple[list[Step], Setup]]:
         """Without two nodes, which keeps majorities alike, or without one; the rest renumbered."""

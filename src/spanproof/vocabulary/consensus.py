@@ -259,7 +259,8 @@ SPANS: Final = {  # span: (what it is, attribute: its level)
         dict.fromkeys(("phase", "role", "accepted_value", "majority"), "required")
         | {"proposal_number": "if the learner knows it"},
     ),
-    "<message or timer>": ("one step of a node; a message is a link to its sender's step", {}),
+    "node": ("all that one node does in a run or a converted log", {}),
+    "<message, timer or fault>": ("one step of it; a message is a link to its sender's step", {}),
 }
 
 MEANINGS: Final = {  # attribute: (type, what it says, example)

@@ -14,6 +14,7 @@ from spanproof.cli.progress import doing
 if TYPE_CHECKING:
     from spanproof.experiments.report import Result
     from spanproof.experiments.trials import Run, Trial
+    from spanproof.simulation.world import World
 
 _EPILOG: Final = """\
 faults: `random` draws rates, timing and settings anew for each seed; `none` injects nothing.
@@ -33,6 +34,7 @@ try:
 
 exit status: 0 passed, 1 failed, 2 usage, 3 unknown
 """
+_ENDINGS: Final = (".json", ".jsonl", ".ndjson", ".otlp", ".pb", ".binpb", ".bin", ".parquet")
 _OF_A_SEARCH: Final = (
     "nodes",
     "set",
@@ -102,6 +104,11 @@ def parser(name: str) -> argparse.ArgumentParser:
         metavar="OUT",
         help="write the trace: OTLP or Parquet, by the ending; with --seeds, name it with {seed}",
     )
+    parser.add_argument(
+        "--picture",
+        metavar="FILE.svg",
+        help="draw the shrunk schedule, or else the run's first 300 steps, as a sequence diagram",
+    )
     return parser
 
 
@@ -115,7 +122,6 @@ def _seeds(text: str) -> range:
 def run(args: argparse.Namespace) -> int:
     from spanproof.cli.loading import owned
     from spanproof.errors import UsageError
-    from spanproof.formats.writers import by_ending
 
     given = [name for name in _OF_A_SEARCH if getattr(args, name) not in (None, [])]
     if (args.cases or args.replay) and given:
@@ -126,7 +132,10 @@ def run(args: argparse.Namespace) -> int:
     if args.cases:
         return _cases(args.cases, args.output or "-")
     if args.output:
-        by_ending(args.output)
+        if not args.output.lower().endswith(_ENDINGS):
+            raise UsageError(
+                f"{args.output}: unknown file extension", f"write {', '.join(_ENDINGS)}"
+            )
         if args.seeds and "{seed}" not in args.output:
             raise UsageError(
                 "--seeds makes a trace for each seed", "write such as -o 'run-{seed}.jsonl'"
@@ -154,6 +163,7 @@ def _replay(args: argparse.Namespace) -> tuple[str, int]:
     outcome = judged(replay.world)
     sought = outcome.first_of(protocol.mutants[setup.mutant].breaks if setup.mutant else ())
     result = _traced(args, Run(setup.seed, replay.world, outcome, sought), "replay")
+    _drawn(args, replay.world)
     if args.format == "json":
         if outcome.violations:
             again = ["spanproof", "run", args.protocol, "--replay", args.replay]
@@ -214,6 +224,8 @@ def _search(args: argparse.Namespace) -> tuple[str, int]:
             lines.append(
                 json.dumps(report.content(result), indent=None if args.seeds else 2) + "\n"
             )
+    if sweep.shown:
+        _drawn(args, (sweep.shown.shrunk or sweep.shown.run).world)
     said = "".join(lines) or (sweep.text() if args.seeds else report.text(result))
     return said, sweep.verdict.exit_status
 
@@ -238,6 +250,15 @@ def _traced(args: argparse.Namespace, found: Run, strategy: str) -> Result:
         with written(path) as file:
             file.write(data.getbuffer())
     return result._replace(trace=path, sha256=sha256(data.getbuffer()).hexdigest())
+
+
+def _drawn(args: argparse.Namespace, world: World) -> None:
+    if args.picture:
+        from spanproof.experiments.svg import svg
+        from spanproof.recording.output import written
+
+        with written(args.picture) as file:
+            file.write(svg(world).encode())
 
 
 def _repeatable(args: argparse.Namespace, result: Result, *, shrink: bool) -> Result:

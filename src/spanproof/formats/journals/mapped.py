@@ -1,7 +1,7 @@
 """Logs in spanproof's own words: JSON lines of events, or any text with a mapping to them.
 
-A mapping is a TOML file; docs/reference/consensus.md describes it. Its patterns are the caller's
-own, and are trusted as far as their running time goes.
+A mapping is a TOML file; docs/reference/consensus-events.md describes it. Its patterns are the
+caller's own, and are trusted as far as their running time goes.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from spanproof.formats.journals.lines import Lines, seconds_ns
 from spanproof.journal import Answers, Journal, Writer
 from spanproof.vocabulary.consensus import EVENTS, NAMED, Kind
 
-_HELP: Final = "docs/reference/consensus.md describes mappings"
+_HELP: Final = "docs/reference/consensus-events.md describes mappings"
 _OF_OWN_TERM: Final = (Kind.TERM_CHANGED, Kind.VOTED_FOR_SELF, Kind.RESTARTED)
 _LINE_MAX: Final = 8192  # characters that a pattern sees
 

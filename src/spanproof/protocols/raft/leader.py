@@ -108,7 +108,7 @@ class Leader(Follower):
 
     def _followers(self, first: int) -> list[int]:
         """Members, and those that leave until their leaving is committed."""
-        leaving = self.log.configuration_at(self.commit).members
+        leaving = self.log.outgoing_at(self.commit).members
         followers = sorted((self.log.configurations[-1][1].members | leaving) - {self.id})
         self.progress = {each: self.progress.get(each) or Progress(first) for each in followers}
         return followers

@@ -49,6 +49,10 @@ class Log:
     def configuration_at(self, index: int) -> Configuration:
         return next(each for at, each in reversed(self.configurations) if at <= index)
 
+    def outgoing_at(self, commit: int) -> Configuration:
+        """The configuration before the latest, while that is not committed; else the latest."""
+        return self.configurations[-2 if self.configurations[-1][0] > commit else -1][1]
+
     def replace(self, first: int, entries: Iterable[Entry]) -> None:
         """Drop everything from `first` on, which rolls configurations back, and append these."""
         assert self.snapshot.last < first <= self.last + 1, f"entry {first} is outside the log"

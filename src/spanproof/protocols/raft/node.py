@@ -123,8 +123,7 @@ class Raft(Leader):
         """A voter whose removal is not committed may be the only one who can win (the thesis,
         4.2.2)."""
         return (
-            self.id
-            in self.configuration.electorate | self.log.configuration_at(self.commit).electorate
+            self.id in self.configuration.electorate | self.log.outgoing_at(self.commit).electorate
         )
 
     def campaign(self, io: Effects) -> None:
