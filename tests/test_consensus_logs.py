@@ -65,7 +65,7 @@ def test_the_trace_gets_the_verdict_of_the_run(name, mutant):
 def test_no_prefix_of_a_correct_run_fails(name):
     journal = journal_of(short(name).world)
     for n in [*range(0, len(journal), 37), *range(len(journal) - 8, len(journal))]:
-        found = properties(journal.prefix(n), complete=True, limit=1)
+        found = properties(journal.taken(slice(n)), complete=True, limit=1)
         assert [(one.code, one.breaches) for one in found if one.n] == []
 
 
@@ -246,6 +246,7 @@ TWO_VOTES = [
     "spelt",
     [
         "\r\n".join,
+        lambda lines: "\n".join(f"\x1b[32mINFO\x1b[0m {line}\x1b[0m" for line in lines),
         lambda lines: "\ufeff" + "\n".join(lines),
         lambda lines: "\n".join(f"[2026-01-01T10:00:00Z] pod/etcd-0 {line}" for line in lines),
         lambda lines: json.dumps(list(map(json.loads, lines)), indent=2),
@@ -341,6 +342,43 @@ def test_a_file_for_each_node_is_one_run_and_other_files_are_runs_of_their_own(t
     assert failed([a, other]) == set()
 
 
+def test_a_leader_is_held_against_earlier_terms_in_whatever_order_the_nodes_stand(tmp_path):
+    a = [{"event": "entry_applied", "node": "a", "term": 1, "index": 1, "entry_term": 1}]
+    b = [{"event": "became_leader", "node": "b", "term": 2, "last_index": 0}]
+    files = [written(tmp_path, lines, name) for name, lines in (("a", a), ("b", b), ("ba", b + a))]
+    for source in (files[:2], files[1::-1], files[2]):
+        assert failed(source) == {"raft.leader_completeness"}
+
+
+def test_what_a_lost_restart_would_excuse_is_unknown_where_nodes_do_restart(tmp_path):
+    lines = [{"event": "entry_committed", "node": "a", "index": index} for index in (7, 5)]
+    path = written(tmp_path, [*lines, {"event": "restarted", "node": "a"}])
+    assert verdicts(path)["raft.commit_monotonic"] == "unknown"
+    assert failed(path, threads=COMPLETE) == {"raft.commit_monotonic"}
+
+
+@pytest.mark.parametrize(
+    ("values", "verdict"),
+    [
+        ((None, None), "unknown"),
+        (({"k": 1, "v": 2}, {"v": 2, "k": 1}), "holds"),
+        ((1, 2), "violated"),
+    ],
+)
+def test_applied_entries_are_compared_by_what_is_said_of_them(tmp_path, values, verdict):
+    lines = [
+        {"event": "entry_applied", "node": n, "index": 1, "value": v} for n, v in enumerate(values)
+    ]
+    assert verdicts(written(tmp_path, lines))["raft.state_machine_safety"] == verdict
+
+
+def test_one_acceptor_s_log_is_no_majority(tmp_path):
+    lines = [
+        {"event": "value_accepted", "node": "a", "proposal_number": n, "value": n} for n in (1, 2)
+    ]
+    assert verdicts(written(tmp_path, lines))["paxos.agreement"] == "unknown"
+
+
 def test_the_logs_of_etcd_s_server_and_of_hashicorp_s_raft_are_recognised(tmp_path):
     lines = [f"INFO: {node} became leader at term 7" for node in ("8e9e05c5", "91bc3c39")]
     assert failed(written(tmp_path, lines)) == {"raft.election_safety"}
@@ -406,6 +444,19 @@ def test_no_prefix_of_etcd_s_correct_runs_fails_nor_do_its_spans(tmp_path, name)
         assert failed(written(tmp_path, lines[:n]), threads=COMPLETE) == set()
         assert failed(written(tmp_path, lines[n:])) == set()
     assert verdicts(spanproof.read(path := written(tmp_path, lines))) == verdicts(path)
+
+
+@pytest.mark.parametrize(
+    ("name", "wrong"), [("ok_11", set()), ("al_4", {"leader_completeness", "state_machine_safety"})]
+)
+def test_etcd_s_lines_grouped_by_node_give_the_same_failures(tmp_path, name, wrong):
+    text = gzip.decompress(shared(f"distributed/raft-faults/{name}.ndjson.gz").read_bytes())
+    lines = sorted(
+        map(json.loads, text.splitlines()), key=lambda x: str(x.get("event", x).get("nid"))
+    )
+    found = verdicts(written(tmp_path, lines), threads=COMPLETE)
+    assert {code[5:] for code, verdict in found.items() if verdict == "violated"} == wrong
+    assert found["raft.durable_before_answer"] == "unknown"
 
 
 def test_ccf_s_runs_are_correct():

@@ -115,12 +115,14 @@ def test_laws_of_any_events(listed, answers, cut):
     writer = Writer()
     for line, (kind, node, said) in enumerate(listed, 1):
         writer.add(kind, node, said, line)
-    journal = writer.journal(len(listed), answers=answers, declared=frozenset(Kind))
+    journal = writer.journal(
+        len(listed), answers=answers, declared=frozenset(Kind), in_one_order=True, of_spans=True
+    )
     certain, complete = first_rows(journal, complete=False), first_rows(journal)
     assert all(complete[code] <= row for code, row in certain.items())
     for one in properties(journal, complete=True, limit=None):
         assert len(judgement(journal, one).findings) == one.n
-    in_prefix = first_rows(journal.prefix(cut), complete=False)
+    in_prefix = first_rows(journal.taken(slice(cut)), complete=False)
     of_raft = {code: row for code, row in certain.items() if code in raft.NEEDS and row < cut}
     assert {code: row for code, row in in_prefix.items() if code in raft.NEEDS} == of_raft
 

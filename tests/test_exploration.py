@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from spanproof import Verdict
+from spanproof import UsageError, Verdict
 from spanproof.experiments.explorations import replayed, verdict_of
 from spanproof.experiments.trials import trial
 from spanproof.experiments.verdicts import judged
@@ -94,6 +94,28 @@ def test_a_search_that_was_stopped_is_no_pass():
 def test_what_can_never_be_reached_fails():
     never = replace(COMMIT, space=COMMIT.space._replace(sometimes={"never": lambda _nodes: False}))
     assert verdict_of(explore(never)) is Verdict.VIOLATED
+
+
+def test_a_protocol_s_own_invariant_fails_in_the_replay_too_and_none_is_no_pass():
+    few = Space(
+        always={"few": lambda nodes: not all(node.state for node in nodes)},
+        settings=COMMIT.space.settings,
+    )
+    replay = replayed(explore(replace(COMMIT, space=few), 1))
+    assert [each.code for each in judged(replay.world).violations] == ["few"]
+    assert verdict_of(explore(replace(COMMIT, space=few._replace(always={})), 1)) is Verdict.UNKNOWN
+
+
+@pytest.mark.parametrize(("to", "said"), [(1, "keeps sending to itself"), (7, "node 7")])
+def test_a_node_that_sends_wrongly_is_refused(to, said):
+    class Echo(Node):
+        def on_start(self, io, *_message):
+            io.send(to, "x")
+
+        on_message = on_start
+
+    with pytest.raises(UsageError, match=said):
+        explore(Protocol(name="echo", node=Echo), 1)
 
 
 class Spinner(Node):

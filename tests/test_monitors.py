@@ -104,6 +104,22 @@ def test_each_kind(tmp_path, monitor, lines, expected):
     assert found(tmp_path, monitor, lines) == expected
 
 
+@pytest.mark.parametrize(
+    ("monitor", "lines", "kind"),
+    [
+        ("start_end_pairs", ["1, a, x, start"], "never_ended"),
+        ("counts_per_node", ["params, 1, a, 1, 0, 2", "2, a, 1, 1"], "wrong_counts"),
+        ("counts_per_node", ["2, a, 1, 1", "finished, 3, a"], "wrong_counts"),
+        ("bank_balance", bank(30, 70, "SUCCESS")[::2], "wrong_balance"),
+    ],
+)
+def test_a_line_that_is_not_there_counts_only_in_a_complete_log(tmp_path, monitor, lines, kind):
+    assert found(tmp_path, monitor, lines, threads=spanproof.Threads(complete=True)) == [
+        (len(lines), kind)
+    ]
+    assert spanproof.check(tmp_path / "log", monitor=monitor).verdict is Verdict.UNKNOWN
+
+
 def test_lines_are_sorted_by_time_only_if_asked(tmp_path):
     lines = ["10.25, a, 3", "9, a, 1", "10.125, a, 2"]
     assert len(found(tmp_path, "increasing_per_key", lines)) == 2

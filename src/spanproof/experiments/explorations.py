@@ -25,7 +25,8 @@ def verdict_of(found: Exploration) -> Verdict:
     """What is never reached fails only if no bound may have kept it out."""
     if found.counterexample or (found.finished and unreached(found) and not found.n_cut):
         return Verdict.VIOLATED
-    return Verdict.HOLDS if found.finished and not unreached(found) else Verdict.UNKNOWN
+    decided = found.finished and not unreached(found) and any(_properties(found))
+    return Verdict.HOLDS if decided else Verdict.UNKNOWN
 
 
 def replayed(found: Exploration) -> Replay | None:
@@ -104,6 +105,8 @@ def text(found: Exploration, replay: Replay | None, command: str | None) -> str:
         )
     elif unreached(found):
         head = f"{WORD[verdict]}: no state in which {printable(unreached(found)[0])}; {amount}"
+    elif verdict is Verdict.UNKNOWN:
+        head = f"unknown: nothing is asked of the {amount}; help: add properties to its Space"
     else:
         head = f"passed within the bounds: all {amount}"
     reduced = f"; {found.bounds.symmetry} symmetry" if found.bounds.symmetry else ""

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Hashable
 from typing import Final, NamedTuple
 
 from spanproof.findings import Verdict
 from spanproof.history import Operation, history_of
 from spanproof.simulation.traces import journal_of, operations_of
 from spanproof.simulation.world import World
+from spanproof.topics.consensus.codes import CODES
 from spanproof.topics.consensus.properties import properties
 from spanproof.topics.stores.levels import decide
 
@@ -60,7 +61,24 @@ def judged(world: World, only: Collection[str] = ()) -> Outcome:
         outcome.violations.sort(key=lambda violation: violation.step)
     if (not only or LINEARIZABLE in only) and (operations := operations_of(world)):
         _linearizable(operations, len(world.steps), outcome)
+    _own_invariants(world, outcome)
     return outcome
+
+
+def _own_invariants(world: World, outcome: Outcome) -> None:
+    """Those of `explore` that no judge knows, in the last state: where a counterexample ends."""
+    space = world.setup.protocol.space
+    own = {name: test for name, test in space.always.items() if name not in CODES}
+    memory: list[Hashable] = []
+    if own and space.remember:
+        memory = [None]
+        for step, request, result in world.outputs:
+            memory = [space.remember(memory[0], world.steps[step - 1][2], request, result)]
+    for name, test in own.items():
+        if not test(world.nodes, *memory):
+            outcome.violations.append(
+                Violation(name, "false in the last state", len(world.steps), -1)
+            )
 
 
 def _linearizable(operations: list[Operation], step: int, outcome: Outcome) -> None:

@@ -33,6 +33,7 @@ _SPACE: Final = b" \t\r\n"
 _HEAD: Final = 65536
 _TEXT: Final = 512
 _CONTROL: Final = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f]")
+COLOUR: Final = re.compile(rb"\x1b\[[0-9;]{0,32}m")  # as a terminal's log has it
 _SOON: Final = 128
 _LOG_HEAD: Final = 16384
 _CLOCK: Final = re.compile(rb'[^\s,:\[{] \{ ?"[^"\n]+" ?: ?[0-9]|^[^{"\n][^"\n]*\(\?P?<clock>')
@@ -106,7 +107,9 @@ def recognise(data: Bytes) -> str:
 
 def _journal(text: bytes) -> str:
     """The format of a consensus protocol's log, by the marks in its first lines; else ""."""
-    if any(mark in text for mark in _OF_SPANS) or _CONTROL.search(text, 0, _TEXT):
+    if any(mark in text for mark in _OF_SPANS):
+        return ""
+    if _CONTROL.search(text := COLOUR.sub(b"", text), 0, _TEXT):
         return ""
     marked = (name for name, marks in _JOURNALS.items() if all(re.search(m, text) for m in marks))
     return next(marked, "")

@@ -5,6 +5,7 @@ Decides how an event is stored. Refuses to know formats, protocols and what is r
 
 from __future__ import annotations
 
+import json
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum
@@ -74,7 +75,7 @@ class Journal:
     declared: frozenset[Kind] = frozenset()
     answers: Answers = Answers.LEAVING
     proposals: Sequence[str] = ()
-    in_one_order: bool = True
+    in_one_order: bool = False
     of_spans: bool = False
     paths: Mapping[int, str] = field(default_factory=dict)  # by node, if each has its own file
 
@@ -133,9 +134,9 @@ class Journal:
                 said[name] = spelt(number) if spelt else number
         return said
 
-    def prefix(self, n: int) -> Journal:
-        """Its first n events."""
-        return replace(self, **{name: getattr(self, name)[:n] for name in _STORED})
+    def taken(self, rows: slice | Int64) -> Journal:
+        """These events alone; `cause` still counts the rows of the whole."""
+        return replace(self, **{name: getattr(self, name)[rows] for name in _STORED})
 
 
 class _Numbered(dict[Any, int]):
@@ -179,7 +180,7 @@ class Writer:
             elif name == "voters" and isinstance(given, list | tuple):
                 row[column] = self.values[voters_text(tuple(given))]
             elif column == "value":
-                row[column] = self.values[str(given)]
+                row[column] = self.values[text_of(given)]
             else:
                 row[column] = whole(given, name)
         term, index, peer, mark, value = row.values()
@@ -219,6 +220,11 @@ class Writer:
         )
 
 
+def text_of(value: Any) -> str:
+    """Equal JSON values get equal texts."""
+    return json.dumps(value, sort_keys=True) if isinstance(value, dict | list) else str(value)
+
+
 def whole(given: Any, name: str) -> int:
     """A term, an index or a proposal number, from a number or its digits. Raises ValueError."""
     if isinstance(given, str) and given.isascii() and given.isdecimal() and len(given) < 20:
@@ -252,6 +258,5 @@ def joined(journals: Mapping[str, Journal]) -> Journal:
         sum(part.n_records for part in parts),
         declared=frozenset.intersection(*(part.declared for part in parts)),
         answers=parts[0].answers,
-        in_one_order=False,
         paths={node: path for path, node, _columns in keyed},
     )

@@ -76,8 +76,11 @@ class Acceptors:
             answered = {node for _row, _kind, node, *_ in journal.rows(*answers)}
             answered |= {row[5] for row in journal.rows(Kind.PROMISE_RECEIVED)}
             self._firsts, self._sets = [-1], [frozenset(answered)]
-        self.recorded = bool(since)
         self.everybody = frozenset[int]().union(*self._sets)
+        # One or two that merely occur are more likely a part of a cluster than all of it.
+        self.are_known = (
+            any(node >= 0 for _row, _kind, node, *_ in changes) or len(self.everybody) > 2
+        )
 
     def of(self, slot: int) -> frozenset[int]:
         return self._sets[max(bisect_right(self._firsts, slot) - 1, 0)]

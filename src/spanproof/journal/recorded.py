@@ -49,9 +49,9 @@ def journals_of(table: Table) -> list[Journal]:
     cluster_of = inherited(names.CLUSTER)
     for event in _events(table, nodes):
         clusters[cluster_of[event.span]].append(event)
-    declared, answers = inherited(names.RECORDED), inherited(names.ANSWERS)
+    about = [inherited(key) for key in (names.RECORDED, names.ANSWERS, names.ORDERED)]
     return [
-        _journal(events, str(declared[events[0].span] or ""), answers[events[0].span])
+        _journal(events, *(column[events[0].span] for column in about))
         for events in clusters.values()
     ]
 
@@ -93,7 +93,7 @@ def _said(table: Table, owner: str, keys: tuple[str, ...]) -> list[dict[str, Any
     return said
 
 
-def _journal(events: list[_Event], declared: str, answers: Any) -> Journal:
+def _journal(events: list[_Event], declared: Any, answers: Any, ordered: Any) -> Journal:
     writer = Writer()
     numbers: dict[str | None, int] = {}
     rows: dict[Any, int] = {}  # by logical clock; by sender too, since two nodes may show the same
@@ -117,8 +117,8 @@ def _journal(events: list[_Event], declared: str, answers: Any) -> Journal:
         rows[order] = rows[node, order] = len(writer.rows) - 1
     return writer.journal(
         len(events),
-        declared=frozenset(NAMED[name] for name in declared.split() if name in NAMED),
+        declared=frozenset(NAMED[name] for name in str(declared).split() if name in NAMED),
         answers=next((when for when in Answers if when.value == answers), Answers.LEAVING),
-        in_one_order=all(event.order != event.time for event in events),
+        in_one_order=ordered is True,
         of_spans=True,
     )

@@ -62,6 +62,7 @@ def spans_of(
         digest.update(column.astype("<i8").tobytes())
     shared = {**(about or {}), names.CLUSTER: digest.hexdigest()[:16]}
     shared[names.RECORDED] = " ".join(_EVENT_NAMES[kind] for kind in sorted(journal.declared))
+    shared[names.ORDERED] = journal.in_one_order
     if journal.answers is not Answers.LEAVING:
         shared[names.ANSWERS] = journal.answers.value
     resources = [{"service.name": service, names.NODE: "", **shared}]

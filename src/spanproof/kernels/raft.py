@@ -1,6 +1,7 @@
 """Raft's safety properties over a journal, in one pass; and the causal past of two events.
 
-Ongaro & Ousterhout 2014, figures 2 and 3. Only each node's own order of events is relied on.
+Ongaro & Ousterhout 2014, figures 2 and 3. Only each node's own order of events is relied on,
+but a leader is held against the commits in earlier rows alone.
 Log matching is checked by induction: an (index, term) has one value and one predecessor's term.
 Oracle: tests/oracles/consensus.py (whole logs, compared as lists).
 """
@@ -21,6 +22,7 @@ N_PROPERTIES = 13
 CERTAIN, IF_COMPLETE, UNSEEN, N_GRADES = 0, 1, 2, 3  # UNSEEN: a case that could not be judged
 # What is checked: answers as they are logged, or as they arrive; commits in place of applications.
 AT_ANSWER, AT_RECEIPT, COMMIT_APPLIES = 1, 2, 4
+RESTARTS_MAY_BE_LOST = 8  # so that what only a restart excuses rests on an absence
 
 # A node's state. Entries BASE+1 to LAST are known; up to AGREED they equal the committed ones.
 TERM, TERM_ROW, LEADS, COMMIT, COMMIT_ROW, APPLIED, APPLIED_ROW, BASE, LAST, AGREED = range(10)
@@ -147,9 +149,11 @@ def judge(
     stairs            int64[4n]   scratch
     found             int64       written  by property and grade, equally many: row, earlier, detail
     counts            int64[N_COUNTS + N_PROPERTIES · N_GRADES]  written  0 on entry
+    options           AT_ANSWER, AT_RECEIPT, COMMIT_APPLIES and RESTARTS_MAY_BE_LOST, or-ed
     Returns 0. O(n) expected, and O(voters) for each election and commit.
     """
     n_nodes = state.size // N_FIELDS
+    falls = IF_COMPLETE if options & RESTARTS_MAY_BE_LOST else CERTAIN
     for s in range(0, state.size, N_FIELDS):
         for field in range(N_FIELDS):
             state[s + field] = -1
@@ -165,7 +169,7 @@ def judge(
 
         if TERM_CHANGED <= what <= ENTRY_APPLIED and t >= 0:  # the node's own term
             if t < state[s + TERM]:
-                _report(found, counts, TERM_MONOTONIC, CERTAIN, row, state[s + TERM_ROW], 0)
+                _report(found, counts, TERM_MONOTONIC, falls, row, state[s + TERM_ROW], 0)
             if t != state[s + TERM]:
                 state[s + TERM] = t
                 state[s + TERM_ROW] = row
@@ -208,7 +212,7 @@ def judge(
         elif what == ENTRY_APPLIED or what == SNAPSHOT_INSTALLED:
             last = state[s + APPLIED]
             if last >= 0 and (i < last or (i == last and what == ENTRY_APPLIED)):
-                _report(found, counts, APPLIED_MONOTONIC, CERTAIN, row, state[s + APPLIED_ROW], 0)
+                _report(found, counts, APPLIED_MONOTONIC, falls, row, state[s + APPLIED_ROW], 0)
             elif last >= 0 and i > last + 1 and what == ENTRY_APPLIED:
                 _report(
                     found, counts, APPLIED_MONOTONIC, IF_COMPLETE, row, state[s + APPLIED_ROW], 1
@@ -221,6 +225,8 @@ def judge(
             if records[at] >= 0 and _differ(mark, value, records[at], row):
                 _report(found, counts, STATE_MACHINE_SAFETY, CERTAIN, row, records[at], 0)
             if what == ENTRY_APPLIED:
+                if mark[row] < 0 and value[row] < 0:
+                    _report(found, counts, STATE_MACHINE_SAFETY, UNSEEN, row, -1, 0)
                 if records[at] < 0:
                     records[at] = row
                     if state[s + TERM] >= 0:
@@ -241,7 +247,7 @@ def judge(
 
         elif what == ENTRY_COMMITTED:
             if i < state[s + COMMIT]:
-                _report(found, counts, COMMIT_MONOTONIC, CERTAIN, row, state[s + COMMIT_ROW], 0)
+                _report(found, counts, COMMIT_MONOTONIC, falls, row, state[s + COMMIT_ROW], 0)
             elif i > state[s + COMMIT] and leads >= 0:
                 entry = -1
                 if state[s + BASE] < i <= state[s + LAST]:

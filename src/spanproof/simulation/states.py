@@ -14,12 +14,14 @@ from copy import deepcopy
 from itertools import combinations
 from typing import Any, Final, NamedTuple
 
+from spanproof.errors import UsageError
 from spanproof.protocols import Node
 from spanproof.protocols.node import Request
 from spanproof.simulation.faults import Fault
 from spanproof.simulation.host import REQUEST, TIMER
 from spanproof.simulation.schedules import Step
 from spanproof.simulation.setup import Setup
+from spanproof.simulation.world import LOCAL_MAX
 
 State = tuple[tuple[int, ...], tuple[int, ...], int, int, Hashable]
 CRASH, STOP = -20, -21  # beside the sources of `host.py`
@@ -94,7 +96,7 @@ class _Collector:
 
     def __init__(self, local: Local) -> None:
         self.timers, self.disk = dict.fromkeys(local.timers), list(local.disk)
-        self.sent: deque[tuple[int, Hashable]] = deque()
+        self.sent: list[tuple[int, Hashable]] = []
         self.outputs: list[tuple[Request, Hashable]] = []
 
     def random(self, _n: int) -> int:
@@ -233,8 +235,14 @@ class System:
     def _run(self, local: Local, handler: str, *arguments: Any) -> _Result:
         node, io, sent = local.node, _Collector(local), []
         getattr(node, handler)(io, *arguments)
-        while io.sent:
-            to, message = io.sent.popleft()
+        for nth, (to, message) in enumerate(io.sent):  # it grows as the node answers itself
+            if to not in self._place or nth > LOCAL_MAX:
+                wrong = (
+                    "keeps sending to itself"
+                    if to in self._place
+                    else f"sends to node {to!r:.40}, and there is none"
+                )
+                raise UsageError(f"node {node.id} {wrong}", "the protocol is at fault")
             if to == node.id:
                 node.on_message(io, node.id, message)
             else:

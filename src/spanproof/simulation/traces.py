@@ -58,7 +58,9 @@ def journal_of(world: World, *, with_steps: bool = True) -> Journal:
     writer.rows = sorted(
         writer.rows + rows, key=lambda row: row[8]
     )  # stable: a step, then its notes
-    journal = writer.journal(len(writer.rows), declared=world.setup.protocol.declared)
+    journal = writer.journal(
+        len(writer.rows), declared=world.setup.protocol.declared, in_one_order=True
+    )
     caused = journal.cause > 0
     journal.cause[caused] = np.searchsorted(journal.place, journal.cause[caused], side="right") - 1
     return replace(journal, values=list(map(spoken, journal.values)))

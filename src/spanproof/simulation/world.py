@@ -23,7 +23,7 @@ from spanproof.simulation.streams import Stream, Words
 from spanproof.vocabulary.consensus import Kind
 
 STEPS_MAX: Final = 20_000_000
-_LOCAL_MAX: Final = 100_000  # messages of nodes to themselves within one step
+LOCAL_MAX: Final = 100_000  # messages of nodes to themselves within one step
 _LATE_NS: Final = 3 * TIMEOUT_NS
 
 
@@ -208,7 +208,7 @@ class World:
                 return
             host, message = self.local.popleft()
             try:
-                if n > _LOCAL_MAX:
+                if n > LOCAL_MAX:
                     raise RecursionError("it keeps sending to itself")  # noqa: TRY301 - as its own
                 if host.node is None:
                     continue

@@ -17,6 +17,7 @@ SEQUENCE: Final = "spanproof.consensus.sequence"
 CAUSE: Final = "spanproof.consensus.cause"
 RECORDED: Final = "spanproof.consensus.recorded"
 ANSWERS: Final = "spanproof.consensus.answers"
+ORDERED: Final = "spanproof.consensus.ordered"
 SEED: Final = "spanproof.simulation.seed"
 CONFIG_HASH: Final = "spanproof.simulation.config_hash"
 
@@ -293,6 +294,7 @@ MEANINGS: Final = {  # attribute: (type, what it says, example)
         "of a resource: logged `as they leave`, `when queued`, `in transit`",
         "when queued",
     ),
+    ORDERED: ("boolean", "of a resource: one observer numbered the events of all nodes", "true"),
     SEED: ("int", "of a resource: the seed of a simulated run", "7"),
     CONFIG_HASH: (
         "string",

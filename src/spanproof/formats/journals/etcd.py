@@ -17,6 +17,7 @@ from msgspec import Struct, field
 
 from spanproof.formats.journals.lines import Lines, seconds_ns
 from spanproof.journal import Answers, Journal, Writer
+from spanproof.journal.events import text_of
 from spanproof.vocabulary.consensus import Kind, voters_text
 
 Id = str | int
@@ -94,7 +95,9 @@ def journal_of(lines: Lines) -> Journal:
             continue
         n += 1
     declared = _DECLARED | _OF_HARNESS if reader.harnessed else _DECLARED
-    return reader.writer.journal(n, declared=declared, answers=Answers.QUEUED)
+    return reader.writer.journal(
+        n, declared=declared, answers=Answers.QUEUED, in_one_order=reader.in_order
+    )
 
 
 class _Reader:
@@ -102,6 +105,7 @@ class _Reader:
         self.writer = Writer()
         self.line = self.time = 0
         self.harnessed = False
+        self.in_order = True  # no message arrives on a line before the one that sends it
         self._nodes: dict[int, _Node] = {}
         self._sent: dict[_Message, int] = {}  # the first of equal messages: surely a cause
 
@@ -198,6 +202,7 @@ class _Reader:
             return
         sender, cause = self._id(message.sender), self._sent.get(message, -1)
         self._add(Kind.MESSAGE_RECEIVED, node, peer=sender, value=kind, cause=cause)
+        self.in_order &= cause >= 0
         seen.offered_snapshot = kind == "MsgSnap"
         if kind == "MsgVoteResp" and not message.reject:
             self._add(Kind.VOTE_RECEIVED, node, term, peer=sender)
@@ -207,7 +212,7 @@ class _Reader:
     def of_harness(self, line: _Line) -> bool:
         """Whether the line is one of a harness; its events are added."""
         node = self._id(line.nid)
-        data = None if line.data is None else str(line.data)
+        data = None if line.data is None else text_of(line.data)
         match line.tag:
             case "append" if node >= 0 and line.index > 0 and line.term >= 0:
                 if line.index <= self._node(node).appended:

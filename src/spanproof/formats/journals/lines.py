@@ -9,6 +9,7 @@ from typing import Any, Final, TypeVar
 import msgspec
 
 from spanproof.errors import TraceError
+from spanproof.formats.recognition import COLOUR
 from spanproof.formats.source import Source
 
 T = TypeVar("T")
@@ -22,6 +23,7 @@ class Lines:
         self.text = source.data.tobytes().removeprefix(b"\xef\xbb\xbf")
         if self.text[:2] in (b"\xff\xfe", b"\xfe\xff"):
             self.text = self.text.decode("utf-16", "replace").encode()
+        self.text = COLOUR.sub(b"", self.text) if b"\x1b" in self.text else self.text
         self.notes: Counter[str] = source.notes
         self._left_out = source.left_out if keep_going else None
 

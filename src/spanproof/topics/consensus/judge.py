@@ -31,6 +31,9 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     if not by_code:
         return Judgement(check=NAME, lacking="no event of a consensus protocol was recorded")
     parts = tuple(Judgement.merged(code, each, limit) for code, each in by_code.items())
+    if len(recording.journals) > 1:
+        runs = {"runs": len(recording.journals)}
+        parts = tuple(replace(part, covered=part.covered | runs) for part in parts)
     return replace(
         Judgement.of(NAME, ordered, limit),
         counts={code: n for part in parts for code, n in part.counts.items()},

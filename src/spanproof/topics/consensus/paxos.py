@@ -150,7 +150,13 @@ class _Paxos:
             f"require {shown(journal, journal.value[highest])}, accepted in "
             f"{journal.proposal(int(journal.mark[highest]))}"
         )
-        self._say("value_rule", row, highest, said, certain=len(promised) == n)
+        self._say(
+            "value_rule",
+            row,
+            highest,
+            said,
+            certain=len(promised) == n and self._acceptors.are_known,
+        )
 
     def accepted(self, row: int, node: int, number: int, slot: int, value: int) -> None:
         if value < 0:
@@ -171,12 +177,22 @@ class _Paxos:
             first, earlier = next(iter(chosen.items()))
             said = f"both {shown(journal, first)} and {shown(journal, value)} were chosen"
             self._say(
-                "agreement", row, earlier, said, values=[journal.text(first), journal.text(value)]
+                "agreement",
+                row,
+                earlier,
+                said,
+                certain=self._is_certain(row, earlier),
+                values=[journal.text(first), journal.text(value)],
             )
         if number >= 0 and (slot not in self._lowest or number < self._lowest[slot][0]):
             self._lowest[slot] = (number, value, row)
             for (later, carried), at in self._sent[slot].items():
                 self._stays(slot, later, carried, at)
+
+    def _is_certain(self, *choices: int) -> bool:
+        """Whether these events chose a value whoever else may be an acceptor."""
+        learned = all(self._journal.kind[row] == Kind.VALUE_CHOSEN for row in choices)
+        return learned or self._acceptors.are_known
 
     def _stays(self, slot: int, number: int, value: int, row: int) -> None:
         lowest, chosen, since = self._lowest.get(slot, (number, value, -1))
@@ -188,7 +204,13 @@ class _Paxos:
                 "yet the "
                 f"higher {journal.proposal(number)} carries {shown(journal, value)}"
             )
-            self._say("chosen_value_stays", max(row, since), min(row, since), said)
+            self._say(
+                "chosen_value_stays",
+                max(row, since),
+                min(row, since),
+                said,
+                certain=self._is_certain(since),
+            )
 
     def finish(self) -> None:
         journal = self._journal

@@ -39,7 +39,13 @@ NEEDS: Final[Needs] = {  # in the kernel's order
 def judge(journal: Journal, breaches: Breaches) -> None:
     """O(events), compiled."""
     breaches.expect(NEEDS)
-    counts, found = searched(journal, breaches.limit)
+    options = _options(journal)
+    if journal.in_one_order:
+        counts, found = searched(journal, options, breaches.limit)
+    else:
+        order = _by_term(journal)
+        counts, found = searched(journal.taken(order), options, breaches.limit)
+        found[..., :2] = np.append(order, -1)[found[..., :2].clip(-1, len(order) - 1)]
     for number, code in enumerate(NEEDS):
         for grade in Grade:
             if n := int(counts[number, grade]):
@@ -50,9 +56,22 @@ def judge(journal: Journal, breaches: Breaches) -> None:
                     else _breach(journal, code, row, earlier, detail)
                     for row, earlier, detail in found[number, grade, :n].tolist()
                 ]
+    if len(journal) and not options & (kernel.AT_ANSWER | kernel.AT_RECEIPT):
+        said = "answers are logged before they leave, and the nodes' lines are not in one order"
+        breaches.unseen("raft.durable_before_answer", 0, said, "order between nodes")
 
 
-def searched(journal: Journal, limit: int | None) -> tuple[Int64, Int64]:
+def _by_term(journal: Journal) -> Int64:
+    """An order in which all that a node did in a term comes before what any did in a later one."""
+    own = (journal.kind >= Kind.TERM_CHANGED) & (journal.kind <= Kind.VOTE_GRANTED)
+    terms = np.where(own, journal.term, -1)
+    by_node = np.argsort(journal.node, kind="stable")
+    for rows in np.split(by_node, np.flatnonzero(np.diff(journal.node[by_node])) + 1):
+        terms[rows] = np.maximum.accumulate(terms[rows])
+    return np.argsort(terms, kind="stable")
+
+
+def searched(journal: Journal, options: int, limit: int | None) -> tuple[Int64, Int64]:
     """By property and grade: how many there are, and (row, earlier row, detail) of the first."""
     n, k = len(journal), len(journal.nodes)
     changes = journal.value[journal.kind == Kind.CONFIGURATION_CHANGED]
@@ -69,7 +88,7 @@ def searched(journal: Journal, limit: int | None) -> tuple[Int64, Int64]:
         counts = np.zeros(kernel.N_COUNTS + shape[0] * shape[1], np.int64)
         kernel.judge(
             journal.kind, journal.node, journal.term, journal.index, journal.peer, journal.mark,
-            journal.value, voters_of, offsets, members, _options(journal),
+            journal.value, voters_of, offsets, members, options,
             np.empty(k * kernel.N_FIELDS, np.int64), np.full(2 * k * k, -1, np.int64),
             np.full(2 * k * k, -1, np.int64), np.full(64 << (n // 64).bit_length(), -1, np.int32),
             np.empty(16 * n + 4, np.int64), np.empty(n, np.int64), np.empty(4 * n, np.int64),
@@ -88,11 +107,20 @@ def _options(journal: Journal) -> int:
             options |= kernel.AT_ANSWER
         elif journal.in_one_order:
             options |= kernel.AT_RECEIPT
+    if not journal.of_spans and Kind.RESTARTED in journal.occurring:
+        restarts = journal.node[journal.kind == Kind.RESTARTED]
+        worked = (journal.kind >= Kind.TERM_CHANGED) & (journal.node >= 0)
+        first = np.full(len(journal.nodes), len(journal))
+        np.minimum.at(first, journal.node[worked], np.flatnonzero(worked))
+        if (first[restarts] < np.flatnonzero(journal.kind == Kind.RESTARTED)).any():
+            options |= kernel.RESTARTS_MAY_BE_LOST
     return options
 
 
 def _unseen(journal: Journal, code: str, row: int) -> Breach:
     node = journal.name(journal.node[row])
+    if code == "raft.state_machine_safety":
+        return Breach(row, -1, f"what node {node} applied was not recorded", {}, "value")
     if code == "raft.leader_completeness":
         return Breach(
             row, -1, f"part of the log of leader {node} was not recorded", {}, "appended_locally"

@@ -34,9 +34,20 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     events = list(_events(monitor, recording, counts))
     if recording.how.sort:
         events.sort(key=_time)
-    findings = _findings(monitor, events, counts, named=len(recording.inputs) > 1)
+    findings, lacking = [], "" if events else f"no line has the form that {monitor.name} reads"
+    for violation, key, event in _violations(monitor, events, counts):
+        what = f"{violation.kind}: {violation.message}" if violation.message else violation.kind
+        said = f"key {key}: {what} (line {event.number})"
+        evidence = {"event": event.number, "key": str(key), "kind": str(violation.kind)}
+        evidence |= {"input": event.path} if len(recording.inputs) > 1 else {}
+        if violation.certain or recording.threads.complete:
+            findings.append(Finding.of(CODES, "monitor.violated", said, (), evidence))
+        elif not lacking:
+            lacking = (
+                f"it fails unless lines are missing: {said}; help: if none are, add --recording "
+                "complete"
+            )
     whole = Judgement.of(f"monitor.{monitor.name}", findings, limit)
-    lacking = "" if events else f"no line has the form that {monitor.name} reads"
     whole = replace(whole, covered=dict(counts), lacking=lacking)
     return replace(whole, check="monitor", properties=(whole,))
 
@@ -51,10 +62,10 @@ def _named(monitor: object) -> Monitor:
 
 
 def _events(monitor: Monitor, recording: Recording, counts: Counter[str]) -> Iterator[_Event]:
-    texts = (monitor.pattern,) if isinstance(monitor.pattern, str) else monitor.pattern
+    texts = monitor.pattern if isinstance(monitor.pattern, tuple | list) else (monitor.pattern,)
     try:
         patterns = [re.compile(text) for text in texts]
-    except re.error as error:
+    except (re.error, TypeError) as error:
         raise UsageError(f"the pattern of monitor {monitor.name}: {error}") from None
     if isinstance(monitor.key, str) and any(monitor.key not in p.groupindex for p in patterns):
         found = f"a pattern of monitor {monitor.name} has no group {monitor.key!r}"
@@ -82,20 +93,11 @@ def _time(event: _Event) -> list[tuple[int, str]]:
     return [*((len(digits), digits) for digits in numbers), *((0, part) for part in fractions)]
 
 
-def _findings(
-    monitor: Monitor, events: list[_Event], counts: Counter[str], *, named: bool
-) -> Iterator[Finding]:
+def _violations(
+    monitor: Monitor, events: list[_Event], counts: Counter[str]
+) -> Iterator[tuple[Violation, Hashable, _Event]]:
     states: dict[Hashable, Any] = {}
     last: dict[Hashable, _Event] = {}
-
-    def finding(violation: Violation, key: Hashable, event: _Event) -> Finding:
-        evidence = {"event": event.number, "key": str(key), "kind": violation.kind}
-        evidence |= {"input": event.path} if named else {}
-        what = ": ".join(filter(None, violation))
-        return Finding.of(
-            CODES, "monitor.violated", f"key {key}: {what} (line {event.number})", (), evidence
-        )
-
     for event in events:
         for key in (
             [event.line[monitor.key]] if isinstance(monitor.key, str) else monitor.key(event.line)
@@ -105,10 +107,15 @@ def _findings(
             last[key] = event
             after = monitor.step(states[key], event.line)
             if isinstance(after, Violation):
-                yield finding(after, key, event)
+                yield after, key, event
             else:
                 states[key] = after
     counts["keys"] = len(states)
     for key, state in states.items():
-        if (violation := monitor.finish(state)) is not None:
-            yield finding(violation, key, last[key])
+        ending: object = monitor.finish(state)
+        if isinstance(ending, Violation):
+            yield ending, key, last[key]
+        elif ending is not None:
+            raise UsageError(
+                f"finish of {monitor.name} gave {ending!r:.40}", "return a Violation, or None"
+            )

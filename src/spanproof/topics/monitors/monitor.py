@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
@@ -11,10 +12,15 @@ Line = Mapping[str, Any]
 
 
 class Violation(NamedTuple):
-    """What `step` and `finish` return in place of a state: a short name, and a sentence."""
+    """What `step` and `finish` return in place of a state: a short name, and a sentence.
+
+    One that is not `certain` rests on a line that is not there: it counts only in a complete
+    recording, and otherwise makes the answer unknown.
+    """
 
     kind: str
     message: str = ""
+    certain: bool = True
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,7 +36,7 @@ class Monitor:
     """
 
     name: str
-    pattern: str | tuple[str, ...]
+    pattern: str | re.Pattern[str] | tuple[str | re.Pattern[str], ...]
     key: str | Callable[[Line], Iterable[Hashable]] = "key"
     init: Callable[[Any], Any] = lambda _key: None
     step: Callable[[Any, Line], Any]

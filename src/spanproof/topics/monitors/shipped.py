@@ -99,11 +99,16 @@ def _bank_step(account: _Account, line: Line) -> _Account | Violation:
     succeeded = line["Result"].upper() == "SUCCESS"
     if amount < _BALANCE_MIN:
         return Violation("below_minimum", f"the balance is {amount}, below {_BALANCE_MIN}")
-    if asked is not None and old is not None:
-        if amount != (expected := old - asked if succeeded else old):
-            return Violation("wrong_balance", f"the balance is {amount}, and should be {expected}")
-        if not succeeded and old - asked >= _BALANCE_MIN:
-            return Violation("wrong_refusal", f"a withdrawal of {asked} from {old} was refused")
+    if asked is None or old is None:
+        account.balance = amount
+        lacking = "request" if asked is None else "opening balance"
+        return Violation(
+            "wrong_balance", f"no {lacking} explains the balance {amount}", certain=False
+        )
+    if amount != (expected := old - asked if succeeded else old):
+        return Violation("wrong_balance", f"the balance is {amount}, and should be {expected}")
+    if not succeeded and old - asked >= _BALANCE_MIN:
+        return Violation("wrong_refusal", f"a withdrawal of {asked} from {old} was refused")
     account.balance = amount
     account.asked.pop(transaction, None)
     return account
@@ -136,18 +141,32 @@ def _counts_step(counts: _Counts, line: Line) -> _Counts | Violation:
         counts.seen["lines"] += 1
         counts.seen[f"node {line['node']}"] += line["value"] == "1"
         return counts
+    violation = _miscounted(counts, certain=bool(counts.wanted))
+    counts.wanted, counts.seen = (), Counter()  # the key has ended, rightly or not
+    return violation or counts
+
+
+def _miscounted(counts: _Counts, *, certain: bool = False) -> Violation | None:
     seen = tuple(counts.seen[name] for name in ("node 1", "node 2", "lines"))
-    if counts.wanted and seen != counts.wanted:
-        said = "ones from node 1, from node 2 and lines are {}, {} and {}, not {}, {} and {}"
-        return Violation("wrong_counts", said.format(*seen, *counts.wanted))
-    return _Counts()
+    if seen == (counts.wanted or (0, 0, 0)):
+        return None
+    wanted = "not {}, {} and {}".format(*counts.wanted) if counts.wanted else "and no params say so"
+    said = "ones from node 1, from node 2 and lines are {}, {} and {}, {}".format(*seen, wanted)
+    return Violation("wrong_counts", said, certain)
+
+
+def _unended(running: dict[str, bool], *, certain: bool = False) -> Violation | None:
+    event = next((event for event, runs in running.items() if runs), None)
+    if event is None:
+        return None
+    return Violation("never_ended", f"event {event} started and never ended", certain)
 
 
 def _pairs_step(running: dict[str, bool], line: Line) -> dict[str, bool] | Violation:
     if "event" not in line:
-        if unended := [event for event, runs in running.items() if runs]:
-            return Violation("never_ended", f"event {unended[0]} started and never ended")
-        return {}
+        violation = _unended(running, certain=True)
+        running.clear()  # the key has ended, rightly or not
+        return violation or running
     event, starts = line["event"], line["edge"].lower() == "start"
     if starts and event in running:
         return Violation("started_twice", f"event {event} started twice")
@@ -201,6 +220,7 @@ MONITORS: Final = {
             ),
             init=lambda _key: _Counts(),
             step=_counts_step,
+            finish=_miscounted,
         ),
         Monitor(
             name="start_end_pairs",
@@ -210,6 +230,7 @@ MONITORS: Final = {
             ),
             init=lambda _key: {},
             step=_pairs_step,
+            finish=_unended,
         ),
     )
 }
