@@ -1,7 +1,8 @@
 """The least schedule that still fails: ddmin (Zeller & Hildebrandt 2002), then simpler values.
 
 What "still fails" means is the caller's to say. The result is 1-minimal: without any one of its
-steps it does not fail.
+steps it does not fail. One that is still long has a history that no deletion removes, so a guided
+search then looks for the same failure from the beginning, in plainer setups.
 """
 
 from __future__ import annotations
@@ -12,19 +13,49 @@ from itertools import combinations, islice
 from typing import Final
 
 from spanproof.protocols import Settings
+from spanproof.simulation.guided import searched
 from spanproof.simulation.schedules import Replay, Step
 from spanproof.simulation.setup import Setup
 
 _PHASES: Final = (("request",), ("fault",), ("deliver", "redeliver", "timer", "sync"), None)
 _PAIRS_UP_TO: Final = 60  # steps, among which every two and every short stretch are tried as well
 _REMOVALS_MAX: Final = 40
+_SHORT, _SEARCHES = 35, 2000  # steps that are short enough; runs that look for fewer
 
 
 def shrunk(
     failing: Replay, fails: Callable[[Replay], bool], progress: Callable[[int], None]
 ) -> Replay:
     """O(n²) replays at worst for n steps, and mostly O(n log n)."""
-    shrinker = _Shrinker(failing, fails, progress)
+    best = _minimal(_Shrinker(failing, fails, progress))
+    if len(best.taken) <= _SHORT or any(step.kind == "calm" for step in best.taken):
+        return best
+    setup = best.world.setup
+    setups = [*_plainer(setup), setup]
+    for found in islice(searched(lambda draw: setups[draw % len(setups)], setup.seed), _SEARCHES):
+        if fails(found):
+            other = _minimal(_Shrinker(found, fails, progress))
+            best = min(best, other, key=lambda replay: len(replay.taken))
+            if len(best.taken) <= _SHORT:
+                break
+    return best
+
+
+def _plainer(setup: Setup) -> Iterator[Setup]:
+    """On three nodes at most: with every switch off, and with every count at its least too."""
+    for kinds in ((bool,), (bool, int), (bool, int)):
+        choices = setup.protocol.settings
+        settings = {
+            name: min(choices[name]) if type(value) in kinds else value
+            for name, value in vars(setup.settings).items()
+        }
+        fitting = (
+            Settings(**settings) if setup.protocol.fits(Settings(**settings)) else setup.settings
+        )
+        yield replace(setup, n_nodes=min(setup.n_nodes, 3), settings=fitting)
+
+
+def _minimal(shrinker: _Shrinker) -> Replay:
     before = None
     while before is not shrinker.best:
         before = shrinker.best
