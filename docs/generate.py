@@ -18,29 +18,18 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
 
+import distributed
 import pictures
 import rooms
 import speed
 import wording
+from cells import code, table
 
 import spanproof
 from spanproof.recording import Options
 
 REFERENCE: Final = Path(__file__).parent / "reference"
 HEAD: Final = "<!-- Written by docs/generate.py; change the code, not this page. -->\n\n"
-
-
-def table(head: Iterable[str], rows: Iterable[Iterable[object]]) -> str:
-    """A Markdown table; bars within cells are escaped."""
-    titles = list(head)
-    lines = [titles, ["---"] * len(titles), *rows]
-    return "".join(
-        "| " + " | ".join(str(cell).replace("|", "\\|") for cell in line) + " |\n" for line in lines
-    )
-
-
-def code(text: object) -> str:
-    return f"`{text}`"
 
 
 # -- the command line
@@ -586,69 +575,19 @@ def questions() -> str:
     return table(("check", "asks"), ((code(name), row.question) for name, row in CHECKS.items()))
 
 
-def needs() -> str:
-    from spanproof.topics.consensus import paxos, raft
-
-    rows = (
-        (
-            code(name),
-            ", ".join(" or ".join(code(k.name.lower()) for k in kinds) for kinds in groups),
-        )
-        for name, groups in {**raft.NEEDS, **paxos.NEEDS}.items()
-    )
-    return table(("property", "needs"), rows)
-
-
-def events() -> str:
-    from spanproof.vocabulary.consensus import EVENTS
-
-    def fields(event: Any) -> str:
-        named = enumerate(map(code, event.fields))
-        return ", ".join(name if nth < event.n_required else f"[{name}]" for nth, name in named)
-
-    rows = ((code(kind.name.lower()), fields(each), each.meaning) for kind, each in EVENTS.items())
-    return table(("event", "fields", "meaning"), rows)
-
-
-def phases() -> str:
-    from spanproof.vocabulary.consensus import MEANINGS, SPANS
-
-    spans = ((code(name), says, ", ".join(map(code, own))) for name, (says, own) in SPANS.items())
-    rows = ((code(key), kind, says, code(eg)) for key, (kind, says, eg) in MEANINGS.items())
-    return (
-        table(("span", "what it is", "attributes"), spans)
-        + "\n"
-        + table(("attribute", "type", "what it says", "example"), rows)
-    )
-
-
-def conditions() -> str:
-    from spanproof.experiments.report import pairs
-    from spanproof.simulation.conditions import MEANINGS, Conditions
-
-    defaults = {name: pairs({name: getattr(Conditions, name)}) for name in MEANINGS}
-    return table(
-        ("name and default", "meaning"), ((code(defaults[n]), says) for n, says in MEANINGS.items())
-    )
-
-
-def mutants() -> str:
-    from spanproof.protocols.catalogue import HOMES, protocol
-
-    rows = (
-        (name, code(mutant), each.what, " or ".join(map(code, each.breaks)))
-        for name in HOMES
-        for mutant, each in protocol(name).mutants.items()
-    )
-    return table(("protocol", "mutant", "bug", "caught by"), rows)
-
-
 ROOT: Final = Path(__file__).parents[1]
 PARTS: Final = {  # of pages that are written by hand: what stands between the marks of that name
     "README.md": {"checks": questions, "figures": speed.chosen},
     "docs/architecture.md": {"map": rooms.plan},
-    "docs/reference/consensus-events.md": {"properties": needs, "events": events, "spans": phases},
-    "docs/reference/simulation.md": {"conditions": conditions, "mutants": mutants},
+    "docs/reference/consensus-events.md": {
+        "properties": distributed.needs,
+        "events": distributed.events,
+        "spans": distributed.phases,
+    },
+    "docs/reference/simulation.md": {
+        "conditions": distributed.conditions,
+        "mutants": distributed.mutants,
+    },
 }
 
 

@@ -40,7 +40,7 @@ def test_no_alarm_under_random_faults(name):
 @pytest.mark.long
 @pytest.mark.parametrize("name", HOMES)
 def test_no_alarm_in_ten_thousand_seeds(name):
-    swept(name, range(10_000))
+    assert swept(name, range(10_000)).total() > 10_000
 
 
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)

@@ -46,7 +46,7 @@ def parser() -> argparse.ArgumentParser:
         ("depth", "steps (default: the protocol's)"),
         ("crashes", "crashes, each with a restart (default: none)"),
         ("stops", "crashes for good (default: none)"),
-        ("max-states", "states to keep, some 400 bytes each (default: 2000000)"),
+        ("max-states", "states to keep in memory (default: 2000000)"),
     ):
         bounds.add_argument(f"--{option}", type=protocols.seed, metavar="N", help=what)
     parser.add_argument(

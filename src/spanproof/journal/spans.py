@@ -16,12 +16,11 @@ from spanproof.journal.events import Answers, Journal
 from spanproof.journal.phases import Phases, Said
 from spanproof.table import Table
 from spanproof.table.building import attributes, batch
-from spanproof.table.facts import MODERN_NS
+from spanproof.table.facts import MODERN_NS, ORIGIN_NS
 from spanproof.vocabulary import consensus as names
 from spanproof.vocabulary.consensus import Kind
 from spanproof.vocabulary.otlp import SpanKind
 
-ORIGIN_NS: Final = 1_767_225_600 * 10**9  # 2026: virtual time 0
 _LINE_NS: Final = 1000  # what a line takes in a log without times
 _EVENT_NAMES: Final = list(names.NAMED)
 
@@ -55,7 +54,7 @@ def spans_of(
     about: Mapping[str, Any] | None = None,
     calls: Iterable[Call] = (),
 ) -> Table:
-    """`about` goes on every resource, and with the events makes the ids. O(events), 20 µs each."""
+    """`about` goes on every resource, and with the events makes the ids. O(events)."""
     service = service or "-".join(journal.families) or "cluster"
     digest = blake2b(repr((service, about)).encode(), digest_size=16)
     for column in (journal.kind, journal.node, journal.term, journal.index, journal.time):

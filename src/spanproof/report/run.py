@@ -167,7 +167,7 @@ def _result(judgement: Judgement, fail_on: Severity) -> CheckResult:
     one = row.codes.get(judgement.check)  # a property
     return CheckResult(
         check=judgement.check,
-        question=f"Is it never so that {one.title}?" if one else row.question,
+        question=f"Fails if {one.title}." if one else row.question,
         verdict=verdict,
         sound=row.sound,
         complete=row.complete,

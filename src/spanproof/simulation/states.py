@@ -209,8 +209,9 @@ class System:
         return [tuple(sorted([*asked, *kept])) for kept in choices]
 
     def _remembered(self, memory: Hashable, node: int, result: _Result) -> Hashable:
-        for output in result.outputs if self._space.remember else ():
-            memory = self._space.remember(memory, node, *output)  # type: ignore[misc] # it is there
+        if remember := self._space.remember:
+            for request, answer in result.outputs:
+                memory = remember(memory, node, request, answer)
         return memory
 
     def _new(self, node: int) -> Node:

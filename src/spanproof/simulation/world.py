@@ -125,7 +125,8 @@ class World:
             host = hosts[to]
             n += 1
             try:
-                host.node.on_message(host, source, message)  # type: ignore[union-attr] # none is down
+                node: Any = host.node  # never down while the world is untroubled
+                node.on_message(host, source, message)
             except Exception as error:  # noqa: BLE001 - the node's
                 self._panic(host, error)
             if local:

@@ -19,6 +19,8 @@ from spanproof.vocabulary.otlp import SpanKind
 
 Facts = dict[str, int | float]
 
+ORIGIN_NS: Final = 1_767_225_600 * 10**9
+"""2026: what is added to times that are no Unix times, so that they can be read as such."""
 MODERN_NS: Final = 10**17  # 1973: no clock of a traced host shows less, in nanoseconds
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from hashlib import blake2b
-from typing import Any, Final
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
@@ -26,12 +26,9 @@ from spanproof.history import (
 from spanproof.history.building import value_of
 from spanproof.table import Table
 from spanproof.table.building import attributes, batch
-from spanproof.table.facts import MODERN_NS
+from spanproof.table.facts import MODERN_NS, ORIGIN_NS
 from spanproof.vocabulary import operations as names
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
-
-ORIGIN_NS: Final = 1_767_225_600 * 10**9
-"""2026: what is added to times that are no Unix times, so that they can be read as such."""
 
 
 def spans_of(history: History | Transactions, *, id: str = "", level: str = "") -> Table:  # noqa: A002

@@ -11,9 +11,9 @@ from collections.abc import Iterator, Sequence
 from hashlib import blake2b
 from typing import Any, Final, NamedTuple
 
-from spanproof.formats.histories.spans_writer import ORIGIN_NS
 from spanproof.table import Table
 from spanproof.table.building import attributes, batch
+from spanproof.table.facts import ORIGIN_NS
 from spanproof.topics.processes.lts.labels import TAU
 from spanproof.topics.processes.lts.runs import Party, Run
 from spanproof.vocabulary import processes as names

@@ -12,9 +12,9 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.formats.histories.spans_writer import ORIGIN_NS
 from spanproof.table import Table
 from spanproof.table.building import attributes, batch
+from spanproof.table.facts import ORIGIN_NS
 from spanproof.topics.machines.pram.machine import Step
 from spanproof.vocabulary import pram as names
 from spanproof.vocabulary.otlp import SpanKind

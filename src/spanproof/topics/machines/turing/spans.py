@@ -19,9 +19,9 @@ import pyarrow.compute
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import LimitError
-from spanproof.formats.histories.spans_writer import ORIGIN_NS
 from spanproof.table import Table
 from spanproof.table.building import attributes, batch, encoded
+from spanproof.table.facts import ORIGIN_NS
 from spanproof.topics.machines.turing.engine import Answer, packed
 from spanproof.topics.machines.turing.machine import Machine
 from spanproof.vocabulary import turing as names
