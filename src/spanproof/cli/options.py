@@ -51,7 +51,7 @@ def parser(command: str, description: str, epilog: str = "") -> Parser:
     )
 
 
-def add_output(parser: argparse.ArgumentParser, formats: Sequence[str], more: str = "") -> None:
+def add_output(parser: argparse._ActionsContainer, formats: Sequence[str], more: str = "") -> None:
     """Where the answer goes, and in which of these formats; text unless something says more."""
     told = "default: by the ending of -o FILE, else text"
     parser.add_argument("--format", choices=formats, help=f"{told}; {more}" if more else told)

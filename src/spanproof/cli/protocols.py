@@ -17,10 +17,16 @@ PROTOCOLS: Final = {  # as in `protocols/catalogue.py`, which --help does not lo
     "raft": "elections, replication, snapshots, membership changes, reads",
     "paxos": "single-decree Paxos",
     "multi-paxos": "a replicated log, with leases and reconfiguration",
+    "ben-or": "consensus on a bit, by coin flips",
+    "chandra-toueg": "consensus by a rotating coordinator and a failure detector",
     "two-phase-commit": "a coordinator (node 0) and N participants",
     "reliable-broadcast": "all correct nodes deliver the same messages",
     "causal-broadcast": "and none before its causes",
     "total-order-broadcast": "all in the same order, by Multi-Paxos",
+    "abd": "a linearizable store without a leader",
+    "quorum": "a store that reads from r and writes to w of its nodes",
+    "lww": "a store in which the last writer wins",
+    "crdt": "registers, counters and sets that merge by gossip",
 }
 
 
@@ -69,10 +75,10 @@ def seed(text: str) -> int:
     return int(text)
 
 
-def file_name(*parts: object) -> str:
+def file_name(*parts: object, ending: str = "replay") -> str:
     return (
         re.sub(r"[^\w.-]+", "-", "-".join(str(part) for part in parts if part != ""))
-        + ".replay.json"
+        + f".{ending}.json"
     )
 
 

@@ -36,6 +36,8 @@ _DID: Final = {
     Kind.PARTICIPANT_PREPARED: "prepares",
     Kind.TRANSACTION_COMMITTED: "commits",
     Kind.TRANSACTION_ABORTED: "aborts",
+    Kind.ROUND_BEGUN: "round {term} with {value}",
+    Kind.VALUE_DECIDED: "decides {value}",
 }
 _LOADED: Final = ("appends", "installs", "voters")
 _LINE_MAX: Final = 160

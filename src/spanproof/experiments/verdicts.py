@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Hashable
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from spanproof.findings import Verdict
 from spanproof.history import Operation, history_of
-from spanproof.simulation.traces import journal_of, operations_of
+from spanproof.protocols.node import Request
+from spanproof.simulation.traces import histories_of, journal_of, last_reads, level_of
 from spanproof.simulation.world import World
 from spanproof.topics.consensus.codes import CODES
 from spanproof.topics.consensus.properties import properties
 from spanproof.topics.stores.levels import decide
 
 LINEARIZABLE: Final = "consistency.linearizable"
+CONVERGENCE: Final = "consistency.convergence"
+_OF_STORES: Final = frozenset({LINEARIZABLE, CONVERGENCE})
+_IN_THE_END: Final = {"counter": ["final-sum"], "set": ["no-lost-no-unexpected"]}
 
 
 class Violation(NamedTuple):
@@ -46,7 +51,7 @@ class Outcome(NamedTuple):
 def judged(world: World, only: Collection[str] = ()) -> Outcome:
     """`only`: the properties that matter; what the others alone need is not worked out."""
     outcome = Outcome([], [], {})
-    if not only or set(only) - {LINEARIZABLE}:
+    if not only or set(only) - _OF_STORES:
         journal = journal_of(world, with_steps=False)
         for one in properties(journal, complete=True, limit=1):
             if one.n:
@@ -59,8 +64,12 @@ def judged(world: World, only: Collection[str] = ()) -> Outcome:
             else:
                 outcome.passed.append(one.code)
         outcome.violations.sort(key=lambda violation: violation.step)
-    if (not only or LINEARIZABLE in only) and (operations := operations_of(world)):
-        _linearizable(operations, len(world.steps), outcome)
+    if not only or _OF_STORES.intersection(only):
+        histories = histories_of(world)
+        if level_of(world) == "linearizable" and "register" in histories:
+            _linearizable(histories["register"], len(world.steps), outcome)
+        if reads := last_reads(world):
+            _convergence(world, reads, histories, outcome)
     _own_invariants(world, outcome)
     return outcome
 
@@ -98,3 +107,23 @@ def _linearizable(operations: list[Operation], step: int, outcome: Outcome) -> N
         outcome.undecided[LINEARIZABLE] = answer.reason
     else:
         outcome.passed.append(LINEARIZABLE)
+
+
+def _convergence(
+    world: World, reads: dict[Request, int], histories: dict[str, list[Operation]], outcome: Outcome
+) -> None:
+    """Every node answers its last reads, and alike; counters and sets hold what was added."""
+    answered = {request for _step, request, _result in world.outputs}
+    wrong = [
+        f"node {node} answered no read on a calm network"
+        for request, node in reads.items()
+        if request not in answered
+    ]
+    for kind, operations in histories.items() if level_of(world) == "eventual" else ():
+        history = replace(history_of(kind, operations), settling=0)
+        answers = decide(history, ["eventual", *_IN_THE_END.get(kind, ())]).values()
+        wrong += [answer.reason for answer in answers if answer.verdict is Verdict.VIOLATED]
+    if wrong:
+        outcome.violations.append(Violation(CONVERGENCE, wrong[0], len(world.steps), -1))
+    else:
+        outcome.passed.append(CONVERGENCE)

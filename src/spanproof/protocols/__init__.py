@@ -1,12 +1,13 @@
-"""Paxos, Raft, two-phase commit and broadcasts as pure state machines, and their mutants."""
+"""Consensus, commit, broadcasts and replicated stores as pure state machines, and their mutants."""
 
 from spanproof.protocols.node import NOBODY, TIMEOUT_NS, Effects, Node, Settings
-from spanproof.protocols.protocol import Mutant, Protocol, Space, View
+from spanproof.protocols.protocol import Binary, Mutant, Protocol, Space, Use, View
 from spanproof.vocabulary.consensus import Kind
 
 __all__ = [
     "NOBODY",
     "TIMEOUT_NS",
+    "Binary",
     "Effects",
     "Kind",
     "Mutant",
@@ -14,5 +15,6 @@ __all__ = [
     "Protocol",
     "Settings",
     "Space",
+    "Use",
     "View",
 ]

@@ -11,10 +11,16 @@ HOMES: Final = {
     "raft": "raft.protocol:RAFT",
     "paxos": "paxos.protocol:PAXOS",
     "multi-paxos": "paxos.protocol:MULTI_PAXOS",
+    "ben-or": "binary.ben_or:BEN_OR",
+    "chandra-toueg": "binary.chandra_toueg:CHANDRA_TOUEG",
     "two-phase-commit": "two_phase_commit:TWO_PHASE_COMMIT",
     "reliable-broadcast": "broadcast:RELIABLE",
     "causal-broadcast": "broadcast:CAUSAL",
     "total-order-broadcast": "broadcast:TOTAL_ORDER",
+    "abd": "replicas.quorum:ABD",
+    "quorum": "replicas.quorum:QUORUM",
+    "lww": "replicas.available:LWW",
+    "crdt": "replicas.available:CRDT",
 }
 
 

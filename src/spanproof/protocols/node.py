@@ -1,8 +1,8 @@
 """A node is a state machine: an event comes in, effects go out.
 
 It reads no clock, draws no random number and touches no socket or file but through `Effects`, so
-that the same code runs in the simulator and in the explorer. Messages, records and requests are
-immutable and hashable.
+that the same code runs in the simulator, in the explorer and over sockets. Messages, records and
+requests are immutable and hashable.
 """
 
 from __future__ import annotations

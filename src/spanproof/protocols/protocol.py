@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from typing import Any, NamedTuple
 
 from spanproof.protocols.node import Node, Request, Settings
@@ -67,6 +68,40 @@ class Space(NamedTuple):
     remember: Callable[[Any, int, Request, Any], Hashable] | None = None
 
 
+class Use(Enum):
+    """What a message is to a node in some state."""
+
+    NOW = auto()
+    LATER = auto()  # the node would only keep it
+    NEVER = auto()  # it changes nothing, now or later
+
+
+class Binary(NamedTuple):
+    """What `run flp` must know of a protocol whose nodes take ("propose", 0 or 1) and decide.
+
+    decision   a node's, or None
+    proposers  ids → those that have an input
+    node       in place of the protocol's own; `settings`: those that differ from the defaults
+    round      a node's round, from 1. It never falls, and the node makes no number below it
+    fields     attributes and fields that hold such numbers: `stride` × round + anything less; 0 is
+               none. The rules may only compare them, count on, and tell rounds apart modulo
+               `period(nodes)`
+    use        (node, message) → `Use`
+
+    `io.random(2)` is a coin, which the adversary flips.
+    """
+
+    decision: Callable[[Any], int | None] = lambda node: node.decision
+    proposers: Callable[[tuple[int, ...]], tuple[int, ...]] = lambda ids: ids
+    node: Maker | None = None
+    settings: Mapping[str, Any] = {}
+    round: Callable[[Any], int] = lambda _node: 0
+    fields: tuple[str, ...] = ()
+    stride: int = 1
+    period: Callable[[int], int] = lambda _n_nodes: 1
+    use: Callable[[Any, Any], Use] = lambda _node, _message: Use.NOW
+
+
 @dataclass(frozen=True, kw_only=True)
 class Protocol:
     """A name and a node's class; the rest buys workloads, liveness, guidance and exploration.
@@ -85,6 +120,13 @@ class Protocol:
     shapes     nodes → abstractions of their state; guided search seeks those that are rare
     recorded   the kinds of event that it notes whenever they occur
     assumes    settings → what its safety rests on beyond the fault model, a sentence each
+
+    Of a store, whose requests are those of `store.py`:
+    serves      which of them it takes
+    level       (settings, nodes) → what it promises: "linearizable" or "eventual"
+    last_reads  view → (node, request), for each read that is made once it has settled
+    server      the node's class → one that any client may ask, if it is not that already
+    in_service  the settings of `spanproof node` that differ from the defaults
     """
 
     name: str
@@ -103,6 +145,12 @@ class Protocol:
     assumes: Callable[[Settings], Iterable[str]] = lambda _settings: ()
     mutants: Mapping[str, Mutant] = field(default_factory=dict)
     space: Space = field(default_factory=Space)
+    binary: Binary | None = None
+    serves: tuple[str, ...] = ()
+    level: Callable[[Settings, int], str] = lambda _settings, _n_nodes: "linearizable"
+    last_reads: Callable[[View], Iterable[tuple[int, Request]]] = lambda _view: ()
+    server: Callable[[Any], Maker] = lambda node: node
+    in_service: Mapping[str, Any] = field(default_factory=dict)
 
     @property
     def declared(self) -> frozenset[Kind]:

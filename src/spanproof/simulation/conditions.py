@@ -26,6 +26,7 @@ CHOICES: Final = {
     "timing": ("synchronous", "lock-step", "asynchronous", "partial"),
     "tie": ("fifo", "random"),
     "signatures": (False, True),
+    "omits": ("any", "send", "receive", "both"),
 }
 MEANINGS: Final = {
     "duration": "how long faults and requests go on; then the network is calm",
@@ -47,6 +48,7 @@ MEANINGS: Final = {
     "partition": "halves, one node, bridge, ring or one-way, per second",
     "flap": "partitions that come and go quickly, per second",
     "omission": "a node drops what it sends, receives or both, per second",
+    "omits": "what an omission drops: send, receive, both, or any of these",
     "pause": "a process stops while its clock runs, per second",
     "slow": "a node's messages are late, per second",
     "slow_disk": "a node's fsyncs are late, per second",
@@ -79,6 +81,7 @@ class Conditions:
     partition: float = 0
     flap: float = 0
     omission: float = 0
+    omits: str = "any"
     pause: float = 0
     slow: float = 0
     slow_disk: float = 0

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
 from heapq import heapify
 from typing import Final
 
@@ -74,7 +74,9 @@ def _drawn(world: World) -> Iterator[tuple[int, Fault]]:
     for name in _RATES:
         stream = Stream(seed, f"faults {name}")
         for at in _times(stream, getattr(conditions, name), conditions.duration):
-            yield at, _fault(name.replace("_", "-"), stream, ids)
+            fault = _fault(name.replace("_", "-"), stream, ids)
+            is_pinned = name == "omission" and conditions.omits != "any"
+            yield at, fault._replace(how=conditions.omits) if is_pinned else fault
     stream = Stream(seed, "faults flap")
     for at in _times(stream, conditions.flap, conditions.duration):
         fault = _fault("partition", stream, ids)._replace(lasts=1 + stream.below(TIMEOUT_NS))
@@ -122,6 +124,7 @@ def calm(world: World, deaf: int = -1) -> None:
     `CALM_MAX_NS` have passed. Then the correct nodes note that they had time enough."""
     protocol, stream = world.setup.protocol, Stream(world.setup.seed, "calm")
     world.steps.append((world.now, 0, -1, CALM, deaf, 0))
+    coming_back = _restarting(world)
     world.heap[:] = [e for e in world.heap if e[3] >= 0 or e[3] in (TIMER, SYNC)]
     heapify(world.heap)
     world.stabilise()
@@ -131,7 +134,7 @@ def calm(world: World, deaf: int = -1) -> None:
         host.omits, host.byzantine = "receive" if host.id == deaf else "none", "none"
         host.slow = host.slow_disk = host.loss = 0
         host.review()
-        if host.paused or (host.node is None and _restarts(world)):
+        if host.paused or (host.node is None and host.id in coming_back):
             world.perform(
                 (world.now, 0, -1, FAULT, Fault("resume" if host.paused else "restart", host.id), 0)
             )
@@ -155,13 +158,22 @@ def calm(world: World, deaf: int = -1) -> None:
         nodes = _hearing(world, deaf)
         before, seen = seen, protocol.settled(nodes) if nodes else None
         n_quiet = n_quiet + 1 if seen is not None and seen == before else 0
+    if reads := list(protocol.last_reads(View(_hearing(world, deaf), world.asked, stream.below))):
+        for node, request in reads:
+            world.perform((world.now, 0, node, REQUEST, request, 0))
+        world.run(world.now + 2 * TIMEOUT_NS)
     correct = protocol.correct(_hearing(world, deaf))
     for node in correct:
         world.steps.append((world.now, 0, node.id, SETTLE, (_N_QUIET * _POLL_NS, len(correct)), 0))
 
 
-def _restarts(world: World) -> bool:
-    return "crash" in world.setup.protocol.tolerates(world.setup.settings)
+def _restarting(world: World) -> Collection[int]:
+    """All, if the protocol is made for restarts and none is to stop for good; else those whose
+    crash was to end."""
+    setup = world.setup
+    if "crash" in setup.protocol.tolerates(setup.settings) and not setup.conditions.stop:
+        return world.ids
+    return {e[4].node for e in world.heap if e[3] == FAULT and e[4].kind == "restart"}
 
 
 def _hearing(world: World, deaf: int) -> list[Node]:

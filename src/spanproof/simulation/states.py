@@ -26,7 +26,7 @@ from spanproof.simulation.world import LOCAL_MAX
 State = tuple[tuple[int, ...], tuple[int, ...], int, int, Hashable]
 CRASH, STOP = -20, -21  # beside the sources of `host.py`
 DOWN: Final = 0  # the local state of a node that has stopped
-_SHARED: Final = ("cluster", "settings")
+SHARED: Final = ("cluster", "settings")
 
 
 class Id(int):
@@ -52,7 +52,7 @@ def frozen(value: Any) -> Hashable:
     if hasattr(value, "__dict__"):
         return (
             type(value).__name__,
-            frozen({k: v for k, v in vars(value).items() if k not in _SHARED}),
+            frozen({k: v for k, v in vars(value).items() if k not in SHARED}),
         )
     return value
 
@@ -89,7 +89,7 @@ class Move(NamedTuple):
         return [Step(kind, node, type(self.what).__name__, int(self.source), message=self.what)]
 
 
-class _Collector:
+class Collector:
     """`Effects` that keep what a step did."""
 
     now = 0
@@ -234,7 +234,7 @@ class System:
         return None if result == (local, (), ()) else result
 
     def _run(self, local: Local, handler: str, *arguments: Any) -> _Result:
-        node, io, sent = local.node, _Collector(local), []
+        node, io, sent = local.node, Collector(local), []
         getattr(node, handler)(io, *arguments)
         for nth, (to, message) in enumerate(io.sent):  # it grows as the node answers itself
             if to not in self._place or nth > LOCAL_MAX:
@@ -259,7 +259,7 @@ class System:
         recovered: Any = None
         if self._with_disk:
             recovered = self._new(local.node.id)
-            recovered.on_recover(_Collector(local), local.disk)
+            recovered.on_recover(Collector(local), local.disk)
         snapshot = (frozen(local.node), frozenset(local.timers), frozen(recovered))
         if snapshot not in self._numbers:
             self._numbers[snapshot] = len(self.locals)

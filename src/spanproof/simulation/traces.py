@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from importlib.metadata import version
+from itertools import dropwhile
 from typing import Any, Final
 
 import numpy as np
@@ -12,6 +13,8 @@ import numpy as np
 from spanproof.history import Operation
 from spanproof.journal import Journal, Writer
 from spanproof.journal.spans import Call, spans_of
+from spanproof.protocols.node import Request
+from spanproof.protocols.store import LAST
 from spanproof.simulation.host import CALM, FAULT, LOST, REQUEST, SETTLE, START, SYNC, TIMER
 from spanproof.simulation.world import World
 from spanproof.table import Table
@@ -27,6 +30,14 @@ _KINDS: Final = {
     START: Kind.LOGGED,
     CALM: Kind.NETWORK_CALMED,
     SETTLE: Kind.SETTLED,
+}
+_OPERATIONS: Final = {  # request: its object and function in a history
+    "put": ("register", "write"),
+    "get": ("register", "read"),
+    "add": ("counter", "add"),
+    "count": ("counter", "read"),
+    "insert": ("set", "add"),
+    "members": ("set", "read"),
 }
 
 
@@ -89,33 +100,52 @@ def spoken(value: Any) -> str:
             return f"put {key}={written} by client {client}" + (
                 f" #{number}" if number != written else ""
             )
-        case ("get", client, number, key):
-            return f"get {key} by client {client} #{number}"
+        case ("add" | "insert" as what, client, _number, key, amount):
+            return f"{what} {amount} to {key} by client {client}"
+        case ("get" | "count" | "members" as what, client, number, key):
+            return f"{what} {key}" + (f" by client {client} #{number}" if client != LAST else "")
         case tuple() if type(value) is tuple:
             return " ".join(map(spoken, value)).strip()
         case _:
             return str(value)
 
 
-def operations_of(world: World) -> list[Operation]:
-    """Each write and each answered read of a key, from its first request to its first answer."""
+def level_of(world: World) -> str:
+    return world.setup.protocol.level(world.setup.settings, len(world.ids))
+
+
+def histories_of(world: World) -> dict[str, list[Operation]]:
+    """By object: each update and each answered read, from its first request to its first answer.
+
+    Of a store that only promises to converge, the reads are the last ones, on the calm network.
+    """
     answers = {
         request: (world.steps[step - 1][0], result)
         for step, request, result in reversed(world.outputs)
     }
     asked = {step[4]: step[0] for step in reversed(world.steps) if step[3] == REQUEST}
-    found = []
+    counting = last_reads(world) if level_of(world) == "eventual" else answers
+    found: dict[str, list[Operation]] = {}
     for request, at in reversed(asked.items()):
-        returned, result = answers.get(request, (None, None))
-        match request:
-            case ("put", _client, _number, key, value):
-                outcome = "info" if returned is None else "ok"
-                found.append(
-                    Operation("write", value, None, at, returned, outcome=outcome, key=key)
-                )
-            case ("get", _client, _number, key) if returned is not None:
-                found.append(Operation("read", None, result, at, returned, key=key))
+        if len(request) not in (4, 5) or request[0] not in _OPERATIONS:
+            continue
+        (kind, f), (returned, result) = _OPERATIONS[request[0]], answers.get(request, (None, None))
+        if f != "read" or (returned is not None and request in counting):
+            arg, outcome = None if f == "read" else request[-1], "info" if returned is None else "ok"
+            session = f"call {sum(map(len, found.values())) + 1}"  # clients do not wait for answers
+            if request[1] == LAST:
+                session += f" at node {request[2]}"
+            found.setdefault(kind, []).append(
+                Operation(f, arg, result, at, returned, session, outcome, request[3])
+            )
     return found
+
+
+def last_reads(world: World) -> dict[Request, int]:
+    """Those that were asked for once the network was calm, each with its node."""
+    calm = dropwhile(lambda step: step[3] != CALM, world.steps)
+    asked = ((step[4], step[2]) for step in calm if step[3] == REQUEST)
+    return {request: node for request, node in asked if request[1:2] == (LAST,)}
 
 
 def table_of(world: World, config_hash: str) -> Table:
@@ -132,17 +162,19 @@ def table_of(world: World, config_hash: str) -> Table:
 
 
 def _calls(world: World) -> Iterator[Call]:
-    for number, op in enumerate(operations_of(world), 1):
-        said = {
-            operations.SESSION: f"call {number}",  # clients do not wait for their answers
-            operations.OBJECT: "register",
-            operations.LEVEL: "linearizable",
-            operations.COMPLETE: True,
-            operations.FUNCTION: op.f,
-            operations.KEY: op.key,
-            operations.OUTCOME: op.outcome,
-        }
-        said |= {operations.ARGUMENT: op.arg} if op.f == "write" else {operations.RESULT: op.ret}
-        yield Call(
-            f"{op.f} {op.key}", op.invoke, world.now if op.returned is None else op.returned, said
-        )
+    level = level_of(world)
+    for kind, history in histories_of(world).items():
+        shared = {operations.OBJECT: kind, operations.LEVEL: level, operations.COMPLETE: True}
+        if level == "eventual":
+            shared |= {operations.ID: kind, operations.SETTLING: 0}
+        for op in history:
+            said = {
+                operations.SESSION: op.process,
+                **shared,
+                operations.FUNCTION: op.f,
+                operations.KEY: op.key,
+                operations.OUTCOME: op.outcome,
+            }
+            said |= {operations.RESULT: op.ret} if op.f == "read" else {operations.ARGUMENT: op.arg}
+            end = world.now if op.returned is None else op.returned
+            yield Call(f"{op.f} {op.key}", op.invoke, end, said)

@@ -88,13 +88,18 @@ class Kind(IntEnum):
     PARTICIPANT_PREPARED = auto()
     TRANSACTION_COMMITTED = auto()
     TRANSACTION_ABORTED = auto()
+    # -- any consensus on one value
+    INPUT_GIVEN = auto()
+    ROUND_BEGUN = auto()
+    VALUE_DECIDED = auto()
 
 
 FAMILIES: Final = {
     "raft": range(Kind.TERM_CHANGED, Kind.VALUE_PROPOSED),
     "paxos": range(Kind.VALUE_PROPOSED, Kind.MESSAGE_BROADCAST),
     "broadcast": range(Kind.MESSAGE_BROADCAST, Kind.PARTICIPANT_PREPARED),
-    "commit": range(Kind.PARTICIPANT_PREPARED, len(Kind)),
+    "commit": range(Kind.PARTICIPANT_PREPARED, Kind.INPUT_GIVEN),
+    "consensus": range(Kind.INPUT_GIVEN, len(Kind)),
 }
 COLUMNS: Final = ("term", "index", "peer", "mark", "value")
 
@@ -108,7 +113,7 @@ class Event(NamedTuple):
 
 
 _COLUMN_OF: Final = {
-    **dict.fromkeys(("term", "proposal_number"), "term"),
+    **dict.fromkeys(("term", "proposal_number", "round"), "term"),
     **dict.fromkeys(("index", "last_index", "slot", "window_ns"), "index"),
     **dict.fromkeys(
         ("from", "candidate", "voter", "follower", "leader", "vote", "proposer", "acceptor"), "peer"
@@ -229,6 +234,9 @@ EVENTS: Final = {
     ),
     Kind.TRANSACTION_COMMITTED: _event("| id", "the node committed"),
     Kind.TRANSACTION_ABORTED: _event("| id", "the node aborted"),
+    Kind.INPUT_GIVEN: _event("value", "the node got its input"),
+    Kind.ROUND_BEGUN: _event("round | value", "it begins a round, with this estimate"),
+    Kind.VALUE_DECIDED: _event("value | round", "it decided"),
 }
 NAMED: Final = {kind.name.lower(): kind for kind in Kind}
 

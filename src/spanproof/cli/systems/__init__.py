@@ -4,6 +4,9 @@ from typing import Final
 
 SYSTEMS: Final = {  # name: what is played; its code is the module of that name here, - as _
     "busy-beaver": "all Turing machines of a size: which halt last, and which never do",
+    "cap": "stores under a partition: which stay consistent, and which available",
+    "failures": "every protocol under every failure model: what stays safe, and what live",
+    "flp": "the run in which a consensus protocol never decides, and the ways out",
     "meta-tracing": "a tracer that is traced, and what each level of that costs",
     "mutants": "known bugs of Raft, Paxos and others: which property catches each, and how soon",
     "parallel": "tasks on more and more workers: how much faster that is, and why not more",

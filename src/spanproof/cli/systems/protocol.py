@@ -24,6 +24,7 @@ NAME=VALUE,… sets some, alone or after `random`; a TOML file can also plan fau
   chances:     loss duplicate reorder deaf drift
   times:       duration delay disk gst
   timing=synchronous|lock-step|asynchronous|partial  tie=fifo|random  signatures=true|false
+  omits=any|send|receive|both
 
 try:
   spanproof run {name} --seed 7 -o run.jsonl        the same bytes every time

@@ -7,13 +7,39 @@ from itertools import pairwise
 from typing import Any, Final
 
 from spanproof.protocols import store
-from spanproof.protocols.node import Request
+from spanproof.protocols.node import Effects, Request
 from spanproof.protocols.paxos.multi import MultiPaxos
-from spanproof.protocols.paxos.synod import ROUND, Accepted, Promise, Synod, ballot_above
-from spanproof.protocols.protocol import Mutant, Nodes, Protocol, Space, View, ranks
+from spanproof.protocols.paxos.synod import ROUND, Accept, Accepted, Prepare, Promise, Synod, ballot_above
+from spanproof.protocols.protocol import Binary, Mutant, Nodes, Protocol, Space, Use, View, ranks
 from spanproof.vocabulary.consensus import FAMILIES, Kind
 
 RECORDED: Final = (*FAMILIES["paxos"], Kind.CONFIGURATION_CHANGED)
+
+
+class Lean(Synod):
+    """With three options of the paper: refusals are silent, a proposer abandons its ballot when it
+    sees a higher one (2.2), and it alone learns of that ballot (2.3). So old messages have no
+    effect, and the configurations are finite up to a shift of ballots."""
+
+    def use_of(self, message: Any) -> Use:
+        kind, ballot = type(message), message.ballot
+        if kind is Prepare or kind is Accept:
+            counts = ballot > self.promised if kind is Prepare else self.may_accept(ballot)
+        else:
+            is_open = self.promises is not None if kind is Promise else not self.learned
+            counts = is_open and self.promised <= ballot == self.ballot
+        return Use.NOW if counts else Use.NEVER
+
+    def counted_by(self, accepted: Accepted) -> Hashable:
+        return accepted
+
+    def on_message(self, io: Effects, source: int, message: Any) -> None:
+        if self.use_of(message) is Use.NOW:
+            if type(message) is Prepare or message.ballot != self.ballot:
+                self.acceptors = {}
+            super().on_message(io, source, message)
+            if self.promised > self.ballot:
+                self.ballot, self.promises = 0, None
 
 
 class _PromiseForgotten(Synod):
@@ -80,6 +106,15 @@ PAXOS: Final = Protocol(
     leads=lambda node: node.promises is not None,
     shapes=_synod_shapes,
     recorded=RECORDED,
+    binary=Binary(
+        decision=lambda node: node.learned[0] if node.learned else None,
+        proposers=lambda ids: ids[:2],
+        node=Lean,
+        round=lambda node: max(node.ballot, node.promised) // ROUND,
+        fields=("ballot", "promised", "accepted"),
+        stride=ROUND,
+        use=Lean.use_of,
+    ),
     mutants={
         "promise-forgotten": Mutant(
             _PromiseForgotten,
@@ -181,6 +216,8 @@ MULTI_PAXOS: Final = Protocol(
     shapes=lambda nodes: [_log_shape(nodes)],
     recorded=RECORDED,
     assumes=store.lease_assumption,
+    serves=store.COMMANDS,
+    in_service={"alpha": 256},
     space=Space(
         always={"paxos.agreement": logs_agree},
         sometimes={"a command is executed": lambda nodes: any(node.executed for node in nodes)},

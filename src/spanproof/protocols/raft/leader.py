@@ -96,15 +96,15 @@ class Leader(Follower):
 
     # -- replication: 5.3
 
-    def append(self, io: Effects, command: Request | Configuration) -> None:
+    def append(self, io: Effects, *commands: Request | Configuration) -> None:
         """Followers write while the leader does; it counts itself once it has (the thesis,
         10.2.1)."""
         index = self.log.last + 1
-        self.write(io, index, [Entry(self.term, command)])
+        self.write(io, index, [Entry(self.term, command) for command in commands])
         for follower in self._followers(index):
             self._replicate(io, follower)
         self.persist(io, index)
-        io.send(self.id, Appended(self.term, index, 0))
+        io.send(self.id, Appended(self.term, self.log.last, 0))
 
     def _followers(self, first: int) -> list[int]:
         """Members, and those that leave until their leaving is committed."""
@@ -259,12 +259,16 @@ class Leader(Follower):
 
     # -- reads: the thesis, 6.4
 
-    def read(self, io: Effects, request: Request) -> None:
+    def read(self, io: Effects, *requests: Request) -> None:
         if self.settings.reads == "lease" and self.has_committed_in_term() and self.holds_lease(io):
-            io.output(request, self.store.read(request))
+            for request in requests:
+                self.answer(io, request)
         else:
-            self.reads.append((self.round_for_read(), request))
+            self.reads.extend((self.round_for_read(), request) for request in requests)
             self.heartbeat(io, new_round=True)
+
+    def answer(self, io: Effects, request: Request) -> None:
+        io.output(request, self.store.read(request))
 
     def round_for_read(self) -> int:
         """One that begins after the request: only that shows that it was still leader then."""
@@ -285,5 +289,4 @@ class Leader(Follower):
             self.extend_lease(io, self.begun[confirmed])
             self.begun = {each: at for each, at in self.begun.items() if each > confirmed}
         while self.reads and self.reads[0][0] <= confirmed and self.has_committed_in_term():
-            request = self.reads.popleft()[1]
-            io.output(request, self.store.read(request))
+            self.answer(io, self.reads.popleft()[1])

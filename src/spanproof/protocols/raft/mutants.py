@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from spanproof.protocols.node import NOBODY, TIMEOUT_NS, Effects, lease_ns
+from spanproof.protocols.node import NOBODY, TIMEOUT_NS, Effects, Request, lease_ns
 from spanproof.protocols.protocol import Mutant
 from spanproof.protocols.raft.configuration import Configuration
 from spanproof.protocols.raft.follower import LEADER
@@ -111,6 +111,14 @@ class _SessionsNotInSnapshot(Raft):
 class _ReadOnOldRound(Raft):
     def round_for_read(self) -> int:
         return self.round
+
+
+class _LocalReads(Raft):
+    def on_request(self, io: Effects, request: Request) -> None:
+        if request[0] == "get":
+            io.output(request, self.store.read(request))
+        else:
+            super().on_request(io, request)
 
 
 class _LeaseIgnoresPause(Raft):
@@ -243,6 +251,7 @@ MUTANTS: Final = {
         _READS,
         {"reads": "index"},
     ),
+    "local-reads": Mutant(_LocalReads, "a node answers reads from its own store", _READS),
     "lease-ignores-pause": Mutant(
         _LeaseIgnoresPause, "a timer ends the lease, not the clock", _READS, _LEASED
     ),

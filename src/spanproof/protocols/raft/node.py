@@ -73,7 +73,7 @@ class Raft(Leader):
                 pass
             case ("get", _, _, _) if self.settings.reads != "log":
                 self.read(io, request)
-            case ("get", _, _, _) | ("put", _, _, _, _):
+            case ("get", _, _, _) | ("put", _, _, _, _) | ("cas", _, _, _, _, _):
                 self.waiting.add(request)
                 self.append(io, request)
             case ("change", str(how), str(changes)):

@@ -12,6 +12,7 @@ from spanproof.protocols.protocol import Nodes, Protocol, Space, View
 from spanproof.protocols.raft.follower import LEADER
 from spanproof.protocols.raft.mutants import MUTANTS
 from spanproof.protocols.raft.node import Raft
+from spanproof.protocols.raft.server import serving
 from spanproof.vocabulary.consensus import FAMILIES, Kind
 
 
@@ -165,6 +166,9 @@ RAFT: Final = Protocol(
     recorded=(*FAMILIES["raft"], Kind.CONFIGURATION_CHANGED),
     assumes=store.lease_assumption,
     mutants=MUTANTS,
+    serves=store.COMMANDS,
+    server=serving,
+    in_service={"batch": 512, "inflight": 4, "snapshot_every": 10_000},
     space=Space(
         always={
             "raft.election_safety": _election_safety,

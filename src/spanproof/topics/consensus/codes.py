@@ -203,6 +203,24 @@ CODES: Final[dict[str, Code]] = {
         "It keeps its locks.",
         "Let prepared participants ask the coordinator until they hear the decision.",
     ),
+    "consensus.agreement": Code(
+        Severity.ERROR,
+        "two different values were decided",
+        "Nodes act on different decisions.",
+        "Check that any two quorums meet, and that a later round keeps a value that may be decided.",
+    ),
+    "consensus.validity": Code(
+        Severity.ERROR,
+        "a value was decided that was no node's input",
+        "The protocol made up or damaged a value.",
+        "Take estimates from inputs and messages only; flip a coin only if both values were seen.",
+    ),
+    "consensus.termination": Code(
+        Severity.ERROR,
+        "a correct node did not decide on a calm network",
+        "Whoever waits for the decision waits for ever.",
+        "Wait for no more than a majority, and send messages again until they are confirmed.",
+    ),
     "detector.eventual_agreement": Code(
         Severity.ERROR,
         "correct nodes do not settle on one correct leader",

@@ -17,6 +17,7 @@ from spanproof.vocabulary.consensus import Kind
 _DECISIONS: Final = {  # family: its code, the events of progress, whether old ones count, its lack
     "raft": ("raft.progress", (Kind.ENTRY_COMMITTED,), False, "committed nothing"),
     "paxos": ("paxos.progress", (Kind.VALUE_CHOSEN,), True, "learned no value"),
+    "consensus": ("consensus.termination", (Kind.VALUE_DECIDED,), True, "did not decide"),
     "commit": (
         "commit.termination",
         (Kind.TRANSACTION_COMMITTED, Kind.TRANSACTION_ABORTED),

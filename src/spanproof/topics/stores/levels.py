@@ -53,7 +53,10 @@ JUDGES: Final = (
         ("total-constant", "no-negative-balance"),
         ("bank",),
     ),
-    Judge("invariants:answers", names.WORKLOADS, ("bounds",), ("counter",)),
+    Judge("invariants:answers", names.WORKLOADS, ("bounds", "final-sum"), ("counter",)),
+    Judge("invariants:answers", names.WORKLOADS, ("same-answer",), ("echo",)),
+    Judge("invariants:answers", names.WORKLOADS, ("unique",), ("ids",)),
+    Judge("invariants:answers", names.WORKLOADS, ("ordered-offsets",), ("log",)),
     Judge("invariants:answers", names.WORKLOADS, ("no-lost-no-unexpected",), ("set",)),
     Judge("invariants:answers", names.WORKLOADS, ("strict-serializable",), ("comments",)),
 )

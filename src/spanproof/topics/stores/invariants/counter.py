@@ -13,12 +13,14 @@ from collections.abc import Iterable
 from itertools import accumulate
 from typing import Final, NamedTuple
 
-from spanproof.history import History, Outcome
+from spanproof.history import NEVER, History, Outcome
 from spanproof.history.building import value_of
 from spanproof.topics.stores.decision import Answer, holds, unknown, violated
 from spanproof.topics.stores.invariants.operations import answered, asked, returned, rows_of, who
 
 SUMS: Final = "sums of additions"
+_NO_LAST_READ: Final = "nobody read after the last addition"
+_BIT_STEPS_MAX: Final = 2**31
 Addition = tuple[int, int]  # its row, and the amount
 Operations = tuple[int, ...]
 
@@ -65,6 +67,53 @@ def bounds(history: History) -> Answer:
             rows = _enough(history, row, sign, value - first, additions[int(history.key[row])])
             return violated(level, SUMS, reason, rows, evidence={"least": least, "most": most})
     return holds(level, SUMS, evidence={"reads": reads})
+
+
+def final_sum(history: History) -> Answer:
+    """The last read of each key, if it began after every addition had ended or been given up, is
+    the sum of the acknowledged ones and of some of the others. O(n + others · their sum / 64)."""
+    level, additions = "final-sum", defaultdict[int, list[Addition]](list)
+    for row in rows_of(history, "add", Outcome.OK, Outcome.INFO).tolist():
+        if not isinstance(amount := asked(history, row), int):
+            return unknown(level, SUMS, f"{who(history, row)} added {amount}, which is no integer")
+        additions[int(history.key[row])].append((row, amount))
+    last = {int(history.key[row]): (row, value) for row, value in answered(history)}
+    lacking = "" if last and additions.keys() <= last.keys() else _NO_LAST_READ
+    for key, (read, value) in last.items():
+        sure, open_, end = value_of(history.values, history.initial) or 0, [], -NEVER
+        for row, amount in additions[key]:
+            if history.outcome[row] == Outcome.OK:
+                sure, end = sure + amount, max(end, returned(history, row))
+            else:
+                open_.append(amount)
+                end = max(end, int(history.invoke[row]))
+        if history.invoke[read] <= end:
+            lacking = _NO_LAST_READ
+        elif not isinstance(value, int):
+            lacking = f"{who(history, read)} read {value}, which is no integer"
+        elif (possible := _is_sum_of_some(value - sure, open_)) is None:
+            lacking = "the additions of unknown outcome have too many sums to try"
+        elif not possible and not history.complete:
+            lacking = f"{who(history, read)} read {value}, which the recorded additions do not make"
+        elif not possible:
+            others = f", with or without {len(open_):,} of unknown outcome" if open_ else ""
+            reason = f"{who(history, read)} read {value} in the end; the additions make {sure}"
+            rows = (read, *(row for row, amount in additions[key] if amount))
+            return violated(level, SUMS, reason + others, rows, evidence={"acknowledged": sure})
+    return unknown(level, SUMS, lacking) if lacking else holds(level, SUMS)
+
+
+def _is_sum_of_some(wanted: int, amounts: list[int]) -> bool | None:
+    """None where that costs too much. Leaving out a negative amount adds as much as it took."""
+    wanted -= sum(amount for amount in amounts if amount < 0)
+    if not 0 <= wanted <= sum(map(abs, amounts)):
+        return False
+    if len(amounts) * sum(map(abs, amounts)) > _BIT_STEPS_MAX:
+        return None
+    sums = 1
+    for amount in amounts:
+        sums |= sums << abs(amount)
+    return bool(sums >> wanted & 1)
 
 
 class _Limits(NamedTuple):

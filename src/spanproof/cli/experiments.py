@@ -1,0 +1,62 @@
+"""What `run cap`, `run flp` and `run failures` share: one result as text, JSON, picture and traces."""
+
+from __future__ import annotations
+
+import argparse
+import json
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from spanproof.cli import options
+
+if TYPE_CHECKING:
+    from spanproof.table import Table
+
+_FORMATS: Final = ("text", "json", "svg")
+_OF_TRACES: Final = (".json", ".jsonl", ".ndjson", ".otlp", ".pb", ".binpb", ".bin", ".parquet")
+
+
+def add_outputs(parser: argparse.ArgumentParser, traces: str) -> None:
+    group = parser.add_argument_group("output")
+    options.add_output(group, _FORMATS)
+    group.add_argument("--picture", metavar="FILE.svg", help="also draw the result, for a slide")
+    group.add_argument("--traces", metavar="FILE", help=f"also write {traces}: .jsonl or .otlp")
+
+
+def form_of(args: argparse.Namespace) -> str:
+    """Raises UsageError, before anything runs, for a file that cannot be written."""
+    from spanproof.errors import UsageError
+
+    if args.traces and not args.traces.lower().endswith(_OF_TRACES):
+        raise UsageError(f"{args.traces}: unknown file extension", "write .jsonl, .otlp or .parquet")
+    if args.picture and not args.picture.lower().endswith(".svg"):
+        raise UsageError(f"{args.picture}: the picture is SVG", "end its name in .svg")
+    if not args.format and args.output.lower().endswith(_OF_TRACES[1:]):
+        raise UsageError(f"{args.output}: -o takes the report", f"write --traces {args.output}")
+    for path in filter(None, (args.output, args.picture, args.traces)):
+        if not Path(path).parent.is_dir():
+            raise UsageError(f"{path}: there is no such directory", "check the path")
+    return options.output_form(args, _FORMATS, [])
+
+
+def write(
+    args: argparse.Namespace,
+    *,
+    text: Callable[[], str],
+    content: Callable[[], dict[str, Any]],
+    svg: Callable[[], str],
+    traces: Callable[[], Table],
+) -> None:
+    from spanproof.formats import writers
+    from spanproof.recording.output import written
+    from spanproof.table.mixed import Mixed
+
+    if args.picture:
+        with written(args.picture) as file:
+            file.write(svg().encode())
+    if args.traces:
+        with written(args.traces) as file:
+            writers.write(Mixed(traces=traces()), writers.by_ending(args.traces), file)
+    forms = {"text": text, "svg": svg, "json": lambda: json.dumps(content(), indent=2) + "\n"}
+    options.write(args, forms[form_of(args)]())

@@ -1,0 +1,184 @@
+"""`spanproof run flp`: the impossibility of consensus, carried out on a protocol's code."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import shlex
+import sys
+import time
+from typing import TYPE_CHECKING, Final
+
+from spanproof.cli import experiments, options, protocols
+from spanproof.cli.progress import doing
+
+if TYPE_CHECKING:
+    from spanproof.protocols import Protocol
+
+_ALIASES: Final = {"rotating-coordinator": "chandra-toueg"}
+_OURS: Final = ("paxos", "ben-or", "chandra-toueg")
+_N_MAX, _WINDOW_MAX, _SELF_CHECK = 9, 20, 10_000
+_EPILOG: Final = """\
+protocols:
+  paxos                 nodes 1 and 2 propose; the adversary fires their timers
+  rotating-coordinator  Chandra and Toueg's (also: chandra-toueg); the adversary says who is suspected
+  ben-or                the adversary flips the coins
+  wait-for-all, all-but-one, always-zero
+                        first attempts, which lack termination, agreement and validity
+  FILE.py:NAME          yours, with `binary=Binary(…)`
+
+A configuration is 0-valent or 1-valent if only that decision can still be reached, and bivalent if
+both can. Configurations per second go to standard error.
+
+try:
+  spanproof run flp --protocol paxos --n 3 --picture flp.svg
+  spanproof run flp --replay paxos-3.certificate.json
+  spanproof run flp --protocol wait-for-all
+
+exit status: 0 the flaw was found, or the certificate accepted; 1 it was refused; 2 usage;
+3 no flaw within the window
+"""
+
+
+def parser() -> argparse.ArgumentParser:
+    parser = options.parser(
+        "run flp",
+        "No deterministic consensus protocol always ends if one node may crash (Fischer, Lynch &\n"
+        "Paterson). Build a protocol's configuration graph, and find the run in which it fails.",
+        _EPILOG,
+    )
+    parser.add_argument("--protocol", metavar="P", help="one of those below (default: paxos)")
+    parser.add_argument("--n", "--nodes", type=options.rows, metavar="N", help="nodes (default: 3)")
+    parser.add_argument(
+        "--window",
+        type=options.rows,
+        metavar="W",
+        help="how many rounds one node may be ahead of another (default: 1)",
+    )
+    parser.add_argument(
+        "--max-configurations",
+        type=options.rows,
+        metavar="N",
+        help="refuse a larger graph (default: 1000000)",
+    )
+    parser.add_argument(
+        "--runs", type=options.rows, metavar="N", help="of each escape (default: 100)"
+    )
+    parser.add_argument("--seed", type=protocols.seed, metavar="S", help="the first (default: 0)")
+    parser.add_argument(
+        "--save", metavar="FILE", help="the certificate (default: PROTOCOL-N.certificate.json)"
+    )
+    parser.add_argument("--replay", metavar="CERTIFICATE", help="check one, and search nothing")
+    parser.add_argument(
+        "--steps", type=options.rows, metavar="N", help="of a replay, at least (default: 1000000)"
+    )
+    experiments.add_outputs(parser, "the adversary's run")
+    return parser
+
+
+def _protocol(name: str, *, from_file: bool = False) -> Protocol:
+    """A certificate names no code: `from_file` allows only our own."""
+    from spanproof.cli.loading import loaded
+    from spanproof.errors import UsageError
+    from spanproof.protocols import Protocol, catalogue
+    from spanproof.protocols.binary.naive import NAIVE
+
+    name = _ALIASES.get(name, name)
+    if name in _OURS or name in NAIVE:
+        return NAIVE.get(name) or catalogue.protocol(name)
+    if from_file:
+        raise UsageError(
+            f"the certificate is of {name!r:.40}, which is not built in", "add --protocol FILE.py:NAME"
+        )
+    return loaded(name, Protocol, "a protocol that decides on a bit", [*_OURS, *_ALIASES, *NAIVE])
+
+
+def run(args: argparse.Namespace) -> int:
+    from spanproof.cli.loading import owned
+    from spanproof.errors import UsageError
+    from spanproof.experiments.flp import replayer, report
+    from spanproof.experiments.flp.escapes import escapes, played
+    from spanproof.experiments.flp.proof import CONFIGURATIONS_MAX, certificate, proved, setup_for
+    from spanproof.experiments.flp.svg import svg
+    from spanproof.recording.output import written
+    from spanproof.simulation.traces import table_of
+
+    if args.replay:
+        return _replay(args)
+    experiments.form_of(args)
+    name, n_nodes, seed = args.protocol or "paxos", args.n or 3, args.seed or 0
+    if args.steps:
+        raise UsageError("--steps is the length of a replay", "add --replay CERTIFICATE")
+    if not 2 <= n_nodes <= _N_MAX or (args.window or 1) > _WINDOW_MAX:
+        raise UsageError(f"--n goes from 2 to {_N_MAX}, and --window to {_WINDOW_MAX}")
+    protocol = _protocol(name)
+    setup, began = setup_for(protocol, n_nodes), time.perf_counter()
+    path = replay = None
+    with owned(name):
+        most = args.max_configurations or CONFIGURATIONS_MAX
+        proof = proved(setup, args.window or 1, most, lambda n: doing(f"{n:,} configurations"))
+        rate = len(proof.graph.rows) / (time.perf_counter() - began)
+        if proof.endless:
+            said = certificate(proof)
+            try:
+                replayer.replayed(json.loads(said), protocol, _SELF_CHECK)
+            except replayer.RefusedError as error:
+                hint = "check what the protocol's Binary says of rounds and of messages' use"
+                raise UsageError(f"the run that was found does not replay: {error}", hint) from None
+        ways_out = list(escapes(proof, range(seed, seed + (args.runs or 100)), doing))
+    if proof.endless:
+        path = args.save or protocols.file_name(protocol.name, n_nodes, ending="certificate")
+        with written(path) as file:
+            file.write(said.encode())
+        own = ["--protocol", name] if ".py:" in name else []
+        replay = shlex.join(["spanproof", "run", "flp", *own, "--replay", path])
+    shown = proof.wrong or proof.endless
+    moments = [*shown.prefix, *shown.cycle] if shown else []
+    experiments.write(
+        args,
+        text=lambda: report.text(proof, ways_out, replay),
+        content=lambda: report.content(proof, ways_out, path),
+        svg=lambda: svg(proof, ways_out),
+        traces=lambda: table_of(played(setup, moments).world, setup.digest("flp")),
+    )
+    sys.stderr.write(f"{rate:,.0f} configurations/s\n")
+    return 0 if proof.lacks else 3
+
+
+def _replay(args: argparse.Namespace) -> int:
+    from spanproof.cli.loading import owned
+    from spanproof.errors import UsageError
+    from spanproof.experiments.flp import replayer
+    from spanproof.findings.printable import printable
+
+    for name in ("window", "max_configurations", "runs", "seed", "save", "picture", "traces"):
+        if getattr(args, name) is not None:
+            raise UsageError(f"--{name.replace('_', '-')} does not go with --replay", "leave it out")
+    form = options.output_form(args, ("text", "json"), args.replay)
+    said = replayer.read(args.replay)
+    protocol = _protocol(args.protocol or said["protocol"], from_file=not args.protocol)
+    if (protocol.name, args.n or said["nodes"]) != (said["protocol"], said["nodes"]):
+        raise UsageError(
+            f"{args.replay} is a certificate of {said['protocol']!r:.40} on {said['nodes']} nodes"
+        )
+    if protocol.binary is None:
+        raise UsageError(f"{protocol.name} does not say how it decides on a bit")
+    content: dict[str, object] = {"schema": "spanproof.flp-replay/1"}
+    try:
+        with owned(args.protocol or ""):
+            n_steps = args.steps or replayer.STEPS
+            done = replayer.replayed(said, protocol, n_steps, lambda n: doing(f"step {n:,}"))
+    except replayer.RefusedError as error:
+        content |= {"accepted": False, "reason": str(error)}
+        told = f"refused: {printable(str(error), 400)}\n"
+    else:
+        content |= {"accepted": True, **done._asdict()}
+        stopped = said.get("stopped") in protocol.ids(said["nodes"])
+        who = f"every node but {said['stopped']}" if stopped else "every node"
+        told = (
+            f"accepted: nobody decides in {done.steps:,} steps of {printable(protocol.name)}\n"
+            f"  {who} steps in each of {done.laps:,} laps; {done.delivered:,} messages arrive, and "
+            f"none waits for more than {done.longest_wait:,} steps\n"
+        )
+    options.write(args, json.dumps(content, indent=2) + "\n" if form == "json" else told)
+    return int(not content["accepted"])

@@ -1,0 +1,1 @@
+"""Consensus on one bit: the problem of Fischer, Lynch & Paterson, and the ways around them."""
