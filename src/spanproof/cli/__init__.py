@@ -29,6 +29,9 @@ COMMANDS: Final = {  # name: what it does; its code is the module of that name h
     "convert": "translate traces into another format",
     "run": "play a system on virtual time: Raft, Paxos, Turing machines, supervisors",
     "explore": "check every interleaving of a few nodes of a protocol",
+    "node": "run one node of a replicated key-value store, over TCP or for Maelstrom",
+    "kv": "read or write a key of that store",
+    "maelstrom": "test your own nodes with Maelstrom's workloads and faults",
     "workload": "let clients ask a store, and judge it from their traces",
     "conform": "check recorded traces against a CSP, CCS or π specification",
     "collector": "find where an OpenTelemetry Collector configuration can lose data",
@@ -89,7 +92,7 @@ def command() -> NoReturn:
 
 def _main_showing_life() -> int:
     name = "".join(sys.argv[1:2])
-    if name not in COMMANDS or name == "record":  # streams and threads are the program's then
+    if name not in COMMANDS or name in ("record", "node"):  # a program's streams; a server
         return main()
     if sys.stderr.isatty() and {"/dev/stdout", "/dev/stderr", "/dev/tty"} & {*sys.argv}:
         return main()  # the answer would pass by the line that is to give way to it

@@ -30,7 +30,7 @@ of transactions:
 {transactions}
 of transactions whose versions are known (list-append, rw-register):
 {versions}
-of a test's own arithmetic (bank, counter, set, comments, echo, ids, log):
+of a test's own arithmetic (bank, counter, set, comments, echo, id-generator, log):
 {workloads}
 A user's own object is named module:attribute, a spanproof.Spec.
 

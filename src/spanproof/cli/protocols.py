@@ -44,6 +44,15 @@ def protocol_of(name: str) -> Protocol:
 
 def add_setup(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--nodes", type=options.rows, metavar="N", help="how many (default: 3)")
+    add_variant(parser)
+    parser.add_argument(
+        "--save",
+        metavar="FILE",
+        help="where a failing schedule goes (default: a name from protocol, mutant and seed)",
+    )
+
+
+def add_variant(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--mutant", metavar="NAME", help="plant a bug: `spanproof run mutants --list`"
     )
@@ -54,11 +63,6 @@ def add_setup(parser: argparse.ArgumentParser) -> None:
         default=[],
         metavar="NAME=VALUE,…",
         help="fix settings of the protocol, such as pre_vote=false",
-    )
-    parser.add_argument(
-        "--save",
-        metavar="FILE",
-        help="where a failing schedule goes (default: a name from protocol, mutant and seed)",
     )
 
 

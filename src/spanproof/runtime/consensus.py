@@ -53,7 +53,9 @@ class _Spans:
         span.end()
 
 
-class _NodeTracer:
+class NodeTracer:
+    """Of any protocol. `recorded`: the events that are recorded whenever they occur."""
+
     _RECORDED: ClassVar[str] = ""
 
     def __init__(
@@ -63,8 +65,10 @@ class _NodeTracer:
         *,
         cluster: str = "",
         tracer: Tracer | None = None,
+        recorded: Iterable[str] = (),
     ) -> None:
-        about = {names.NODE: str(node), names.CLUSTER: cluster, names.RECORDED: self._RECORDED}
+        declared = " ".join(recorded) or self._RECORDED
+        about = {names.NODE: str(node), names.CLUSTER: cluster, names.RECORDED: declared}
         given = {key: value for key, value in about.items() if value}
         self._spans = _Spans(tracer or trace.get_tracer(names.SCOPE), given)
         self._phases = Phases[Span](str(node), self._spans)
@@ -133,7 +137,7 @@ class _NodeTracer:
         self.record("panicked", error=error)
 
 
-class RaftTracer(_NodeTracer):
+class RaftTracer(NodeTracer):
     """`RaftTracer(node, voters, *, cluster="", tracer=None)`; by default with the global tracer.
 
     Each method records the event of its name. What is never recorded leaves its properties unknown.
@@ -194,7 +198,7 @@ class RaftTracer(_NodeTracer):
         self.record("entry_applied", index=index, entry_term=entry_term, value=value)
 
 
-class PaxosTracer(_NodeTracer):
+class PaxosTracer(NodeTracer):
     """`PaxosTracer(node, voters, *, cluster="", tracer=None)`; the voters are the acceptors.
 
     A proposal number is a whole number: of a pair, make round × 1000 + node. `slot` is left out in

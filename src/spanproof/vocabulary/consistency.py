@@ -200,7 +200,7 @@ OBJECTS: Final[dict[str, Kind]] = {
     "bank": Kind((WORKLOADS,), {"read": _VALUE, "transfer": ""}),
     "comments": Kind((WORKLOADS,), {"read": _VALUE, "write": ""}),
     "echo": Kind((WORKLOADS,), {"echo": _VALUE}),
-    "ids": Kind((WORKLOADS,), {"generate": _VALUE}),
+    "id-generator": Kind((WORKLOADS,), {"generate": _VALUE}),
     "log": Kind((WORKLOADS,), {"send": _VALUE, "poll": _VALUE, "commit": "", "committed": _VALUE}),
     # Transactions: their operations are read, write and append.
     "transactions": Kind((TRANSACTIONS,), {}, 0),

@@ -19,7 +19,7 @@ from spanproof.experiments.flp.processes import Configuration, Event, Step
 from spanproof.protocols import Use
 from spanproof.simulation.host import TIMER
 
-_PATIENCE: Final = 2  # messages that may go ahead of an older timer
+_PATIENCE: Final = 1  # messages that may go ahead of an older timer
 
 
 class Moment(NamedTuple):

@@ -55,7 +55,7 @@ JUDGES: Final = (
     ),
     Judge("invariants:answers", names.WORKLOADS, ("bounds", "final-sum"), ("counter",)),
     Judge("invariants:answers", names.WORKLOADS, ("same-answer",), ("echo",)),
-    Judge("invariants:answers", names.WORKLOADS, ("unique",), ("ids",)),
+    Judge("invariants:answers", names.WORKLOADS, ("unique",), ("id-generator",)),
     Judge("invariants:answers", names.WORKLOADS, ("ordered-offsets",), ("log",)),
     Judge("invariants:answers", names.WORKLOADS, ("no-lost-no-unexpected",), ("set",)),
     Judge("invariants:answers", names.WORKLOADS, ("strict-serializable",), ("comments",)),

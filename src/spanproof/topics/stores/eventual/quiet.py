@@ -24,6 +24,7 @@ from spanproof.topics.stores.sessions.causal import CIRCLE, causal
 
 LEVEL = "eventual"
 RULE = "reads after the last write"
+_SHOWN_MAX = 8  # elements of a set
 
 
 class Late(NamedTuple):
@@ -100,6 +101,14 @@ def convergence(history: History, a: Accesses | None, budget: Budget) -> Answer:
 def _told(history: History, diverged: tuple[int, ...]) -> str:
     """Two last reads that disagree, in words."""
     told = [operation(history, row) for row in diverged]
+    if told and all(isinstance(op.ret, tuple) and len(op.ret) > _SHOWN_MAX for op in told):
+        for one, other in (told, told[::-1]):
+            seen = set(other.ret)
+            if only := [element for element in one.ret if element not in seen]:
+                return (
+                    f"session {one.process} last read {plural(len(only), 'element')} that session "
+                    f"{other.process} did not, such as {only[0]}"
+                )
     return " and ".join(
         f"session {op.process} last read {op.key or 'it'} = {op.ret}" for op in told
     )

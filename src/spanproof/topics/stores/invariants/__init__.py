@@ -24,7 +24,7 @@ PROMISES: Final[dict[str, tuple[str, Callable[[History], Answer]]]] = {
     "bounds": ("counter", bounds),
     "final-sum": ("counter", final_sum),
     "same-answer": ("echo", same_answer),
-    "unique": ("ids", unique),
+    "unique": ("id-generator", unique),
     "ordered-offsets": ("log", ordered_offsets),
     "no-lost-no-unexpected": ("set", no_lost_no_unexpected),
     "strict-serializable": ("comments", strict_serializable),

@@ -1,0 +1,96 @@
+"""`spanproof kv NODES REQUEST…`: one request to a store of `spanproof node`."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+import time
+from typing import Any, Final
+
+from spanproof.cli import options
+
+_REQUESTS: Final = {  # word: its type, the fields that its arguments fill, and others
+    "read": ("read", ("key",), {}),
+    "write": ("write", ("key", "value"), {}),
+    "cas": ("cas", ("key", "from", "to"), {}),
+    "status": ("status", (), {}),
+    "add": ("add", ("key", "delta"), {}),
+    "count": ("read", ("key",), {"object": "counter"}),
+    "insert": ("add", ("key", "element"), {}),
+    "members": ("read", ("key",), {"object": "set"}),
+    "siblings": ("read", ("key",), {"object": "siblings"}),
+}
+_PAUSE_S: Final = 0.1
+_EPILOG: Final = """\
+requests:
+  read KEY, write KEY VALUE, cas KEY EXPECTED NEW, status
+  of crdt also: add KEY NUMBER, count KEY, insert KEY ELEMENT, members KEY, siblings KEY
+An argument is JSON if it can be, else text. The first node that accepts a connection is asked; a
+read is tried again until --timeout, and a write is never sent twice.
+
+try:
+  spanproof kv 7101 write greeting hello
+  spanproof kv 7101,7102,7103 read greeting
+
+exit status: 0 done; 1 no such key, or another value; 2 usage, or refused; 3 no answer, so a write
+may or may not have happened
+"""
+
+
+def parser() -> argparse.ArgumentParser:
+    parser = options.parser("kv", "Read or write a key of a store of `spanproof node`.", _EPILOG)
+    parser.add_argument("nodes", metavar="[HOST:]PORT,…", help="one node, or several")
+    parser.add_argument("request", choices=_REQUESTS, metavar="REQUEST", help="one of those below")
+    parser.add_argument("arguments", nargs="*", metavar="ARGUMENT", help="its key and values")
+    parser.add_argument(
+        "--timeout", type=options.seconds, default=10.0, metavar="SECONDS", help="default: 10"
+    )
+    return parser
+
+
+def _value(word: str) -> Any:
+    try:
+        value = json.loads(word)
+        json.dumps(value, allow_nan=False)
+    except (ValueError, RecursionError):
+        return word
+    return value
+
+
+def run(args: argparse.Namespace) -> int:
+    from itertools import cycle
+
+    from spanproof.errors import UsageError
+    from spanproof.findings.printable import printable
+    from spanproof.runtime.nodes import Client, addresses
+    from spanproof.runtime.stores.connection import LostError, RefusedError
+    from spanproof.vocabulary.maelstrom import DEFINITE, Error
+
+    kind, fields, more = _REQUESTS[args.request]
+    if len(args.arguments) != len(fields):
+        raise UsageError(f"{args.request} takes {' '.join(fields).upper() or 'no arguments'}")
+    body = {"type": kind, **dict(zip(fields, map(_value, args.arguments), strict=True)), **more}
+    deadline = time.monotonic() + args.timeout
+    for node in cycle(addresses.peers(args.nodes).values()):
+        try:
+            with Client(str(node), max(deadline - time.monotonic(), _PAUSE_S)) as client:
+                answer = client.ask(body, *DEFINITE)
+            break
+        except (RefusedError, LostError) as error:
+            is_late, said = time.monotonic() >= deadline, printable(str(error), 300)
+            if isinstance(error, RefusedError) and is_late:
+                raise UsageError(said, "start the node: spanproof node --help") from None
+            if isinstance(error, LostError) and (is_late or kind not in ("read", "status")):
+                doubt = "" if kind in ("read", "status") else "; it may or may not have happened"
+                sys.stderr.write(f"spanproof: {said}{doubt}\n")
+                return 3
+            time.sleep(_PAUSE_S)
+    if answer["type"] == "error":
+        sys.stderr.write(f"spanproof: {printable(str(answer.get('text')), 300)}\n")
+        return 1 if answer["code"] in (Error.KEY_DOES_NOT_EXIST, Error.PRECONDITION_FAILED) else 2
+    status = {name: answer.get(name) for name in ("id", "leader")}
+    shown = status if kind == "status" else answer.get("value")
+    said = json.dumps(shown, ensure_ascii=False) if kind in ("read", "status") else "ok"
+    sys.stdout.write(f"{said if said.isprintable() else json.dumps(shown)}\n")
+    return 0

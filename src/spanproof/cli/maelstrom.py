@@ -1,0 +1,187 @@
+"""`spanproof maelstrom WORKLOAD -- NODE…`: Maelstrom's tests, with `spanproof consistency` as judge."""
+
+from __future__ import annotations
+
+import argparse
+import os
+from collections.abc import Sequence
+from typing import Any, Final
+
+from spanproof.cli import options, protocols
+from spanproof.cli.progress import doing
+
+WORKLOADS: Final = {  # as in `experiments/maelstrom/workloads.py`, which --help does not load
+    "broadcast": "in the end every node has every acknowledged message, and no other",
+    "echo": "what was sent comes back",
+    "g-counter": "in the end every node reads the sum",
+    "g-set": "in the end every node has every acknowledged element, and no other",
+    "kafka": "an offset holds one message, and polls skip none",
+    "lin-kv": "reads, writes and compare-and-sets are linearizable",
+    "pn-counter": "as g-counter, with negative amounts",
+    "txn-list-append": "transactions that append to lists are strictly serializable",
+    "txn-rw-register": "transactions that read and write are strictly serializable",
+    "unique-ids": "no id is given twice",
+}
+_FAULTS: Final = ("partition", "kill", "pause")
+_NODES_MAX, _CLIENTS_MAX, _KEYS_MAX = 99, 1000, 10_000
+_EPILOG: Final = (
+    "workloads:\n"
+    + "".join(f"  {name:<16} {what}\n" for name, what in WORKLOADS.items())
+    + """
+A node reads a JSON message a line, prints its own, and logs to standard error. It may call the
+services lin-kv, seq-kv, lww-kv and lin-tso. One that was killed gets `init` again; the directory
+$SPANPROOF_DATA survives that.
+
+try:
+  spanproof maelstrom echo -- python my_node.py
+  spanproof maelstrom lin-kv --nemesis partition,kill -- spanproof node raft --maelstrom
+  spanproof maelstrom lin-kv --nemesis partition -- spanproof node lww --maelstrom
+
+exit status: 0 passed, 1 failed, 2 usage, 3 unknown
+"""
+)
+
+
+class _Parser(options.Parser):
+    """What follows `--` is the node's, whichever version of argparse reads the rest."""
+
+    def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:
+        words = list(args or ())
+        at = words.index("--") if "--" in words else len(words)
+        found, strange = self.parse_known_args(words[:at], namespace)
+        found.command = words[at + 1 :]
+        if strange or not found.command:
+            wrong = f"unrecognized arguments: {' '.join(strange)}" if strange else "no node to run"
+            self.error(f"{wrong}; the node's command goes last, after --")
+        return found
+
+
+def parser() -> argparse.ArgumentParser:
+    parser = _Parser(
+        prog="spanproof maelstrom",
+        usage="%(prog)s WORKLOAD [options] -- NODE…",
+        description="Run copies of a program as the nodes of a distributed system, in any language,\n"
+        "under Maelstrom's workloads and faults, and judge what their clients were told.",
+        epilog=_EPILOG,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+        allow_abbrev=False,
+    )
+    parser.add_argument("workload", choices=WORKLOADS, metavar="WORKLOAD", help="one of those below")
+
+    def add(group: Any, name: str, kind: Any, default: Any, metavar: str, what: str) -> None:
+        told = f"{what} (default: {default})" if default is not None else what
+        group.add_argument(*name.split(), type=kind, default=default, metavar=metavar, help=told)
+
+    load, seconds, rows = parser.add_argument_group("load"), options.seconds, options.rows
+    add(load, "--node-count --nodes", rows, 3, "N", "nodes")
+    add(load, "--concurrency", _clients, "2n", "N", "clients; 2n is two for each node")
+    add(load, "--rate", _positive, 50, "N", "requests per second, in all")
+    add(load, "--time-limit", seconds, 10, "SECONDS", "how long clients ask")
+    add(load, "--timeout", seconds, None, "SECONDS", "of a request (default: 1, or 10 latencies)")
+    add(load, "--key-count", rows, 4, "N", "keys in use at a time")
+    add(load, "--max-txn-length", rows, 4, "N", "steps of a transaction")
+    add(load, "--max-writes-per-key", rows, 16, "N", "in transactions and logs")
+    add(load, "--seed", protocols.seed, 0, "S", "for requests, latencies and faults")
+    network = parser.add_argument_group("network and faults")
+    add(network, "--latency", _milliseconds, 0, "MS", "the mean, between servers")
+    network.add_argument(
+        "--latency-dist", choices=("constant", "uniform", "exponential"), default="constant"
+    )
+    network.add_argument(
+        "--topology",
+        choices=("grid", "line", "total", "tree", "tree2", "tree3", "tree4"),
+        default="grid",
+        help="the neighbours that broadcast suggests (default: grid)",
+    )
+    add(network, "--nemesis", _faults, None, "FAULT,…", ", ".join(_FAULTS))
+    add(network, "--nemesis-interval", seconds, 1, "SECONDS", "how long a fault lasts, and its pause")
+    add(network, "--recovery", seconds, 10, "SECONDS", "before the last reads of sets and counters")
+    verdict = parser.add_argument_group("verdict")
+    add(verdict, "--consistency-models --levels", str, None, "LEVEL,…", "in place of the workload's")
+    add(verdict, "--availability", _share, None, "SHARE", "that must succeed: 0 to 1, or total")
+    add(verdict, "--store", str, None, "DIR", "for history and logs (default: store/WORKLOAD)")
+    options.add_output(verdict, ("text", "json"))
+    return parser
+
+
+def _number(text: str, least: float, most: float) -> float:
+    try:
+        number = float(text)
+    except ValueError:
+        number = least - 1
+    if not least <= number <= most:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a number from {least:g} to {most:g}")
+    return number
+
+
+def _positive(text: str) -> float:
+    return _number(text, 0.001, 100_000)
+
+
+def _milliseconds(text: str) -> float:
+    return _number(text.removesuffix("ms"), 0, 60_000)
+
+
+def _share(text: str) -> float:
+    return 1.0 if text == "total" else _number(text, 0, 1)
+
+
+def _clients(text: str) -> tuple[int, bool]:
+    return options.rows(text.removesuffix("n")), text.endswith("n")
+
+
+def _faults(text: str) -> tuple[str, ...]:
+    faults = tuple(dict.fromkeys(word.strip() for word in text.split(",")))
+    if strange := [fault for fault in faults if fault not in _FAULTS]:
+        raise argparse.ArgumentTypeError(f"{strange[0]!r} is none of {', '.join(_FAULTS)}")
+    return faults
+
+
+def run(args: argparse.Namespace) -> int:
+    from pathlib import Path
+
+    from spanproof.drawing.json_text import written
+    from spanproof.errors import UsageError
+    from spanproof.experiments.maelstrom import host, report, workloads
+    from spanproof.topics.stores.levels import levels_of, no_level
+
+    if os.name != "posix":
+        raise UsageError("spanproof maelstrom needs Linux or macOS")
+    form, workload = options.output_form(args, ("text", "json"), []), workloads.WORKLOADS[args.workload]
+    levels = tuple(filter(None, map(str.strip, (args.consistency_models or "").split(","))))
+    if strange := [level for level in levels if level not in levels_of(workload.object)]:
+        hint = f"levels: {', '.join(levels_of(workload.object))}"
+        raise UsageError(no_level(strange[0], workload.object), hint)
+    n_clients = args.concurrency[0] * (args.node_count if args.concurrency[1] else 1)
+    for what, n, most in (
+        ("nodes", args.node_count, _NODES_MAX),
+        ("clients", n_clients, _CLIENTS_MAX),
+        ("keys or steps", max(args.key_count, args.max_txn_length), _KEYS_MAX),
+    ):
+        if n > most:
+            raise UsageError(f"{n:,} {what}", f"at most {most:,} are possible")
+    store = Path(args.store or f"store/{args.workload}")
+    store.mkdir(parents=True, exist_ok=True)
+    test = host.Test(
+        workload=args.workload,
+        command=tuple(args.command),
+        store=store,
+        n_nodes=args.node_count,
+        n_clients=n_clients,
+        rate=args.rate,
+        time_limit=args.time_limit,
+        timeout=args.timeout or max(1.0, args.latency / 100),
+        latency=args.latency / 1000,
+        distribution=args.latency_dist,
+        faults=args.nemesis or (),
+        interval=args.nemesis_interval,
+        recovery=args.recovery,
+        topology=args.topology,
+        sizes=workloads.Sizes(args.key_count, args.max_txn_length, args.max_writes_per_key),
+        seed=args.seed,
+    )
+    record = host.run(test, doing)
+    doing("judging the history")
+    result = report.result_of(test, record, levels or workload.levels, args.availability or 0)
+    options.write(args, written(report.content(result)) if form == "json" else report.text(result))
+    return result.verdict.exit_status

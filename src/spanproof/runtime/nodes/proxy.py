@@ -1,0 +1,66 @@
+"""`Proxy`: a TCP link that can be cut, for machines that allow no network namespaces."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import Literal
+
+from spanproof.runtime.nodes.addresses import LOOPBACK, Address
+
+State = Literal["open", "one-way", "cut"]
+
+
+class Proxy:
+    """Passes connections on to `target`. One way: requests arrive, and an answer cuts the link.
+
+    `n_refused`: connections that it turned away while it was cut.
+    """
+
+    def __init__(self, target: Address) -> None:
+        self._target, self.n_refused = target, 0
+        self.state: State = "open"
+        self._ends: set[asyncio.StreamWriter] = set()
+
+    async def listen(self, port: int = 0) -> Address:
+        self._server = await asyncio.start_server(self._pass_on, LOOPBACK, port)
+        return Address(*self._server.sockets[0].getsockname()[:2])
+
+    def set(self, state: State) -> None:
+        self.state = state
+        for end in self._ends if state == "cut" else ():
+            end.transport.abort()
+
+    def close(self) -> None:
+        self._server.close()
+        self.set("cut")
+
+    async def _pass_on(self, asking: asyncio.StreamReader, near: asyncio.StreamWriter) -> None:
+        ends = {near}
+        try:
+            if self.state == "cut":
+                self.n_refused += 1
+                return
+            answering, far = await asyncio.open_connection(*self._target)
+            ends.add(far)
+            self._ends |= ends
+            await asyncio.gather(self._copy(asking, far, "open"), self._copy(answering, near, "cut"))
+        except (OSError, asyncio.CancelledError):
+            pass
+        finally:
+            self._ends -= ends
+            for end in ends:
+                end.close()
+
+    async def _copy(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, if_one_way: State
+    ) -> None:
+        with suppress(OSError):
+            while data := await reader.read(2**16):
+                if self.state == "one-way" and if_one_way == "cut":
+                    self.set("cut")
+                if self.state == "cut":
+                    break
+                writer.write(data)
+                await writer.drain()
+        writer.close()
