@@ -61,3 +61,8 @@ def arrow(colour: str, width: float, *points: tuple[float, float], short: float 
     left, right = (tip - along * (4 + 2 * width) * complex(1, side) for side in (0.45, -0.45))
     head = line(colour, width, *((each.real, each.imag) for each in (left, tip, right)))
     return line(colour, width, *points[:-1], (tip.real, tip.imag)) + head
+
+
+def titled(title: str, *marks: str) -> str:
+    """A browser shows the title when the pointer rests on them."""
+    return f"<g><title>{escaped(title)}</title>{''.join(marks)}</g>" if title else "".join(marks)

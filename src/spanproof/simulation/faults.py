@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from itertools import permutations
 from typing import Any, Final, NamedTuple
 
@@ -26,7 +26,7 @@ KINDS: Final = {  # kind: (the values of `how`, the first being the default; wha
     "drift": ((), "ppm"),
     "jump": ((), "ns"),
     "lying-fsync": (("on", "off"), ""),
-    "byzantine": (("equivocate", "forge", "replay", "silent", "corrupt", "none"), ""),
+    "byzantine": (("equivocate", "forge", "replay", "silent", "corrupt", "scramble", "none"), ""),
 }
 _ENDS: Final = {"crash": "restart", "partition": "heal", "pause": "resume"}
 
@@ -89,3 +89,12 @@ def altered(message: Any, by: int) -> Hashable:
     elif isinstance(message, str):
         return message + "'" * by
     return message
+
+
+def scrambled(message: Any, draw: Callable[[int], int]) -> Hashable:
+    """The message with any one of its values changed."""
+    if not isinstance(message, tuple) or not message:
+        return altered(message, 1)
+    at = draw(len(message))
+    fields = (*message[:at], scrambled(message[at], draw), *message[at + 1 :])
+    return getattr(type(message), "_make", tuple)(fields)

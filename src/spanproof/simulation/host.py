@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.protocols.node import Node, Request
 from spanproof.simulation.disk import Disk
-from spanproof.simulation.faults import PPM, altered
+from spanproof.simulation.faults import PPM, altered, scrambled
 from spanproof.simulation.streams import Stream
 from spanproof.vocabulary.consensus import Kind
 
@@ -121,6 +121,8 @@ class Host:
                 return
             case "corrupt":
                 message = altered(message, 1)
+            case "scramble":
+                message = scrambled(message, world.fates.below)
             case "equivocate":
                 message = altered(message, to + 1)
             case "replay":

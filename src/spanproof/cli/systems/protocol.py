@@ -190,13 +190,14 @@ def _trial(args: argparse.Namespace) -> Trial:
             "--runs bounds a guided search", "add --strategy guided, or write --seeds A..B"
         )
     until = tuple(filter(None, (args.until or "").split(",")))
-    if strange := [code for code in until if code not in CODES]:
+    protocol = protocols.protocol_of(args.protocol)
+    if strange := [c for c in until if c not in CODES and c not in protocol.space.always]:
         raise UsageError(
             f"there is no property {strange[0]!r}",
             suggestion(strange[0], CODES, "spanproof explain lists them"),
         )
     return trial(
-        protocols.protocol_of(args.protocol),
+        protocol,
         nodes=args.nodes,
         faults=args.faults,
         settings=dict(args.set),

@@ -14,11 +14,12 @@ State = Literal["open", "one-way", "cut"]
 class Proxy:
     """Passes connections on to `target`. One way: requests arrive, and an answer cuts the link.
 
-    `n_refused`: connections that it turned away while it was cut.
+    `n_refused`: connections that it turned away while it was cut. `n_answered`: pieces of answers
+    that it passed back.
     """
 
     def __init__(self, target: Address) -> None:
-        self._target, self.n_refused = target, 0
+        self._target, self.n_refused, self.n_answered = target, 0, 0
         self.state: State = "open"
         self._ends: set[asyncio.StreamWriter] = set()
 
@@ -44,7 +45,7 @@ class Proxy:
             answering, far = await asyncio.open_connection(*self._target)
             ends.add(far)
             self._ends |= ends
-            await asyncio.gather(self._copy(asking, far, "open"), self._copy(answering, near, "cut"))
+            await asyncio.gather(self._copy(asking, far, is_back=False), self._copy(answering, near, is_back=True))
         except (OSError, asyncio.CancelledError):
             pass
         finally:
@@ -53,14 +54,15 @@ class Proxy:
                 end.close()
 
     async def _copy(
-        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, if_one_way: State
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, *, is_back: bool
     ) -> None:
         with suppress(OSError):
             while data := await reader.read(2**16):
-                if self.state == "one-way" and if_one_way == "cut":
+                if is_back and self.state == "one-way":
                     self.set("cut")
                 if self.state == "cut":
                     break
                 writer.write(data)
+                self.n_answered += is_back
                 await writer.drain()
         writer.close()

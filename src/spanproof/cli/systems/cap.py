@@ -1,0 +1,103 @@
+"""`spanproof run cap`: the same requests and the same partition for several stores."""
+
+from __future__ import annotations
+
+import argparse
+from typing import Final
+
+from spanproof.cli import experiments, options, protocols
+from spanproof.cli.progress import doing
+
+_N_MAX, _RATE_MAX = 9, 2000
+_EPILOG: Final = """\
+stores: raft, lww, crdt, quorum[:R:W], quorum-no-write-back[:R:W]; R and W are majorities by default
+
+Three windows of 3 s each, in the simulator: healthy, partition, healed. A read is stale if a newer
+write was acknowledged before it began. An acknowledged write is lost if its key ends with an older
+value. Then OTLP's own pipeline runs in real processes, over the loopback interface.
+
+try:
+  spanproof run cap --picture cap.svg
+  spanproof run cap --stores quorum:2:4,quorum:4:2 --pipeline none --verbose
+  spanproof run cap --traces cap.jsonl && spanproof consistency cap.jsonl --id lww
+
+exit status: 0 every store kept its promise, 1 one did not, 2 usage
+"""
+
+
+def parser() -> argparse.ArgumentParser:
+    parser = options.parser(
+        "run cap",
+        "Under a partition a store is linearizable or available, not both (Gilbert & Lynch).\n"
+        "Measure that from the spans of clients on both sides.",
+        _EPILOG,
+    )
+    parser.add_argument("--stores", metavar="STORE,…", help="default: seven, of every kind")
+    parser.add_argument(
+        "--n", "--nodes", type=options.rows, default=5, metavar="N", help="nodes (default: 5)"
+    )
+    parser.add_argument(
+        "--rate", type=options.rows, default=300, metavar="N", help="requests a second (default: 300)"
+    )
+    parser.add_argument(
+        "--deadline", default="500ms", metavar="TIME", help="how long a client waits (default: 500ms)"
+    )
+    parser.add_argument("--seed", type=protocols.seed, default=0, metavar="S", help="default: 0")
+    parser.add_argument(
+        "--pipeline",
+        choices=("spanproof", "sdk", "none"),
+        default="spanproof",
+        help="whose exporter the pipeline uses: our recorder (default), OpenTelemetry's SDK if "
+        "that is installed, or no pipeline",
+    )
+    parser.add_argument("--verbose", action="store_true", help="every window, and the levels")
+    experiments.add_outputs(parser, "the clients' spans")
+    return parser
+
+
+def run(args: argparse.Namespace) -> int:
+    from spanproof.errors import UsageError
+    from spanproof.experiments.cap import report
+    from spanproof.experiments.cap.measures import measured
+    from spanproof.experiments.cap.pipeline import pipeline
+    from spanproof.experiments.cap.schedule import Schedule
+    from spanproof.experiments.cap.svg import svg
+    from spanproof.simulation.conditions import MS, SECOND, nanoseconds
+    from spanproof.table import Table
+
+    experiments.form_of(args)
+    deadline_ns = nanoseconds(args.deadline, "--deadline")
+    if not (3 <= args.n <= _N_MAX and 10 <= args.rate <= _RATE_MAX):
+        raise UsageError(f"--n goes from 3 to {_N_MAX}, and --rate from 10 to {_RATE_MAX}")
+    if not 100 * MS <= deadline_ns <= 2 * SECOND:
+        raise UsageError("--deadline goes from 100ms to 2s")
+    if args.pipeline == "sdk":
+        _expect_sdk()
+    schedule = Schedule(args.n, args.seed, args.rate, deadline_ns)
+    named = map(schedule.store, args.stores.split(",") if args.stores else schedule.defaults)
+    stores = []
+    for store in {store.label: store for store in named}.values():
+        doing(store.label)
+        stores.append(measured(schedule, store))
+    doing("OTLP's pipeline")
+    result = report.Result(schedule, stores, None if args.pipeline == "none" else pipeline(args.pipeline))
+    experiments.write(
+        args,
+        text=lambda: report.text(result, verbose=args.verbose),
+        content=lambda: report.content(result),
+        svg=lambda: svg(result),
+        traces=lambda: Table.concat([each.spans for each in stores]),
+    )
+    return int(bool(result.broken))
+
+
+def _expect_sdk() -> None:
+    from importlib import import_module
+
+    from spanproof.errors import UsageError
+
+    try:
+        import_module("opentelemetry.exporter.otlp.proto.http.trace_exporter")
+    except ImportError:
+        hint = "pip install opentelemetry-exporter-otlp-proto-http"
+        raise UsageError("--pipeline sdk needs OpenTelemetry's exporter", hint) from None

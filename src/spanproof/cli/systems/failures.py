@@ -1,0 +1,74 @@
+"""`spanproof run failures`: every protocol under every failure model."""
+
+from __future__ import annotations
+
+import argparse
+from contextlib import ExitStack
+from typing import Final
+
+from spanproof.cli import experiments, options, protocols
+from spanproof.cli.progress import doing
+
+_EPILOG: Final = """\
+models: none, asynchrony, partial-synchrony, loss, duplication, partition, send-omission,
+receive-omission, general-omission, deaf-leader, timing, clocks, gray, crash-stop, crash-recovery,
+lying-fsync, byzantine
+
+`unsafe`: a safety property failed. `stuck`: a liveness property failed, although the network had
+become calm. Each such cell has a command that repeats and shrinks its run.
+
+try:
+  spanproof run failures --picture failures.svg
+  spanproof run failures --protocols two-phase-commit,paxos --models crash-stop --runs 100
+
+exit status: 0, whatever the cells say; 2 usage
+"""
+
+
+def parser() -> argparse.ArgumentParser:
+    parser = options.parser(
+        "run failures",
+        "Run every protocol under every failure model, and judge its safety and its liveness.",
+        _EPILOG,
+    )
+    parser.add_argument(
+        "--protocols", metavar="NAME,…", help="those of `spanproof run`, or FILE.py:NAME (default: all)"
+    )
+    parser.add_argument("--models", metavar="NAME,…", help="those below (default: all)")
+    parser.add_argument(
+        "--n", "--nodes", type=options.rows, default=3, metavar="N", help="nodes (default: 3)"
+    )
+    parser.add_argument(
+        "--runs", type=options.rows, default=20, metavar="N", help="for each cell (default: 20)"
+    )
+    parser.add_argument(
+        "--seed", type=protocols.seed, default=0, metavar="S", help="the first (default: 0)"
+    )
+    experiments.add_outputs(parser, "the runs that failed")
+    return parser
+
+
+def run(args: argparse.Namespace) -> int:
+    from spanproof.cli.loading import owned
+    from spanproof.errors import UsageError, suggestion
+    from spanproof.experiments import failures
+
+    experiments.form_of(args)
+    names = args.protocols.split(",") if args.protocols else protocols.PROTOCOLS
+    chosen = {name: protocols.protocol_of(name) for name in names}
+    models = list(dict.fromkeys(args.models.split(",") if args.models else failures.MODELS))
+    if strange := [model for model in models if model not in failures.MODELS]:
+        hint = suggestion(strange[0], failures.MODELS, f"there are {', '.join(failures.MODELS)}")
+        raise UsageError(f"there is no failure model {strange[0]!r:.40}", hint)
+    with ExitStack() as stack:
+        for name in chosen:
+            stack.enter_context(owned(name))
+        found = failures.matrix(chosen, models, args.n, range(args.seed, args.seed + args.runs), doing)
+    experiments.write(
+        args,
+        text=lambda: failures.text(found),
+        content=lambda: failures.content(found),
+        svg=lambda: failures.svg(found),
+        traces=lambda: failures.traces(found),
+    )
+    return 0

@@ -1,0 +1,191 @@
+"""Every protocol under every failure model of Cachin, Guerraoui & Rodrigues 2011, 2.2 and 2.5.
+
+Safety is judged all through a run. Liveness is judged after it: the network is calm again and
+crashed nodes are back, but for those that stopped or went deaf for good.
+ A green cell is a test, not a proof.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from spanproof.experiments import slides
+from spanproof.experiments.report import table
+from spanproof.experiments.slides import BAND, GREEN, MARGIN, RED, SOFT, WIDTH, box, slide
+from spanproof.experiments.trials import Run, trial
+from spanproof.experiments.verdicts import CONVERGENCE, Violation
+from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
+from spanproof.protocols import Protocol
+from spanproof.simulation.traces import table_of
+from spanproof.table import Table
+
+SCHEMA: Final = "spanproof.failures/1"
+MODELS: Final = {  # name: its `--faults`
+    "none": "",
+    "asynchrony": "timing=asynchronous,reorder=0.3",
+    "partial-synchrony": "timing=partial,gst=500ms,reorder=0.3",
+    "loss": "loss=0.3",
+    "duplication": "duplicate=0.3",
+    "partition": "partition=6",
+    "send-omission": "omission=6,omits=send",
+    "receive-omission": "omission=6,omits=receive",
+    "general-omission": "omission=6,omits=both",
+    "deaf-leader": "deaf=1",
+    "timing": "pause=4,slow=4",
+    "clocks": "drift=0.3,jump=6",
+    "gray": "slow_disk=4,lossy=4",
+    "crash-stop": "stop=6",
+    "crash-recovery": "crash=20,loss=0.2",
+    "lying-fsync": "lying_fsync=10,crash=20,loss=0.2",
+    "byzantine": "byzantine=20",
+}
+KINDS: Final = ("safety", "liveness")
+_LOAD: Final = "duration=1s,requests=50"
+_LIVENESS: Final = (
+    "progress", "termination", "eventual_agreement", "leader_undisturbed", "broadcast.agreement",
+    CONVERGENCE,
+)  # fmt: skip
+
+
+class Failure(NamedTuple):
+    """The first of its kind, and in how many runs there was one."""
+
+    violation: Violation
+    run: Run
+    replay: str
+    n_runs: int
+
+
+class Cell(NamedTuple):
+    protocol: str
+    model: str
+    failures: dict[str, Failure]
+    n_undecided: int
+
+    @property
+    def word(self) -> str:
+        words = [w for kind, w in zip(KINDS, ("unsafe", "stuck"), strict=True) if kind in self.failures]
+        return words[0] if len(words) == 1 else "both" if words else "ok"
+
+
+class Matrix(NamedTuple):
+    cells: list[Cell]
+    n_nodes: int
+    seeds: range
+
+    @property
+    def headline(self) -> str:
+        n_unsafe, n_stuck = (sum(kind in cell.failures for cell in self.cells) for kind in KINDS)
+        pairs = plural(len(self.cells), "pair")
+        return f"of {pairs} of a protocol and a failure model, {n_unsafe} lose safety and {n_stuck} liveness"
+
+    @property
+    def setting(self) -> str:
+        return f"{plural(len(self.seeds), 'run')} each, on {self.n_nodes} nodes; liveness is judged once the network is calm"
+
+    def names(self, of: str) -> list[str]:
+        return list(dict.fromkeys(getattr(cell, of) for cell in self.cells))
+
+
+def matrix(
+    protocols: Mapping[str, Protocol],
+    models: Sequence[str],
+    n_nodes: int,
+    seeds: range,
+    progress: Callable[[str], None],
+) -> Matrix:
+    cells = []
+    for name, protocol in protocols.items():
+        for model in models:
+            progress(f"{name} under {model}")
+            faults = ",".join(filter(None, (MODELS[model], _LOAD)))
+            failures, n_undecided = dict[str, Failure](), 0
+            for run in map(trial(protocol, nodes=n_nodes, faults=faults).run, seeds):
+                n_undecided += bool(run.outcome.undecided)
+                words = ["spanproof", "run", name, "--seed", str(run.seed), "--faults", faults]
+                words += ["--nodes", str(n_nodes)] * (n_nodes != 3)
+                firsts = {KINDS[v.code.endswith(_LIVENESS)]: v for v in run.outcome.violations[::-1]}
+                for kind, violation in firsts.items():
+                    replay = shlex.join([*words, "--until", violation.code])
+                    first = failures.get(kind) or Failure(violation, run, replay, 0)
+                    failures[kind] = first._replace(n_runs=first.n_runs + 1)
+            cells.append(Cell(name, model, failures, n_undecided))
+    return Matrix(cells, n_nodes, seeds)
+
+
+def content(found: Matrix) -> dict[str, Any]:
+    def said(failure: Failure | None) -> dict[str, Any]:
+        if failure is None:
+            return {"verdict": "holds", "replay": None}
+        code, message = failure.violation[:2]
+        return {"verdict": "violated", "code": code, "message": message, "runs": failure.n_runs, "replay": failure.replay}
+
+    cells = [
+        {"protocol": cell.protocol, "model": cell.model, "runs_undecided": cell.n_undecided}
+        | {kind: said(cell.failures.get(kind)) for kind in KINDS}
+        for cell in found.cells
+    ]
+    models = {model: MODELS[model] for model in found.names("model")}
+    return {"schema": SCHEMA, "nodes": found.n_nodes, "runs": len(found.seeds), "models": models, "cells": cells}
+
+
+def _red(found: Matrix) -> list[Cell]:
+    return [cell for cell in found.cells if cell.failures]
+
+
+def text(found: Matrix) -> str:
+    """A red cell has the number of its commands below."""
+    numbers = {cell[:2]: nth for nth, cell in enumerate(_red(found), 1)}
+    shown = {c[:2]: f"{c.word} {numbers[c[:2]]}" if c.failures else "ok" for c in found.cells}
+    protocols, models = found.names("protocol"), found.names("model")
+    parts = [f"{found.headline}\n{found.setting}\n"]
+    for first in range(0, len(protocols), 7):
+        some = protocols[first : first + 7]
+        rows = [(model, *(shown[protocol, model] for protocol in some)) for model in models]
+        parts.append(table([("", *(_short(printable(name)) for name in some)), *rows]))
+    for nth, cell in enumerate(_red(found), 1):
+        lines = (
+            f"    {failure.replay}\n" for kind in KINDS if (failure := cell.failures.get(kind))
+        )
+        parts[-1] += f"{chr(10) * (nth == 1)}{nth:>2}  {printable(cell.protocol)} under {cell.model}\n{''.join(lines)}"
+    return "\n".join(parts)
+
+
+def _short(name: str) -> str:
+    return {"two-phase-commit": "2pc"}.get(name, name.removesuffix("-broadcast"))
+
+
+def traces(found: Matrix) -> Table:
+    """A trace for each run that a replay command names."""
+    runs = {(*cell[:2], f.run.seed): f.run.world for cell in found.cells for f in cell.failures.values()}
+    tables = [table_of(world, world.setup.digest("random")) for world in runs.values()]
+    return Table.concat(tables) if tables else Table.empty()
+
+
+def svg(found: Matrix) -> str:
+    protocols, models = found.names("protocol"), found.names("model")
+    left, top, height = 200, 190, 29
+    width, bottom = min((WIDTH - MARGIN - left) / len(protocols), 160), top + height * len(models)
+
+    def marks() -> Iterator[str]:
+        for nth, name in enumerate(protocols):
+            yield slides.text(left + width * (nth + 0.3), top - 10, printable(_short(name), 24), 15, turn=-35)
+        for nth, model in enumerate(models):
+            yield slides.text(left - 12, top + height * nth + 19, model.replace("-", " "), 15, anchor="end")
+        for cell in found.cells:
+            x, y = left + width * protocols.index(cell.protocol), top + height * models.index(cell.model)
+            colour = RED if "safety" in cell.failures else slides.ORANGE if cell.failures else BAND
+            said, ink = (cell.word, "#fff") if cell.failures else ("✓", GREEN)
+            replays = "\n".join(failure.replay for failure in cell.failures.values())
+            yield slides.titled(
+                replays,
+                box(x + 1, y + 1, width - 2, height - 2, colour, 4),
+                slides.text(x + width / 2, y + 19, said, 14, ink, bold=True, anchor="middle"),
+            )
+        legend = "unsafe: something wrong happened · stuck: something due never happened · both: in the same or different runs"
+        yield slides.text(left, bottom + 24, legend, 13, SOFT)
+
+    return slide(bottom + 48, "What each protocol survives", f"{found.headline}; {found.setting}".partition("; liveness")[0], *marks())
