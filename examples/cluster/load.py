@@ -58,7 +58,9 @@ def read_ledger(address):
             op = written[answer["in_reply_to"]]
             value = answer["value"] if "value" in answer else client.read(op["key"])
             times = {"invoke": began, "return": time.monotonic_ns()}
-            history.append({"process": next(numbers), "f": "read", "key": op["key"], "ret": value, **times})
+            history.append(
+                {"process": next(numbers), "f": "read", "key": op["key"], "ret": value, **times}
+            )
             lost += [op] * (value != op["arg"])
     return written, lost
 

@@ -1,4 +1,5 @@
-"""What `run cap`, `run flp` and `run failures` share: one result as text, JSON, picture and traces."""
+"""What `run cap`, `run flp` and `run failures` share: one result as text, JSON, picture and
+traces."""
 
 from __future__ import annotations
 
@@ -29,7 +30,9 @@ def form_of(args: argparse.Namespace) -> str:
     from spanproof.errors import UsageError
 
     if args.traces and not args.traces.lower().endswith(_OF_TRACES):
-        raise UsageError(f"{args.traces}: unknown file extension", "write .jsonl, .otlp or .parquet")
+        raise UsageError(
+            f"{args.traces}: unknown file extension", "write .jsonl, .otlp or .parquet"
+        )
     if args.picture and not args.picture.lower().endswith(".svg"):
         raise UsageError(f"{args.picture}: the picture is SVG", "end its name in .svg")
     if not args.format and args.output.lower().endswith(_OF_TRACES[1:]):
@@ -58,5 +61,9 @@ def write(
     if args.traces:
         with written(args.traces) as file:
             writers.write(Mixed(traces=traces()), writers.by_ending(args.traces), file)
-    forms = {"text": text, "svg": svg, "json": lambda: json.dumps(content(), indent=2) + "\n"}
+    forms: dict[str, Callable[[], str]] = {
+        "text": text,
+        "svg": svg,
+        "json": lambda: json.dumps(content(), indent=2) + "\n",
+    }
     options.write(args, forms[form_of(args)]())

@@ -1,10 +1,11 @@
-"""`spanproof maelstrom WORKLOAD -- NODE…`: Maelstrom's tests, with `spanproof consistency` as judge."""
+"""`spanproof maelstrom WORKLOAD -- NODE…`: Maelstrom's tests, with `spanproof consistency` as
+judge."""
 
 from __future__ import annotations
 
 import argparse
 import os
-from collections.abc import Sequence
+from collections.abc import Iterable
 from typing import Any, Final
 
 from spanproof.cli import options, protocols
@@ -45,7 +46,7 @@ exit status: 0 passed, 1 failed, 2 usage, 3 unknown
 class _Parser(options.Parser):
     """What follows `--` is the node's, whichever version of argparse reads the rest."""
 
-    def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:
+    def parse_args(self, args: Iterable[str] | None = None, namespace: Any = None) -> Any:
         words = list(args or ())
         at = words.index("--") if "--" in words else len(words)
         found, strange = self.parse_known_args(words[:at], namespace)
@@ -60,13 +61,15 @@ def parser() -> argparse.ArgumentParser:
     parser = _Parser(
         prog="spanproof maelstrom",
         usage="%(prog)s WORKLOAD [options] -- NODE…",
-        description="Run copies of a program as the nodes of a distributed system, in any language,\n"
+        description="Run copies of a program as the nodes of a distributed system,\n"
         "under Maelstrom's workloads and faults, and judge what their clients were told.",
         epilog=_EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
         allow_abbrev=False,
     )
-    parser.add_argument("workload", choices=WORKLOADS, metavar="WORKLOAD", help="one of those below")
+    parser.add_argument(
+        "workload", choices=WORKLOADS, metavar="WORKLOAD", help="one of those below"
+    )
 
     def add(group: Any, name: str, kind: Any, default: Any, metavar: str, what: str) -> None:
         told = f"{what} (default: {default})" if default is not None else what
@@ -94,10 +97,19 @@ def parser() -> argparse.ArgumentParser:
         help="the neighbours that broadcast suggests (default: grid)",
     )
     add(network, "--nemesis", _faults, None, "FAULT,…", ", ".join(_FAULTS))
-    add(network, "--nemesis-interval", seconds, 1, "SECONDS", "how long a fault lasts, and its pause")
+    add(
+        network,
+        "--nemesis-interval",
+        seconds,
+        1,
+        "SECONDS",
+        "how long a fault lasts, and its pause",
+    )
     add(network, "--recovery", seconds, 10, "SECONDS", "before the last reads of sets and counters")
     verdict = parser.add_argument_group("verdict")
-    add(verdict, "--consistency-models --levels", str, None, "LEVEL,…", "in place of the workload's")
+    add(
+        verdict, "--consistency-models --levels", str, None, "LEVEL,…", "in place of the workload's"
+    )
     add(verdict, "--availability", _share, None, "SHARE", "that must succeed: 0 to 1, or total")
     add(verdict, "--store", str, None, "DIR", "for history and logs (default: store/WORKLOAD)")
     options.add_output(verdict, ("text", "json"))
@@ -147,7 +159,10 @@ def run(args: argparse.Namespace) -> int:
 
     if os.name != "posix":
         raise UsageError("spanproof maelstrom needs Linux or macOS")
-    form, workload = options.output_form(args, ("text", "json"), []), workloads.WORKLOADS[args.workload]
+    form, workload = (
+        options.output_form(args, ("text", "json"), []),
+        workloads.WORKLOADS[args.workload],
+    )
     levels = tuple(filter(None, map(str.strip, (args.consistency_models or "").split(","))))
     if strange := [level for level in levels if level not in levels_of(workload.object)]:
         hint = f"levels: {', '.join(levels_of(workload.object))}"

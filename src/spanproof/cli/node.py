@@ -36,7 +36,8 @@ exit status: 0 stopped by a signal, or by the end of its input; 1 the node faile
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "node",
-        "Run one node of a replicated key-value store: the simulator's protocol code, over TCP and\n"
+        "Run one node of a replicated key-value store: the simulator's protocol code, over TCP "
+        "and\n"
         "with an fsync before every answer.",
         _EPILOG,
     )
@@ -65,7 +66,7 @@ def parser() -> argparse.ArgumentParser:
     group.add_argument(
         "--maelstrom",
         action="store_true",
-        help="speak Maelstrom on standard input and output; {node} in --data and --traces is its name",
+        help="speak it on standard input and output; {node} in --data and --traces is its name",
     )
     group.add_argument(
         "--object",

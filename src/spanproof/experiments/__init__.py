@@ -1,1 +1,1 @@
-"""Protocols run in the simulator and judged by their traces: seeds, mutants, shrunk failures."""
+"""Systems that are run and then judged by their traces: seeds, mutants, CAP, FLP, Maelstrom."""

@@ -67,7 +67,9 @@ class Cell(NamedTuple):
 
     @property
     def word(self) -> str:
-        words = [w for kind, w in zip(KINDS, ("unsafe", "stuck"), strict=True) if kind in self.failures]
+        words = [
+            w for kind, w in zip(KINDS, ("unsafe", "stuck"), strict=True) if kind in self.failures
+        ]
         return words[0] if len(words) == 1 else "both" if words else "ok"
 
 
@@ -80,11 +82,17 @@ class Matrix(NamedTuple):
     def headline(self) -> str:
         n_unsafe, n_stuck = (sum(kind in cell.failures for cell in self.cells) for kind in KINDS)
         pairs = plural(len(self.cells), "pair")
-        return f"of {pairs} of a protocol and a failure model, {n_unsafe} lose safety and {n_stuck} liveness"
+        return (
+            f"of {pairs} of a protocol and a failure model, {n_unsafe} lose safety and {n_stuck} "
+            "liveness"
+        )
 
     @property
     def setting(self) -> str:
-        return f"{plural(len(self.seeds), 'run')} each, on {self.n_nodes} nodes; liveness is judged once the network is calm"
+        return (
+            f"{plural(len(self.seeds), 'run')} each, on {self.n_nodes} nodes; liveness is judged "
+            "once the network is calm"
+        )
 
     def names(self, of: str) -> list[str]:
         return list(dict.fromkeys(getattr(cell, of) for cell in self.cells))
@@ -107,7 +115,9 @@ def matrix(
                 n_undecided += bool(run.outcome.undecided)
                 words = ["spanproof", "run", name, "--seed", str(run.seed), "--faults", faults]
                 words += ["--nodes", str(n_nodes)] * (n_nodes != 3)
-                firsts = {KINDS[v.code.endswith(_LIVENESS)]: v for v in run.outcome.violations[::-1]}
+                firsts = {
+                    KINDS[v.code.endswith(_LIVENESS)]: v for v in run.outcome.violations[::-1]
+                }
                 for kind, violation in firsts.items():
                     replay = shlex.join([*words, "--until", violation.code])
                     first = failures.get(kind) or Failure(violation, run, replay, 0)
@@ -121,7 +131,13 @@ def content(found: Matrix) -> dict[str, Any]:
         if failure is None:
             return {"verdict": "holds", "replay": None}
         code, message = failure.violation[:2]
-        return {"verdict": "violated", "code": code, "message": message, "runs": failure.n_runs, "replay": failure.replay}
+        return {
+            "verdict": "violated",
+            "code": code,
+            "message": message,
+            "runs": failure.n_runs,
+            "replay": failure.replay,
+        }
 
     cells = [
         {"protocol": cell.protocol, "model": cell.model, "runs_undecided": cell.n_undecided}
@@ -129,7 +145,13 @@ def content(found: Matrix) -> dict[str, Any]:
         for cell in found.cells
     ]
     models = {model: MODELS[model] for model in found.names("model")}
-    return {"schema": SCHEMA, "nodes": found.n_nodes, "runs": len(found.seeds), "models": models, "cells": cells}
+    return {
+        "schema": SCHEMA,
+        "nodes": found.n_nodes,
+        "runs": len(found.seeds),
+        "models": models,
+        "cells": cells,
+    }
 
 
 def _red(found: Matrix) -> list[Cell]:
@@ -150,7 +172,10 @@ def text(found: Matrix) -> str:
         lines = (
             f"    {failure.replay}\n" for kind in KINDS if (failure := cell.failures.get(kind))
         )
-        parts[-1] += f"{chr(10) * (nth == 1)}{nth:>2}  {printable(cell.protocol)} under {cell.model}\n{''.join(lines)}"
+        parts[-1] += (
+            f"{chr(10) * (nth == 1)}{nth:>2}  {printable(cell.protocol)} under "
+            f"{cell.model}\n{''.join(lines)}"
+        )
     return "\n".join(parts)
 
 
@@ -160,7 +185,9 @@ def _short(name: str) -> str:
 
 def traces(found: Matrix) -> Table:
     """A trace for each run that a replay command names."""
-    runs = {(*cell[:2], f.run.seed): f.run.world for cell in found.cells for f in cell.failures.values()}
+    runs = {
+        (*cell[:2], f.run.seed): f.run.world for cell in found.cells for f in cell.failures.values()
+    }
     tables = [table_of(world, world.setup.digest("random")) for world in runs.values()]
     return Table.concat(tables) if tables else Table.empty()
 
@@ -172,11 +199,18 @@ def svg(found: Matrix) -> str:
 
     def marks() -> Iterator[str]:
         for nth, name in enumerate(protocols):
-            yield slides.text(left + width * (nth + 0.3), top - 10, printable(_short(name), 24), 15, turn=-35)
+            yield slides.text(
+                left + width * (nth + 0.3), top - 10, printable(_short(name), 24), 15, turn=-35
+            )
         for nth, model in enumerate(models):
-            yield slides.text(left - 12, top + height * nth + 19, model.replace("-", " "), 15, anchor="end")
+            yield slides.text(
+                left - 12, top + height * nth + 19, model.replace("-", " "), 15, anchor="end"
+            )
         for cell in found.cells:
-            x, y = left + width * protocols.index(cell.protocol), top + height * models.index(cell.model)
+            x, y = (
+                left + width * protocols.index(cell.protocol),
+                top + height * models.index(cell.model),
+            )
             colour = RED if "safety" in cell.failures else slides.ORANGE if cell.failures else BAND
             said, ink = (cell.word, "#fff") if cell.failures else ("✓", GREEN)
             replays = "\n".join(failure.replay for failure in cell.failures.values())
@@ -185,7 +219,15 @@ def svg(found: Matrix) -> str:
                 box(x + 1, y + 1, width - 2, height - 2, colour, 4),
                 slides.text(x + width / 2, y + 19, said, 14, ink, bold=True, anchor="middle"),
             )
-        legend = "unsafe: something wrong happened · stuck: something due never happened · both: in the same or different runs"
+        legend = (
+            "unsafe: something wrong happened · stuck: something due never happened · both: in "
+            "the same or different runs"
+        )
         yield slides.text(left, bottom + 24, legend, 13, SOFT)
 
-    return slide(bottom + 48, "What each protocol survives", f"{found.headline}; {found.setting}".partition("; liveness")[0], *marks())
+    return slide(
+        bottom + 48,
+        "What each protocol survives",
+        f"{found.headline}; {found.setting}".partition("; liveness")[0],
+        *marks(),
+    )

@@ -1,4 +1,5 @@
-"""The look of the experiments' pictures: white paper, large type, colours that all can tell apart."""
+"""The look of the experiments' pictures: white paper, large type, colours that all can tell
+apart."""
 
 from __future__ import annotations
 

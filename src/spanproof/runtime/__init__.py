@@ -5,7 +5,7 @@ tracker that makes spans of it, `propagation` the clock's way through W3C baggag
 `aio` have the traced synchronisation of threads and of asyncio, `memory` and `attributes`
 shared variables, `channels` and `pi` what is sent between tasks, `actors` those that handle one
 message after another and who restarts them, `parallel` tasks on several workers at once,
-`consensus` the steps of Raft and Paxos;
+`consensus` the steps of Raft and Paxos, `nodes` the protocols over sockets;
 `instrument` puts traced locks in the place of the standard library's. What needs OpenTelemetry is
 loaded when it is asked for.
 """

@@ -55,7 +55,7 @@ MEANINGS: Final = {
     "lossy": "a node's links lose half, per second",
     "jump": "a clock is set, per second",
     "lying_fsync": "a disk begins to keep nothing that is synced, per second",
-    "byzantine": "a node equivocates, forges, replays, is silent, corrupts or scrambles, per second",
+    "byzantine": "a node equivocates, forges, replays, is silent or alters messages, per second",
 }
 
 

@@ -131,7 +131,10 @@ def histories_of(world: World) -> dict[str, list[Operation]]:
             continue
         (kind, f), (returned, result) = _OPERATIONS[request[0]], answers.get(request, (None, None))
         if f != "read" or (returned is not None and request in counting):
-            arg, outcome = None if f == "read" else request[-1], "info" if returned is None else "ok"
+            arg, outcome = (
+                None if f == "read" else request[-1],
+                "info" if returned is None else "ok",
+            )
             session = f"call {sum(map(len, found.values())) + 1}"  # clients do not wait for answers
             if request[1] == LAST:
                 session += f" at node {request[2]}"

@@ -37,10 +37,17 @@ def parser() -> argparse.ArgumentParser:
         "--n", "--nodes", type=options.rows, default=5, metavar="N", help="nodes (default: 5)"
     )
     parser.add_argument(
-        "--rate", type=options.rows, default=300, metavar="N", help="requests a second (default: 300)"
+        "--rate",
+        type=options.rows,
+        default=300,
+        metavar="N",
+        help="requests a second (default: 300)",
     )
     parser.add_argument(
-        "--deadline", default="500ms", metavar="TIME", help="how long a client waits (default: 500ms)"
+        "--deadline",
+        default="500ms",
+        metavar="TIME",
+        help="how long a client waits (default: 500ms)",
     )
     parser.add_argument("--seed", type=protocols.seed, default=0, metavar="S", help="default: 0")
     parser.add_argument(
@@ -80,7 +87,9 @@ def run(args: argparse.Namespace) -> int:
         doing(store.label)
         stores.append(measured(schedule, store))
     doing("OTLP's pipeline")
-    result = report.Result(schedule, stores, None if args.pipeline == "none" else pipeline(args.pipeline))
+    result = report.Result(
+        schedule, stores, None if args.pipeline == "none" else pipeline(args.pipeline)
+    )
     experiments.write(
         args,
         text=lambda: report.text(result, verbose=args.verbose),

@@ -32,7 +32,9 @@ def parser() -> argparse.ArgumentParser:
         _EPILOG,
     )
     parser.add_argument(
-        "--protocols", metavar="NAME,…", help="those of `spanproof run`, or FILE.py:NAME (default: all)"
+        "--protocols",
+        metavar="NAME,…",
+        help="those of `spanproof run`, or FILE.py:NAME (default: all)",
     )
     parser.add_argument("--models", metavar="NAME,…", help="those below (default: all)")
     parser.add_argument(
@@ -63,7 +65,9 @@ def run(args: argparse.Namespace) -> int:
     with ExitStack() as stack:
         for name in chosen:
             stack.enter_context(owned(name))
-        found = failures.matrix(chosen, models, args.n, range(args.seed, args.seed + args.runs), doing)
+        found = failures.matrix(
+            chosen, models, args.n, range(args.seed, args.seed + args.runs), doing
+        )
     experiments.write(
         args,
         text=lambda: failures.text(found),

@@ -21,7 +21,7 @@ _N_MAX, _WINDOW_MAX, _SELF_CHECK = 9, 20, 10_000
 _EPILOG: Final = """\
 protocols:
   paxos                 nodes 1 and 2 propose; the adversary fires their timers
-  rotating-coordinator  Chandra and Toueg's (also: chandra-toueg); the adversary says who is suspected
+  rotating-coordinator  or chandra-toueg; the adversary says who is suspected
   ben-or                the adversary flips the coins
   wait-for-all, all-but-one, always-zero
                         first attempts, which lack termination, agreement and validity
@@ -88,7 +88,8 @@ def _protocol(name: str, *, from_file: bool = False) -> Protocol:
         return NAIVE.get(name) or catalogue.protocol(name)
     if from_file:
         raise UsageError(
-            f"the certificate is of {name!r:.40}, which is not built in", "add --protocol FILE.py:NAME"
+            f"the certificate is of {name!r:.40}, which is not built in",
+            "add --protocol FILE.py:NAME",
         )
     return loaded(name, Protocol, "a protocol that decides on a bit", [*_OURS, *_ALIASES, *NAIVE])
 
@@ -153,7 +154,9 @@ def _replay(args: argparse.Namespace) -> int:
 
     for name in ("window", "max_configurations", "runs", "seed", "save", "picture", "traces"):
         if getattr(args, name) is not None:
-            raise UsageError(f"--{name.replace('_', '-')} does not go with --replay", "leave it out")
+            raise UsageError(
+                f"--{name.replace('_', '-')} does not go with --replay", "leave it out"
+            )
     form = options.output_form(args, ("text", "json"), args.replay)
     said = replayer.read(args.replay)
     protocol = _protocol(args.protocol or said["protocol"], from_file=not args.protocol)

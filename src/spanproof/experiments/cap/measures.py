@@ -50,7 +50,9 @@ class Measured(NamedTuple):
     def window(self, window: str, side: str = "") -> dict[str, Any]:
         """Without a side, of both."""
         nth = WINDOWS.index(window)
-        fates = [f for f in self.fates if (f.at - START_NS) // WINDOW_NS == nth and side in ("", f.side)]
+        fates = [
+            f for f in self.fates if (f.at - START_NS) // WINDOW_NS == nth and side in ("", f.side)
+        ]
         times = sorted(fate.latency_ns for fate in fates if fate.latency_ns is not None)
         return {
             "window": window,

@@ -29,7 +29,10 @@ def _provider(url: str, exporter: str) -> Any:
     sdk = import_module("opentelemetry.sdk.trace")
     http = import_module("opentelemetry.exporter.otlp.proto.http.trace_exporter")
     batches = import_module("opentelemetry.sdk.trace.export").BatchSpanProcessor
-    provider, sender = sdk.TracerProvider(), http.OTLPSpanExporter(f"{url}/v1/traces", timeout=_PATIENCE_S)
+    provider, sender = (
+        sdk.TracerProvider(),
+        http.OTLPSpanExporter(f"{url}/v1/traces", timeout=_PATIENCE_S),
+    )
     provider.add_span_processor(batches(sender, schedule_delay_millis=_NEVER_S * 1000))
     return provider
 

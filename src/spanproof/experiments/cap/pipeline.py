@@ -25,7 +25,7 @@ from spanproof.table import Table
 
 BATCH: Final = 100
 _N_CUT_OFF: Final = 3  # batches that are made while the link is down
-_WAIT_S, _POLL_S = 60, 0.01
+_WAIT_S: Final = 60
 
 
 class Count(NamedTuple):
@@ -42,8 +42,8 @@ class Count(NamedTuple):
 
 
 class Pipeline(NamedTuple):
-    """`n_read`: the spans that spanproof reads from the receiver's files, and `n_twice` of them that
-    have the ids of another."""
+    """`n_read`: the spans that spanproof reads from the receiver's files, and `n_twice` of them
+    that have the ids of another."""
 
     exporter: str
     counts: list[Count]
@@ -62,7 +62,9 @@ def pipeline(exporter: str) -> Pipeline:
             counts = asyncio.run(_Run(Path(folder)).counts(exporter))
         except (OSError, ValueError) as error:
             why = "it made no progress for a minute" if isinstance(error, TimeoutError) else error
-            raise UsageError(f"the pipeline failed: {why}", "leave it out: --pipeline none") from None
+            raise UsageError(
+                f"the pipeline failed: {why}", "leave it out: --pipeline none"
+            ) from None
         spans = read(folder, normalise=True)
     ids = _ids(spans)
     return Pipeline(exporter, counts, len(spans), ids.total() - len(ids))
@@ -87,15 +89,13 @@ class _Run:
             self._service = await self._started("service", url, exporter)
             await self._serve("healthy")
             found = [await self._arrived("healthy")]
-            while not link.n_answered:
-                await asyncio.sleep(_POLL_S)
+            await link.answered.wait()
             link.set("one-way")
             await self._serve("partition")
             await self._arrived("partition")
             for _ in range(_N_CUT_OFF):
                 await self._serve("partition")
-            while not link.n_refused:  # the exporter has tried, and failed
-                await asyncio.sleep(_POLL_S)
+            await link.refused.wait()  # the exporter has tried, and failed
             ids = _ids(read(self._path))
             found.append(Count("partition", self._n_made, ids.total(), len(ids)))
             link.set("open")

@@ -24,7 +24,9 @@ class Result(NamedTuple):
     @property
     def broken(self) -> list[str]:
         found = [f"{each.store.label} {each.broken}" for each in self.stores if each.broken]
-        return found + ["the pipeline lost spans"] * bool(self.pipeline and not self.pipeline.is_whole)
+        return found + ["the pipeline lost spans"] * bool(
+            self.pipeline and not self.pipeline.is_whole
+        )
 
     @property
     def headline(self) -> str:
@@ -32,7 +34,9 @@ class Result(NamedTuple):
         if self.broken:
             return f"failed: {self.broken[0]}"
         if both:
-            return f"too few requests to catch {both[0].store.label} answering wrongly; raise --rate"
+            return (
+                f"too few requests to catch {both[0].store.label} answering wrongly; raise --rate"
+            )
         return "under a partition, no store was both linearizable and available"
 
     @property
@@ -117,9 +121,13 @@ def _parts(result: Result, *, verbose: bool) -> Iterator[str]:
         during, after = pipeline.counts[1:]
         end = "each arrived once" if pipeline.is_whole else f"{after.kept:,} were lost"
         yield (
-            f"OTLP's own pipeline, in real processes: the service answered throughout, its exporter\n"
+            "OTLP's own pipeline, in real processes: the service answered throughout, its "
+            "exporter\n"
             f"kept {during.kept:,} spans, and {end}; {after.received - after.distinct:,} copies "
             "were dropped by their ids\n"
         )
-        counts = [(c.window, *(f"{n:,}" for n in (c.made, c.kept, c.received, c.distinct))) for c in pipeline.counts]
+        counts = [
+            (c.window, *(f"{n:,}" for n in (c.made, c.kept, c.received, c.distinct)))
+            for c in pipeline.counts
+        ]
         yield table([("by the end of", "made", "kept", "received", "distinct"), *counts])

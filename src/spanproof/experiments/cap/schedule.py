@@ -71,7 +71,15 @@ class Schedule(NamedTuple):
 
     @property
     def defaults(self) -> list[str]:
-        return ["raft", "quorum", _PLAIN, f"{_PLAIN}:1:{self.n_nodes}", f"{_PLAIN}:1:1", "lww", "crdt"]
+        return [
+            "raft",
+            "quorum",
+            _PLAIN,
+            f"{_PLAIN}:1:{self.n_nodes}",
+            f"{_PLAIN}:1:1",
+            "lww",
+            "crdt",
+        ]
 
     def store(self, spelt: str) -> Store:
         """Of NAME, or NAME:R:W for a quorum. Raises UsageError."""
@@ -90,7 +98,9 @@ class Schedule(NamedTuple):
             faults="none",
             settings=settings if is_quorum else made.in_service,
         ).setup(self.seed)
-        return Store(name, *((1, 1) if name in ("lww", "crdt") else sizes(setup.settings, n)), n, setup)
+        return Store(
+            name, *((1, 1) if name in ("lww", "crdt") else sizes(setup.settings, n)), n, setup
+        )
 
     def requests(self) -> list[tuple[int, int, Request]]:
         """(time, node, request); each has a client of its own, and each write its own value."""

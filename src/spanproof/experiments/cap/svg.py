@@ -10,7 +10,21 @@ from spanproof.experiments.cap.measures import Fate, Measured
 from spanproof.experiments.cap.pipeline import Pipeline
 from spanproof.experiments.cap.schedule import END_NS, SIDES, START_NS, WINDOW_NS, WINDOWS
 from spanproof.experiments.slides import (
-    BAND, GREEN, INK, MARGIN, ORANGE, PURPLE, RED, RULE, SOFT, WIDTH, box, dot, line, slide, text,
+    BAND,
+    GREEN,
+    INK,
+    MARGIN,
+    ORANGE,
+    PURPLE,
+    RED,
+    RULE,
+    SOFT,
+    WIDTH,
+    box,
+    dot,
+    line,
+    slide,
+    text,
 )  # fmt: skip
 
 _LEFT, _RIGHT, _TOP, _ROW, _LANE = 320, 900, 140, 58, 21
@@ -60,7 +74,9 @@ def _lane(fates: list[Fate], middle: float) -> Iterator[str]:
     full, floor = _LANE - 2, middle + (_LANE - 2) / 2
     ticks = {
         _PALE: {f"M{x(f)} {floor}v-{full}": 0 for f in fates if f.latency_ns is not None},
-        ORANGE: {f"M{x(f)} {floor}v-{full * f.stale_ns // WINDOW_NS + 1}": 0 for f in fates if f.behind},
+        ORANGE: {
+            f"M{x(f)} {floor}v-{full * f.stale_ns // WINDOW_NS + 1}": 0 for f in fates if f.behind
+        },
         _GREY: {f"M{x(f)} {middle + 1}v-2": 0 for f in fates if f.latency_ns is None},
     }
     for colour, paths in ticks.items():
@@ -82,7 +98,15 @@ def _row(each: Measured, y: float) -> Iterator[str]:
         yield "".join(_lane([fate for fate in each.fates if fate.side == side], middle))
         window = each.window("partition", side)
         colour = GREEN if window["answered"] == window["issued"] else RED
-        yield text(_COLUMNS["answered"], middle + 5, report.share(window), 15, colour, bold=True, anchor="middle")
+        yield text(
+            _COLUMNS["answered"],
+            middle + 5,
+            report.share(window),
+            15,
+            colour,
+            bold=True,
+            anchor="middle",
+        )
     verdict = each.levels["linearizable"]
     sign, colour = {"holds": ("✓ yes", GREEN), "violated": ("✗ no", RED)}.get(verdict, ("?", SOFT))
     if each.was_lucky:
@@ -103,5 +127,7 @@ def _pipeline(pipeline: Pipeline, y: float, third: float) -> Iterator[str]:
         yield box(x + scale * count.distinct, y + 8, scale * count.kept, 17, PURPLE)
         kept = f", {count.kept} kept" * bool(count.kept)
         yield text(x, y + 43, f"{count.distinct} arrived{kept}", 13, SOFT)
-    said, colour = ("✓ each span arrived once", GREEN) if pipeline.is_whole else ("✗ spans were lost", RED)
+    said, colour = (
+        ("✓ each span arrived once", GREEN) if pipeline.is_whole else ("✗ spans were lost", RED)
+    )
     yield text(_COLUMNS["answered"] - 24, y + 23, said, 15, colour, bold=True)

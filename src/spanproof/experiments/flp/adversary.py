@@ -1,8 +1,9 @@
-"""Runs through the graph, with the rounds that they really have: shortest ones, and the endless one.
+"""Runs through the graph, with the rounds that they really have: shortest ones, and the endless
+one.
 
-The adversary is that of the paper's theorem 1. Processes wait in a queue; the first takes its oldest
-message, or else a timer, after whatever other steps make the result bivalent again (lemma 3), and goes to the back.
-The graph is finite, so the adversary comes back to where it was: a lasso.
+The adversary is that of the paper's theorem 1. Processes wait in a queue; the first takes its
+oldest message, or else a timer, after whatever other steps make the result bivalent again (lemma
+3), and goes to the back. The graph is finite, so the adversary comes back to where it was: a lasso.
 """
 
 from __future__ import annotations
@@ -72,7 +73,9 @@ class Adversary:
                 run, end = self._shortest(distances, inputs)
                 others = [pair for pair in zip(ids, end.queues, strict=True) if pair[0] != node]
                 kept = [Moment(n, self._processes.events[e]) for n, queue in others for e in queue]
-                return Run(run.inputs, run.prefix + kept, [Moment(n, None) for n, _ in others], node)
+                return Run(
+                    run.inputs, run.prefix + kept, [Moment(n, None) for n, _ in others], node
+                )
         return None
 
     def endless(self, inputs: tuple[int, ...]) -> Run | None:
@@ -100,15 +103,19 @@ class Adversary:
         state = processes.processes[start.configuration[head]].state
         ready = (event for event in start.queues[head] if processes.use(state, event) is Use.NOW)
         may_wait = start.n_messages[head] < _PATIENCE
-        due = min(ready, key=lambda e: may_wait and processes.events[e].source == TIMER, default=None)
+        due = min(
+            ready, key=lambda e: may_wait and processes.events[e].source == TIMER, default=None
+        )
         if due is None:
             yield start, [Moment(processes.ids[head], None)]
             return
-        seen, queue = {start}, deque([(start, list[Moment]())])
+        seen, queue = set[Hashable](), deque([(start, list[Moment]())])
         while queue:
             position, before = queue.popleft()
             steps = list(processes.successors(position.configuration))
-            for place, step, after in sorted(steps, key=lambda s: (s[0], s[1].event) != (head, due)):
+            for place, step, after in sorted(
+                steps, key=lambda s: (s[0], s[1].event) != (head, due)
+            ):
                 if not self._graph.is_open(after):
                     continue
                 there, moments = self._after(position, place, step, after)

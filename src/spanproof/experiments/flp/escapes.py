@@ -47,7 +47,9 @@ def played(setup: Setup, moments: Iterable[Moment]) -> Replay:
     return replay
 
 
-def escapes(proof: Proof, seeds: range, progress: Callable[[str], None]) -> Iterator[dict[str, Any]]:
+def escapes(
+    proof: Proof, seeds: range, progress: Callable[[str], None]
+) -> Iterator[dict[str, Any]]:
     def measured(kind: str, run: Callable[[int], World]) -> dict[str, Any]:
         progress(f"the escape by {kind}")
         return _measured(kind, map(run, seeds))
@@ -55,7 +57,9 @@ def escapes(proof: Proof, seeds: range, progress: Callable[[str], None]) -> Iter
     n = max(proof.setup.n_nodes, 3)
     if proof.endless and proof.endless.stopped is None:
         yield measured("gst", partial(_until_gst, proof))
-    coins = {each: measured("coin", partial(_fair_coin, each)) for each in sorted({n, *_COIN_NODES})}
+    coins = {
+        each: measured("coin", partial(_fair_coin, each)) for each in sorted({n, *_COIN_NODES})
+    }
     yield coins[n] | {"mean_rounds_by_nodes": {str(k): v["mean_rounds"] for k, v in coins.items()}}
     yield measured("detector", partial(_with_detector, n))
 

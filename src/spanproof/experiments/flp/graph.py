@@ -113,7 +113,9 @@ def graph_of(processes: Processes, most: int, progress: Callable[[int], None]) -
         rounds = _mapped(processes.rounds, rows.ravel()).reshape(rows.shape)
         renumbering = _mapped(processes.renumbering, *rounds.T)
         inside = renumbering != OUTSIDE
-        columns = [_mapped(processes.renumbered, each, renumbering[inside]) for each in rows[inside].T]
+        columns = [
+            _mapped(processes.renumbered, each, renumbering[inside]) for each in rows[inside].T
+        ]
         targets.append(numbered(np.stack(columns, axis=1)))
         sources.append((origins[inside] + n_done).astype(np.int32))
         n_done, n_cut = n_done + len(level), n_cut + int((~inside).sum())
@@ -136,7 +138,9 @@ def _successors(processes: Processes, level: Int32) -> tuple[Int64, Int32]:
     steps = [processes.steps(process) for process in distinct.tolist()]
     counts = np.array([len(each) for each in steps])
     table = np.array([(after, *step.sent) for each in steps for step, after in each], np.int32)
-    taken = table.reshape(-1, n + 1)[_ranges((np.cumsum(counts) - counts)[inverse], counts[inverse])]
+    taken = table.reshape(-1, n + 1)[
+        _ranges((np.cumsum(counts) - counts)[inverse], counts[inverse])
+    ]
     origins, places = np.divmod(np.repeat(np.arange(level.size), counts[inverse]), n)
     rows = level[origins]
     rows[np.arange(len(rows)), places] = taken[:, 0]

@@ -196,7 +196,9 @@ class Processes:
         if isinstance(value, dict):
             other = copy(value)
             other.clear()
-            other.update((self._mapped(k, change), self._mapped(v, change)) for k, v in value.items())
+            other.update(
+                (self._mapped(k, change), self._mapped(v, change)) for k, v in value.items()
+            )
             return other
         if isinstance(value, list | tuple | set | frozenset | deque):
             return type(value)(self._mapped(each, change, name) for each in value)

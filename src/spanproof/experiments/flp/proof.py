@@ -33,8 +33,9 @@ Inputs = tuple[int, ...]
 @dataclass(frozen=True, kw_only=True)
 class Proof:
     """`chain`: the valences of the inputs 0…00, 10…0, … 1…11 (lemma 2); `critical`: neighbours in
-    it that are 0-valent and 1-valent. `bivalent`: inputs that are, and `deciding` a run from them to each decision. `endless`: a run in which nobody decides;
-    `wrong`: one that breaks agreement or validity."""
+    it that are 0-valent and 1-valent. `bivalent`: inputs that are, and `deciding` a run from them
+    to each decision. `endless`: a run in which nobody decides; `wrong`: one that breaks agreement
+    or validity."""
 
     setup: Setup
     window: int
@@ -60,7 +61,10 @@ def setup_for(protocol: Protocol, n_nodes: int) -> Setup:
 
 
 def proved(
-    setup: Setup, window: int, most: int = CONFIGURATIONS_MAX, progress: Callable[[int], None] = int
+    setup: Setup,
+    window: int,
+    most: int = CONFIGURATIONS_MAX,
+    progress: Callable[[int], None] = lambda _n: None,
 ) -> Proof:
     """Raises UsageError if the graph has more than `most` configurations."""
     assert setup.protocol.binary is not None
@@ -72,7 +76,9 @@ def proved(
             f"{setup.protocol.name} on {setup.n_nodes} nodes has over {most:,} configurations",
             "lower --n or --window, or raise --max-configurations",
         ) from None
-    valences = {each: graph.valence_of(processes.initial(each)) or 0 for each in all_inputs(processes)}
+    valences = {
+        each: graph.valence_of(processes.initial(each)) or 0 for each in all_inputs(processes)
+    }
     n = len(next(iter(valences)))
     chain = {each: valences[each] for each in ((1,) * k + (0,) * (n - k) for k in range(n + 1))}
     adversary = Adversary(graph)
@@ -81,12 +87,17 @@ def proved(
     bivalent = endless.inputs if endless else next(iter(undecided), None)
     pairs = (pair for pair in pairwise(chain) if {chain[each] for each in pair} == {ZERO, ONE})
     if (critical := next(pairs, None)) and not endless:
-        endless = adversary.blocked(critical[0], processes.binary.proposers(setup.ids)[sum(critical[0])])
+        endless = adversary.blocked(
+            critical[0], processes.binary.proposers(setup.ids)[sum(critical[0])]
+        )
     endless = endless or adversary.blocked()
     lacks, wrong = "termination" if endless else None, None
     for value in (0, 1):
         if valences[(1 - value,) * n] & (ZERO, ONE)[value]:
-            lacks, wrong = "validity", adversary.shortest(graph.to_decision[value], (1 - value,) * n)
+            lacks, wrong = (
+                "validity",
+                adversary.shortest(graph.to_decision[value], (1 - value,) * n),
+            )
     if (disagreeing := graph.decided == BOTH).any():
         lacks, wrong = "agreement", adversary.shortest(graph.distances(disagreeing))
     return Proof(

@@ -1,5 +1,5 @@
-"""Checks a certificate by running the nodes. It shares no code with the search, and believes nothing
-that the protocol says of rounds or of messages without effect.
+"""Checks a certificate by running the nodes. It shares no code with the search, and believes
+nothing that the protocol says of rounds or of messages without effect.
 
 The first lap must take exactly the messages that are written. Later laps take those that stand in
 the same places of the buffer, which must be of the same types.
@@ -76,7 +76,9 @@ def replayed(
     live = [node for node in system.nodes if node != stopped]
     if odd := {each.node for each in lap}.symmetric_difference(live):
         node = min(odd)
-        raise RefusedError(f"node {node} {'takes no step in' if node in live else 'steps in'} the cycle")
+        raise RefusedError(
+            f"node {node} {'takes no step in' if node in live else 'steps in'} the cycle"
+        )
     n_laps = 1
     while system.n_steps < max(n_steps, 2 * patience):
         n_laps += 1
@@ -119,7 +121,8 @@ class _System:
         self._own: list[Hashable] = []
         self._coins: list[int] = []
         self.n_steps = self.n_delivered = self.longest_wait = 0
-        for self._node, node in self.nodes.items():
+        for number, node in self.nodes.items():
+            self._node = number
             node.on_start(self)
             self._answer_itself()
 
@@ -152,7 +155,8 @@ class _System:
             if (source, repr(message)) == (step["from"], step["message"]):
                 return _Action(node, "message", (source, type(message)), place, flips)
         raise RefusedError(
-            f"no {step['message']!r:.80} from node {step['from']!r:.20} is on its way to node {node}"
+            f"no {step['message']!r:.80} from node {step['from']!r:.20} is on its way to node "
+            f"{node}"
         )
 
     def take(self, action: _Action, *, may_decide: bool = False) -> None:

@@ -52,7 +52,8 @@ def content(proof: Proof, escapes: Sequence[dict[str, Any]], file: str | None) -
             "stopped": endless.stopped,
         },
         "lacks": proof.lacks,
-        "counterexample": wrong and {"inputs": wrong.inputs, "steps": [*map(step_of, wrong.prefix)]},
+        "counterexample": wrong
+        and {"inputs": wrong.inputs, "steps": [*map(step_of, wrong.prefix)]},
         "escapes": escapes,
     }
 
@@ -112,7 +113,11 @@ def escape_rows(escapes: Sequence[dict[str, Any]]) -> list[tuple[str, str, str, 
 def text(proof: Proof, escapes: Sequence[dict[str, Any]], replay: str | None) -> str:
     said = "".join(f"{line}\n" for line in _lines(proof))
     said += f"replay: {replay}\n" if replay else ""
-    return said + "\n" + table([("escape", "protocol", "decided", "mean rounds"), *escape_rows(escapes)])
+    return (
+        said
+        + "\n"
+        + table([("escape", "protocol", "decided", "mean rounds"), *escape_rows(escapes)])
+    )
 
 
 def _lines(proof: Proof) -> Iterator[str]:
@@ -120,15 +125,23 @@ def _lines(proof: Proof) -> Iterator[str]:
     yield f"{headline(proof)}: {reason(proof)}"
     yield ""
     counts = ", ".join(f"{n:,} {name}" for name, n in valences(proof).items() if n)
-    yield f"{plural(len(graph.rows), 'configuration')}, {plural(graph.sources.size, 'step')}: {counts}"
+    yield (
+        f"{plural(len(graph.rows), 'configuration')}, {plural(graph.sources.size, 'step')}: "
+        f"{counts}"
+    )
     if graph.n_cut:
         yield f"  up to a shift of rounds; nodes are at most {plural(proof.window, 'round')} apart"
     proposers = graph.processes.binary.proposers(ids)
     whose = f" of nodes {', '.join(map(str, proposers))}" if proposers != ids else ""
-    yield f"inputs{whose}: " + ", ".join(f"{spelt(i)} {VALENCES[v]}" for i, v in proof.chain.items())
+    yield f"inputs{whose}: " + ", ".join(
+        f"{spelt(i)} {VALENCES[v]}" for i, v in proof.chain.items()
+    )
     if proof.bivalent:
         zero, one = (plural(len(run.prefix), "step") for run in proof.deciding)
-        yield f"  from {spelt(proof.bivalent)}, a run of {zero} decides 0 and a run of {one} decides 1"
+        yield (
+            f"  from {spelt(proof.bivalent)}, a run of {zero} decides 0 and a run of {one} "
+            "decides 1"
+        )
     elif pair := proof.critical:
         yield (
             f"  none is bivalent; {spelt(pair[0])} and {spelt(pair[1])} differ only at node "
@@ -139,7 +152,10 @@ def _lines(proof: Proof) -> Iterator[str]:
     if proof.wrong:
         yield from ("", f"from {spelt(proof.wrong.inputs)}:", *_steps(proof.wrong.prefix, 1))
     elif run := proof.endless:
-        yield from ("", f"from {spelt(run.inputs)}, after {plural(len(run.prefix), 'step')}, for ever:")
+        yield from (
+            "",
+            f"from {spelt(run.inputs)}, after {plural(len(run.prefix), 'step')}, for ever:",
+        )
         yield from _steps(run.cycle, len(run.prefix) + 1)
 
 

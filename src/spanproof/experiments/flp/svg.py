@@ -1,4 +1,5 @@
-"""The proof on one slide: the inputs' valences, the run, and the steps that the adversary avoids."""
+"""The proof on one slide: the inputs' valences, the run, and the steps that the adversary
+avoids."""
 
 from __future__ import annotations
 
@@ -11,7 +12,22 @@ from spanproof.experiments.flp.escapes import played
 from spanproof.experiments.flp.graph import BOTH, NONE, ONE, VALENCES, ZERO
 from spanproof.experiments.flp.proof import Proof
 from spanproof.experiments.slides import (
-    BAND, BLUE, INK, MARGIN, ORANGE, PURPLE, RED, RULE, SOFT, WIDTH, arrow, box, dot, line, slide, text,
+    BAND,
+    BLUE,
+    INK,
+    MARGIN,
+    ORANGE,
+    PURPLE,
+    RED,
+    RULE,
+    SOFT,
+    WIDTH,
+    arrow,
+    box,
+    dot,
+    line,
+    slide,
+    text,
 )  # fmt: skip
 from spanproof.simulation.host import START
 
@@ -71,7 +87,9 @@ def _run(proof: Proof, run: Run, bottom: float) -> Iterator[str]:
     x = {nth: _LEFT + step * (column + 0.5) for column, nth in enumerate(shown)}
     y = {node: _TOP + _LANE * (place + 0.4) for place, node in enumerate(proof.setup.ids)}
     loop = next((x[nth] - step / 2 for nth in shown if nth >= len(run.prefix)), _RIGHT)
-    note = "; messages that come too late to matter are left out" * (len(shown) + cut < len(moments))
+    note = "; messages that come too late to matter are left out" * (
+        len(shown) + cut < len(moments)
+    )
     note += f"; {cut} more steps follow" * bool(cut)
     yield text(MARGIN, 222, f"The run from {report.spelt(run.inputs)}{note}", 16, bold=True)
     if run.cycle:

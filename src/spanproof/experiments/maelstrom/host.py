@@ -1,4 +1,5 @@
-"""One test: start the nodes, let clients ask while faults come and go, and keep what they were told.
+"""One test: start the nodes, let clients ask while faults come and go, and keep what they were
+told.
 
 The seed fixes the order of requests and faults; the nodes' timing is their own.
 """
@@ -128,7 +129,9 @@ class _Host:
         await self._network.start(name, test.command, {DATA: str(data), WORKLOAD: test.workload})
         introductions: list[Body] = [{"type": "init", "node_id": name, "node_ids": self._names}]
         if test.workload == "broadcast":
-            introductions += [{"type": "topology", "topology": topology(test.topology, self._names)}]
+            introductions += [
+                {"type": "topology", "topology": topology(test.topology, self._names)}
+            ]
         for body in introductions:
             answer = await self._network.ask(HOST, name, body, _START_S)
             if answer.get("type") != f"{body['type']}_ok":
@@ -151,7 +154,9 @@ class _Host:
         stream, name = Stream(test.seed, f"client {number}"), self._names[number % test.n_nodes]
         due = time.monotonic()
         while True:
-            due = max(due + 2 * test.n_clients / test.rate * stream.next() / 2**64, time.monotonic())
+            due = max(
+                due + 2 * test.n_clients / test.rate * stream.next() / 2**64, time.monotonic()
+            )
             if not await self._rest(max(due - time.monotonic(), 1e-6)):
                 return
             self._progress(f"{len(self._record.operations):,} operations")
@@ -181,7 +186,9 @@ class _Host:
                 self._record.errors[str(known)] += 1
         except (KeyError, ValueError) as wrong:
             why = f"it has no {wrong}" if isinstance(wrong, KeyError) else wrong
-            raise NodeError(f"{name} answered {call.body['type']} with {answer!r:.120}: {why}") from None
+            raise NodeError(
+                f"{name} answered {call.body['type']} with {answer!r:.120}: {why}"
+            ) from None
         returned = None if outcome == "info" else ended
         operations[row] = operations[row]._replace(ret=result, returned=returned, outcome=outcome)
         return outcome

@@ -55,7 +55,7 @@ class Network:
         self.n_between_servers = 0
         self._early: dict[str, list[bytes]] = {}  # for nodes that are not introduced yet
         draw, shape = Stream(seed, "latency").next, LATENCIES[distribution]
-        self._latency_s = lambda: latency_s * shape((draw() >> 11) / 2**53)
+        self._latency_s: Callable[[], float] = lambda: latency_s * shape((draw() >> 11) / 2**53)
         self._services, self._ids = services(seed), count(1)
         self._processes: dict[str, asyncio.subprocess.Process] = {}
         self._readers: set[asyncio.Task[None]] = set()

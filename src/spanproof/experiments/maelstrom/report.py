@@ -121,7 +121,9 @@ def text(result: Result) -> str:
             f"{record.n_between_servers / n:.1f} messages between servers for each"
         )
         if record.errors:
-            lines.append("  errors: " + ", ".join(f"{k:,} {e}" for e, k in record.errors.most_common(6)))
+            lines.append(
+                "  errors: " + ", ".join(f"{k:,} {e}" for e, k in record.errors.most_common(6))
+            )
         rows = [
             (
                 f,

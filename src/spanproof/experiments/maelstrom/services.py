@@ -51,7 +51,9 @@ def _applied(body: Body, held: Any) -> tuple[Body, Any]:
     if kind == "read":
         return {"type": "read_ok", "value": held}, _ABSENT
     if _TEXT(held) != _TEXT(body["from"]):
-        return error(Error.PRECONDITION_FAILED, f"the value is {_TEXT(held).decode():.200}"), _ABSENT
+        return error(
+            Error.PRECONDITION_FAILED, f"the value is {_TEXT(held).decode():.200}"
+        ), _ABSENT
     return {"type": "cas_ok"}, body["to"]
 
 
@@ -88,7 +90,10 @@ class _LastWriterWins:
         self._unheard: list[list[tuple[bytes, tuple[int, Any]]]] = [[] for _ in range(_N_REPLICAS)]
 
     def __call__(self, _sender: str, body: Body) -> Body:
-        key, (hearing, asked) = _TEXT(body["key"]), map(self._stream.below, [2 * _N_REPLICAS, _N_REPLICAS])
+        key, (hearing, asked) = (
+            _TEXT(body["key"]),
+            map(self._stream.below, [2 * _N_REPLICAS, _N_REPLICAS]),
+        )
         if hearing < _N_REPLICAS:
             data, news, self._unheard[hearing] = self._data[hearing], self._unheard[hearing], []
             data |= {k: cell for k, cell in news if k not in data or data[k][0] < cell[0]}

@@ -17,8 +17,8 @@ _CALLS_A_KEY: Final = 100  # of lin-kv: the search for an order grows with the o
 
 
 class Call(NamedTuple):
-    """`result`: the body of its answer → what the history says. It raises KeyError or ValueError for
-    a body that is none. `absent`: the error that is an answer, nil."""
+    """`result`: the body of its answer → what the history says. It raises KeyError or ValueError
+    for a body that is none. `absent`: the error that is an answer, nil."""
 
     f: str
     arg: Any
@@ -176,7 +176,9 @@ class Kafka(Workload):
             key, message = str(self._key(1, self._sizes.max_writes_per_key)), next(self._numbers)
             body = {"type": "send", "key": key, "msg": message}
             return Call("send", [key, message], body, _field("offset", int))
-        return self._poll(process) if choice < 7 and process in self._next else self._assign(process)
+        return (
+            self._poll(process) if choice < 7 and process in self._next else self._assign(process)
+        )
 
     def _assign(self, process: int) -> Call:
         keys = sorted({str(self._stream.one_of(self._keys)) for _ in self._keys})

@@ -74,6 +74,12 @@ BEN_OR: Final = replace(
         "coin-before-second-phase": Mutant(
             _EarlyCoin, "a node without a majority proposes a coin flip", _AGREEMENT
         ),
-        "half-is-enough": Mutant(_HalfIsEnough, "n − f is counted as n/2", _AGREEMENT, n_nodes=4),
+        "half-is-enough": Mutant(
+            _HalfIsEnough,
+            "n − f is counted as n/2",
+            _AGREEMENT,
+            faults="requests=1000,duration=50ms",
+            n_nodes=4,
+        ),
     },
 )

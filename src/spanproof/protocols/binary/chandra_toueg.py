@@ -150,7 +150,8 @@ CHANDRA_TOUEG: Final = replace(
             _StampsIgnored,
             "the coordinator proposes any estimate, not the latest",
             ("consensus.agreement",),
-            faults="loss=0.4,reorder=0.5,requests=100,duration=2s",
+            settings={"detector": "timeouts"},
+            faults="loss=0.5,reorder=0.3,requests=100,duration=2s",
         )
     },
 )

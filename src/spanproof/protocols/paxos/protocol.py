@@ -9,7 +9,15 @@ from typing import Any, Final
 from spanproof.protocols import store
 from spanproof.protocols.node import Effects, Request
 from spanproof.protocols.paxos.multi import MultiPaxos
-from spanproof.protocols.paxos.synod import ROUND, Accept, Accepted, Prepare, Promise, Synod, ballot_above
+from spanproof.protocols.paxos.synod import (
+    ROUND,
+    Accept,
+    Accepted,
+    Prepare,
+    Promise,
+    Synod,
+    ballot_above,
+)
 from spanproof.protocols.protocol import Binary, Mutant, Nodes, Protocol, Space, Use, View, ranks
 from spanproof.vocabulary.consensus import FAMILIES, Kind
 

@@ -34,7 +34,9 @@ def peers(text: str) -> dict[int, Address]:
     for nth, word in enumerate(filter(None, text.replace(",", " ").split()), 1):
         name, equals, place = word.rpartition("=")
         if not _is_number(name := name if equals else str(nth), ID_MAX) or int(name) in found:
-            raise UsageError(f"--peers {word!r:.60}: each node needs its own id, from 1 to {ID_MAX}")
+            raise UsageError(
+                f"--peers {word!r:.60}: each node needs its own id, from 1 to {ID_MAX}"
+            )
         if (parsed := address(place)) in found.values():
             raise UsageError(f"--peers names {parsed} twice", "give each node its own port")
         found[int(name)] = parsed

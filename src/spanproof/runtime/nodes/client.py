@@ -16,7 +16,8 @@ _ANSWER_MAX: Final = 2**28
 
 
 class Client:
-    """`Client("127.0.0.1:7101", timeout=10)`. It connects when it is first used, and after a failure.
+    """`Client("127.0.0.1:7101", timeout=10)`. It connects when it is first used, and after a
+    failure.
 
     Each method raises RefusedError if the request certainly had no effect, and LostError if nobody
     knows. Keys and values are anything that JSON can hold.
@@ -48,7 +49,9 @@ class Client:
     def cas(self, key: Any, expected: Any, new: Any) -> bool:
         """Write `new` if the key holds `expected`."""
         body = {"type": "cas", "key": key, "from": expected, "to": new}
-        return self.ask(body, Error.KEY_DOES_NOT_EXIST, Error.PRECONDITION_FAILED)["type"] != "error"
+        return (
+            self.ask(body, Error.KEY_DOES_NOT_EXIST, Error.PRECONDITION_FAILED)["type"] != "error"
+        )
 
     def ask(self, body: Body, *expected: Error) -> Body:
         """Any request; errors with the `expected` codes are answers too."""
@@ -64,7 +67,9 @@ class Client:
         `in_reply_to` is the request's place, from 0. Requests under way take effect in any order.
         """
         self._connect()
-        lines = (json.dumps({**body, "msg_id": n}).encode() + b"\n" for n, body in enumerate(bodies))
+        lines = (
+            json.dumps({**body, "msg_id": n}).encode() + b"\n" for n, body in enumerate(bodies)
+        )
         n_open = 0
         try:
             while True:

@@ -1,9 +1,9 @@
 """A node's directory: a lock, and a log in which each line is one write and one fsync.
 
-A line is `CRC NUMBER JSON`: a list of records, or an object that says whose log it is. Only the last
-line can be torn, since the next is not written before it is durable. So a bad line at the end is cut
-off, and one before a good line is damage (Alagappan et al. 2018). A failed fsync is never tried
-again: the kernel may have dropped the data (Rebello et al. 2020).
+A line is `CRC NUMBER JSON`: a list of records, or an object that says whose log it is. Only the
+last line can be torn, since the next is not written before it is durable. So a bad line at the end
+is cut off, and one before a good line is damage (Alagappan et al. 2018). A failed fsync is never
+tried again: the kernel may have dropped the data (Rebello et al. 2020).
 """
 
 from __future__ import annotations
@@ -127,7 +127,7 @@ def _parsed(line: bytes) -> tuple[int, Any]:
     checksum, _space, body = line.partition(b" ")
     number, _space, said = body.partition(b" ")
     try:
-        content = msgspec.json.decode(said) if int(checksum, 16) == zlib.crc32(body) else None
+        content: Any = msgspec.json.decode(said) if int(checksum, 16) == zlib.crc32(body) else None
         is_whole = isinstance(content, list) or type(content["start"]) is int
         return (int(number), content) if is_whole else (-1, None)
     except (ValueError, TypeError, KeyError, RecursionError):

@@ -1,7 +1,7 @@
 """`Driver`: a node's `Effects` in an event loop. Refuses to know how messages travel.
 
-All that arrived in one turn of the loop shares one fsync. What the node does after a `persist` waits
-for it, as in the simulator. A node that raises, or whose disk fails, is stopped for good.
+All that arrived in one turn of the loop shares one fsync. What the node does after a `persist`
+waits for it, as in the simulator. A node that raises, or whose disk fails, is stopped for good.
 """
 
 from __future__ import annotations
@@ -47,7 +47,12 @@ class Driver:
     answer: Callable[[Request, Hashable], None]
 
     def __init__(
-        self, plan: Plan, id: int, cluster: tuple[int, ...], data: str = "", traces: str = ""  # noqa: A002
+        self,
+        plan: Plan,
+        id: int,  # noqa: A002
+        cluster: tuple[int, ...],
+        data: str = "",
+        traces: str = "",
     ) -> None:
         self.plan, self.node, name = plan, plan.node(id, cluster), plan.protocol.name
         self._loop, self._pace = asyncio.get_running_loop(), plan.timeout_ns / TIMEOUT_NS
@@ -58,7 +63,9 @@ class Driver:
             about = {"service.name": f"{name}-{id}", "service.instance.id": str(id)}
             self._recorder = Recorder(about, path=traces, flush_every=0.2)
             declared = [kind.name.lower() for kind in sorted(plan.protocol.declared)]
-            self._tracer = NodeTracer(id, tracer=self._recorder.get_tracer(SCOPE), recorded=declared)
+            self._tracer = NodeTracer(
+                id, tracer=self._recorder.get_tracer(SCOPE), recorded=declared
+            )
         owner = {"protocol": name, "id": id, "nodes": list(cluster)}
         self.disk = Disk(data, owner) if data else None
         self.start_number = self.disk.start if self.disk else int(time.time())

@@ -14,12 +14,11 @@ State = Literal["open", "one-way", "cut"]
 class Proxy:
     """Passes connections on to `target`. One way: requests arrive, and an answer cuts the link.
 
-    `n_refused`: connections that it turned away while it was cut. `n_answered`: pieces of answers
-    that it passed back.
+    `refused` is set once it has turned a connection away, `answered` once an answer has passed.
     """
 
     def __init__(self, target: Address) -> None:
-        self._target, self.n_refused, self.n_answered = target, 0, 0
+        self._target, self.refused, self.answered = target, asyncio.Event(), asyncio.Event()
         self.state: State = "open"
         self._ends: set[asyncio.StreamWriter] = set()
 
@@ -40,12 +39,14 @@ class Proxy:
         ends = {near}
         try:
             if self.state == "cut":
-                self.n_refused += 1
+                self.refused.set()
                 return
             answering, far = await asyncio.open_connection(*self._target)
             ends.add(far)
             self._ends |= ends
-            await asyncio.gather(self._copy(asking, far, is_back=False), self._copy(answering, near, is_back=True))
+            await asyncio.gather(
+                self._copy(asking, far, is_back=False), self._copy(answering, near, is_back=True)
+            )
         except (OSError, asyncio.CancelledError):
             pass
         finally:
@@ -63,6 +64,7 @@ class Proxy:
                 if self.state == "cut":
                     break
                 writer.write(data)
-                self.n_answered += is_back
+                if is_back:
+                    self.answered.set()
                 await writer.drain()
         writer.close()

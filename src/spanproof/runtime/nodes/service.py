@@ -29,7 +29,10 @@ class Service:
 
     def __init__(self, driver: Driver, keyless: str = "set") -> None:
         self._driver, self._keyless, self._listed_as = driver, keyless, "value"
-        self._loop, self._patience_s = asyncio.get_running_loop(), _PATIENCE * driver.plan.timeout_ns / 1e9
+        self._loop, self._patience_s = (
+            asyncio.get_running_loop(),
+            _PATIENCE * driver.plan.timeout_ns / 1e9,
+        )
         self._open: dict[Request, tuple[Body, Reply, float]] = {}
         self._idle: list[str] = []  # sessions
         self._number = driver.start_number << 30

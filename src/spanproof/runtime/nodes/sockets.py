@@ -42,7 +42,13 @@ class Station:
 
     def hello(self, sender: int, to: int) -> Body:
         plan, nodes = self.driver.plan, list(self._peers)
-        return {"type": "peer", "protocol": plan.protocol.name, "nodes": nodes, "to": to, "id": sender}
+        return {
+            "type": "peer",
+            "protocol": plan.protocol.name,
+            "nodes": nodes,
+            "to": to,
+            "id": sender,
+        }
 
     def warn(self, what: str) -> None:
         if what not in self._said and len(self._said) < 100:
@@ -55,8 +61,10 @@ class Station:
         try:
             server = await loop.create_server(lambda: _Connection(self), *listen)
         except OSError as failure:
-            why = os.strerror(failure.errno) if (failure.errno or 0) > 0 else failure
-            raise UsageError(f"cannot listen on {listen}: {why}", "choose another address") from None
+            why = os.strerror(failure.errno) if failure.errno and failure.errno > 0 else failure
+            raise UsageError(
+                f"cannot listen on {listen}: {why}", "choose another address"
+            ) from None
         dialling = [loop.create_task(self._dial(each)) for each in self._peers if each != node.id]
         try:
             self.driver.start()
@@ -79,7 +87,9 @@ class Station:
                 try:
                     if option := getattr(socket, "TCP_USER_TIMEOUT", 0):  # Linux, tcp(7)
                         silence_ms = int(_SILENCE * max(timeout_s, 0.1) * 1000)
-                        writer.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, option, silence_ms)
+                        writer.get_extra_info("socket").setsockopt(
+                            socket.IPPROTO_TCP, option, silence_ms
+                        )
                     writer.write(msgspec.json.encode(self.hello(self.driver.node.id, peer)) + b"\n")
                     self._links[peer] = writer
                     await reader.read(1)  # a peer never answers here

@@ -17,7 +17,7 @@ def judge(journal: Journal, breaches: Breaches) -> None:
     inputs = {value for *_, value in journal.rows(Kind.INPUT_GIVEN)}
     decisions = journal.rows(Kind.VALUE_DECIDED)
     for row, _kind, node, *_, value in decisions:
-        first, _kind, other, *_, first_value = decisions[0]
+        first, other, first_value = (decisions[0][at] for at in (0, 2, -1))
         name = journal.name(node)
         said = f"node {name} decided {shown(journal, value)}"
         if value != first_value:

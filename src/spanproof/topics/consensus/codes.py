@@ -207,7 +207,8 @@ CODES: Final[dict[str, Code]] = {
         Severity.ERROR,
         "two different values were decided",
         "Nodes act on different decisions.",
-        "Check that any two quorums meet, and that a later round keeps a value that may be decided.",
+        "Check that any two quorums meet, and that a later round keeps a value that may be "
+        "decided.",
     ),
     "consensus.validity": Code(
         Severity.ERROR,

@@ -18,7 +18,13 @@ from spanproof.topics.consensus.breaches import Breach, Breaches, Grade
 from spanproof.topics.consensus.codes import CODES
 from spanproof.vocabulary.consensus import EVENTS, Kind
 
-_JUDGES: Final = {"raft": raft, "paxos": paxos, "broadcast": broadcast, "commit": commit, "consensus": agreement}
+_JUDGES: Final = {
+    "raft": raft,
+    "paxos": paxos,
+    "broadcast": broadcast,
+    "commit": commit,
+    "consensus": agreement,
+}
 CONE_MAX: Final = 100_000  # events listed for a property's first finding
 _CONE_SHORT: Final = 20  # and for the others
 _FIELD_OF: Final = {  # what people call a kind of event that is not there

@@ -91,7 +91,11 @@ class _Log:
                         continue
                     said = f"polled {message!r} from {key!r}"
                     if (key, message) in refused:
-                        yield "aborted read", f"{said}, whose send failed", (row, refused[key, message])
+                        yield (
+                            "aborted read",
+                            f"{said}, whose send failed",
+                            (row, refused[key, message]),
+                        )
                     elif self._history.complete:
                         yield "unexpected", f"{said}, which nobody sent", (row,)
 
