@@ -8,7 +8,7 @@ actors, channels, locks, recording, encoding, fastotel, history_logs, history_ap
 levels, linear_logs, linear_together, linear_register, linear_rules, linear_specification,
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
 metric_histograms, signals, minimisation, weak_minimisation, explanations, refinement, cspm, pi,
-conformance, collector, consensus, simulation, exploration, guided.
+conformance, collector, consensus, simulation, exploration, guided, store, flp.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
@@ -148,6 +148,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import levels
     import linearizable
     import locks
+    import nodes
     import order
     import parallel
     import pi
@@ -192,6 +193,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         collector,
         consensus,
         simulation,
+        nodes,
     ):
         own |= module.PARTS
     return own

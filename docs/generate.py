@@ -550,6 +550,8 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
     "consistency.md": consistency,
     "consistency.svg": pictures.history,
     "edges.md": edges,
+    "cap.svg": pictures.cap,
+    "flp.svg": pictures.flp,
     "figure-8.svg": pictures.figure_8,
     "findings.md": findings,
     "normalisation.md": rules,

@@ -92,3 +92,24 @@ def figure_8() -> str:
     from spanproof.simulation.schedules import Replay
 
     return svg(Replay(*read(f"{EXAMPLES}/protocols/figure-8.json", protocol("raft"))).world)
+
+
+def cap() -> str:
+    from spanproof.experiments.cap.measures import measured
+    from spanproof.experiments.cap.report import Result
+    from spanproof.experiments.cap.schedule import Schedule
+    from spanproof.experiments.cap.svg import svg
+
+    schedule = Schedule(5, 0, 150, 500_000_000)
+    stores = [measured(schedule, schedule.store(x)) for x in ("raft", "quorum", "lww", "crdt")]
+    return svg(Result(schedule, stores, None))
+
+
+def flp() -> str:
+    from spanproof.experiments.flp.escapes import escapes
+    from spanproof.experiments.flp.proof import proved, setup_for
+    from spanproof.experiments.flp.svg import svg
+    from spanproof.protocols.catalogue import protocol
+
+    proof = proved(setup_for(protocol("paxos"), 3), 1)
+    return svg(proof, list(escapes(proof, range(20), lambda _what: None)))

@@ -80,10 +80,11 @@ CHAPTERS: Final = (
     ),
     Chapter(
         "Consensus, and the simulator",
-        ("consensus", "simulation", "exploration", "guided"),
+        ("consensus", "simulation", "exploration", "guided", "store", "flp"),
         "In ping-pong, eight pairs of nodes answer each other over links with a random delay. "
         "Tracing keeps\nevery delivery with its cause; spans are made of that afterwards, "
-        "if a file is asked for.",
+        "if a file is asked for.\nThe store's client asks a follower, over the loopback interface; "
+        "pysyncobj has its default settings.",
     ),
 )
 
@@ -104,6 +105,7 @@ README: Final = (  # part, which of its rows
     ("conformance", 0),
     ("consensus", 0),
     ("simulation", 0),
+    ("store", 0),
     ("turing", 0),
     ("metric_groups", 0),
 )

@@ -135,3 +135,12 @@ def test_a_model_of_omissions_has_no_other(direction):
 
     world = trial(protocol("paxos"), faults=failures.MODELS[f"{direction}-omission"]).run(0).world
     assert {step[4].how for step in world.steps if step[3] == -4} == {direction, "none"}
+
+
+def test_a_protocol_that_nobody_asks_is_not_green():
+    from spanproof.protocols.binary.naive import NAIVE
+
+    found = failures.matrix({"p": NAIVE["all-but-one"]}, ["none"], 3, range(2), lambda _what: None)
+    assert (
+        found.cells[0].word == failures.content(found)["cells"][0]["safety"]["verdict"] == "unknown"
+    )

@@ -129,6 +129,7 @@ def test_generated_pages_are_fresh() -> None:
         "conformance.md",
         "consensus-events.md",
         "cspm.md",
+        "experiments.md",
         "mappings.md",
         "processes.md",
         "simulation.md",

@@ -90,7 +90,7 @@ def test_a_torn_write_is_cut_off_and_the_log_goes_on(tmp_path):
 
 def test_damage_before_the_last_line_is_refused_and_nothing_is_cut(tmp_path):
     data = written(tmp_path)
-    for at in range(data.rindex(b"\n", 0, -1)):
+    for at in range(data.rindex(b"\n", 0, -1) + 1):
         damaged = data[:at] + bytes([data[at] ^ 4]) + data[at + 1 :]
         (tmp_path / "log").write_bytes(damaged)
         with pytest.raises(UsageError, match="damaged at line"):
@@ -304,3 +304,11 @@ def test_raft_survives_a_hundred_faults(tmp_path, options):
     status, said = tortured(tmp_path, *options)
     assert status == 0, said
     assert "  0 of " in said
+
+
+def test_last_writer_wins_goes_by_the_time_of_day(monkeypatch):
+    async def now():
+        return Driver(Plan(protocol("lww"), Settings(), timeout_ns=10**9), 1, (1,)).now
+
+    monkeypatch.setattr("time.time_ns", lambda: 42)
+    assert asyncio.run(now()) == 42

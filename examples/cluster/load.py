@@ -85,6 +85,7 @@ def main(addresses, folder):
     threads = [threading.Thread(target=work, args=each, daemon=True) for each in places]
     for thread in threads:
         thread.start()
+    Path(folder, "history.jsonl").touch()
     for thread in threads:
         thread.join()
     n_asked, n_open = len(history), sum("return" not in op for op in history)

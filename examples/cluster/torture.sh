@@ -23,10 +23,11 @@ shift $((OPTIND - 1))
 [ $# -gt 0 ] || set -- raft
 store=("$@")
 refuse() { echo "torture.sh: $*" >&2 && exit 2; }
-[[ $n_faults$seed =~ ^[0-9]+$ ]] || refuse "-n and -s take whole numbers"
+[[ $n_faults,$seed =~ ^[1-9][0-9]*,[0-9]+$ ]] || refuse "-n takes a number from 1, and -s one from 0"
 spanproof=$(command -v spanproof) || refuse "spanproof is not on the PATH"
 python=$(dirname "$spanproof")/python
 [ -x "$python" ] || python=python3
+"$spanproof" node "${store[@]}" --maelstrom </dev/null # refuses a wrong protocol or option
 mkdir -- "$dir" 2>/dev/null || refuse "cannot make the directory $dir; name a new one with -d"
 RANDOM=$seed
 net=spanproof-$$ pids=() helpers=() peers=() clients=''
@@ -152,6 +153,7 @@ done
 
 judge() { "$spanproof" consistency "$1" --object cas-register --initial nil --levels linearizable; }
 
+until [ -e "$dir/history.jsonl" ] || ! kill -0 "$load"; do sleep 0.1; done # its clients have begun
 kill -TERM "$load"
 status=0 lost=0 planted=0
 wait "$load" || lost=$?

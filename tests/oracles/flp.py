@@ -81,7 +81,8 @@ def key(binary, machine, window):
     snapshot([machine.nodes, machine.events], binary.fields, numbers.add)
 
     def number(n):
-        return n - low * binary.stride if n >= low * binary.stride else (sorted(numbers).index(n),)
+        base = low * binary.stride
+        return ("current", n - base) if n >= base else ("past", sorted(numbers).index(n))
 
     nodes, events = snapshot([machine.nodes, machine.events], binary.fields, number)
     return low > 0, low % binary.period(len(rounds)), nodes, frozenset(Counter(events).items())

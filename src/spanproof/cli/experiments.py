@@ -37,7 +37,10 @@ def form_of(args: argparse.Namespace) -> str:
         raise UsageError(f"{args.picture}: the picture is SVG", "end its name in .svg")
     if not args.format and args.output.lower().endswith(_OF_TRACES[1:]):
         raise UsageError(f"{args.output}: -o takes the report", f"write --traces {args.output}")
-    for path in filter(None, (args.output, args.picture, args.traces)):
+    paths = list(filter(None, (args.output, args.picture, args.traces, getattr(args, "save", ""))))
+    for nth, path in enumerate(paths):
+        if Path(path).resolve() in (Path(other).resolve() for other in paths[:nth]):
+            raise UsageError(f"{path} is named for two outputs", "give each its own file")
         if not Path(path).parent.is_dir():
             raise UsageError(f"{path}: there is no such directory", "check the path")
     return options.output_form(args, _FORMATS, [])

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import signal
 from collections.abc import Iterable
 from typing import Any, Final
 
@@ -195,7 +196,11 @@ def run(args: argparse.Namespace) -> int:
         sizes=workloads.Sizes(args.key_count, args.max_txn_length, args.max_writes_per_key),
         seed=args.seed,
     )
-    record = host.run(test, doing)
+    hung_up = signal.signal(signal.SIGHUP, signal.getsignal(signal.SIGTERM))  # no node is left
+    try:
+        record = host.run(test, doing)
+    finally:
+        signal.signal(signal.SIGHUP, hung_up)
     doing("judging the history")
     result = report.result_of(test, record, levels or workload.levels, args.availability or 0)
     options.write(args, written(report.content(result)) if form == "json" else report.text(result))

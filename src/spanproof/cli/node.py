@@ -117,12 +117,14 @@ def run(args: argparse.Namespace) -> int:
 async def _serve(args: argparse.Namespace, plan: Plan) -> None:
     import asyncio
     import signal
-    from contextlib import suppress
+    from contextlib import ExitStack, suppress
 
     serving = asyncio.ensure_future((_on_streams if args.maelstrom else _on_sockets)(args, plan))
-    for number in (signal.SIGINT, signal.SIGTERM):
-        asyncio.get_running_loop().add_signal_handler(number, serving.cancel)
-    with suppress(asyncio.CancelledError):
+    loop = asyncio.get_running_loop()
+    with ExitStack() as stack, suppress(asyncio.CancelledError):
+        for number in (signal.SIGINT, signal.SIGTERM):
+            loop.add_signal_handler(number, serving.cancel)
+            stack.callback(loop.remove_signal_handler, number)
         await serving
 
 

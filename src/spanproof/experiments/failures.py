@@ -64,13 +64,22 @@ class Cell(NamedTuple):
     model: str
     failures: dict[str, Failure]
     n_undecided: int
+    is_tested: bool
 
     @property
     def word(self) -> str:
         words = [
             w for kind, w in zip(KINDS, ("unsafe", "stuck"), strict=True) if kind in self.failures
         ]
-        return words[0] if len(words) == 1 else "both" if words else "ok"
+        return (
+            words[0]
+            if len(words) == 1
+            else "both"
+            if words
+            else "ok"
+            if self.is_tested
+            else "unknown"
+        )
 
 
 class Matrix(NamedTuple):
@@ -110,9 +119,12 @@ def matrix(
         for model in models:
             progress(f"{name} under {model}")
             faults = ",".join(filter(None, (MODELS[model], _LOAD)))
-            failures, n_undecided = dict[str, Failure](), 0
+            failures, n_undecided, is_tested = dict[str, Failure](), 0, False
             for run in map(trial(protocol, nodes=n_nodes, faults=faults).run, seeds):
                 n_undecided += bool(run.outcome.undecided)
+                is_tested |= bool(
+                    run.outcome.passed and (run.world.n_deliveries or run.world.asked)
+                )
                 words = ["spanproof", "run", name, "--seed", str(run.seed), "--faults", faults]
                 words += ["--nodes", str(n_nodes)] * (n_nodes != 3)
                 firsts = {
@@ -122,14 +134,14 @@ def matrix(
                     replay = shlex.join([*words, "--until", violation.code])
                     first = failures.get(kind) or Failure(violation, run, replay, 0)
                     failures[kind] = first._replace(n_runs=first.n_runs + 1)
-            cells.append(Cell(name, model, failures, n_undecided))
+            cells.append(Cell(name, model, failures, n_undecided, is_tested))
     return Matrix(cells, n_nodes, seeds)
 
 
 def content(found: Matrix) -> dict[str, Any]:
-    def said(failure: Failure | None) -> dict[str, Any]:
+    def said(cell: Cell, failure: Failure | None) -> dict[str, Any]:
         if failure is None:
-            return {"verdict": "holds", "replay": None}
+            return {"verdict": "holds" if cell.is_tested else "unknown", "replay": None}
         code, message = failure.violation[:2]
         return {
             "verdict": "violated",
@@ -141,7 +153,7 @@ def content(found: Matrix) -> dict[str, Any]:
 
     cells = [
         {"protocol": cell.protocol, "model": cell.model, "runs_undecided": cell.n_undecided}
-        | {kind: said(cell.failures.get(kind)) for kind in KINDS}
+        | {kind: said(cell, cell.failures.get(kind)) for kind in KINDS}
         for cell in found.cells
     ]
     models = {model: MODELS[model] for model in found.names("model")}
@@ -161,7 +173,7 @@ def _red(found: Matrix) -> list[Cell]:
 def text(found: Matrix) -> str:
     """A red cell has the number of its commands below."""
     numbers = {cell[:2]: nth for nth, cell in enumerate(_red(found), 1)}
-    shown = {c[:2]: f"{c.word} {numbers[c[:2]]}" if c.failures else "ok" for c in found.cells}
+    shown = {c[:2]: f"{c.word} {numbers[c[:2]]}" if c.failures else c.word for c in found.cells}
     protocols, models = found.names("protocol"), found.names("model")
     parts = [f"{found.headline}\n{found.setting}\n"]
     for first in range(0, len(protocols), 7):
@@ -212,7 +224,13 @@ def svg(found: Matrix) -> str:
                 top + height * models.index(cell.model),
             )
             colour = RED if "safety" in cell.failures else slides.ORANGE if cell.failures else BAND
-            said, ink = (cell.word, "#fff") if cell.failures else ("✓", GREEN)
+            said, ink = (
+                (cell.word, "#fff")
+                if cell.failures
+                else ("✓", GREEN)
+                if cell.is_tested
+                else ("?", SOFT)
+            )
             replays = "\n".join(failure.replay for failure in cell.failures.values())
             yield slides.titled(
                 replays,

@@ -15,7 +15,8 @@ receive-omission, general-omission, deaf-leader, timing, clocks, gray, crash-sto
 lying-fsync, byzantine
 
 `unsafe`: a safety property failed. `stuck`: a liveness property failed, although the network had
-become calm. Each such cell has a command that repeats and shrinks its run.
+become calm. Each such cell has a command that repeats and shrinks its run. `unknown`: nothing
+happened that a judge knows; a protocol of yours needs a `request`, and must note events.
 
 try:
   spanproof run failures --picture failures.svg

@@ -102,7 +102,10 @@ class Processes:
         return tuple(processes)
 
     def decision(self, process: int) -> int | None:
-        return self.binary.decision(self.states[self.processes[process].state].node)
+        node = self.states[self.processes[process].state].node
+        if (value := self.binary.decision(node)) not in (None, 0, 1):
+            raise UsageError(f"node {node.id} decides {value!r:.40}", "a decision is 0, 1 or None")
+        return value
 
     # -- steps
 

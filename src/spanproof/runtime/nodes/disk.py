@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+import re
 import time
 import zlib
 from collections.abc import Mapping
@@ -80,7 +81,7 @@ class Disk:
                 self.start = max(self.start, said["start"] + 1)
             self._n_lines, end = number + 1, end + len(line) + 1
         rest = lines[self._n_lines :]
-        if not self._n_lines or len(rest) > 1 or any(_parsed(line)[0] >= 0 for line in rest):
+        if not self._n_lines or len(rest) > 1 or _holds_a_line(data[end:], self._n_lines):
             raise UsageError(
                 f"{self.path} is damaged at line {self._n_lines + 1}, or is no log of a node",
                 "restore the file; a node that starts empty has forgotten what it acknowledged",
@@ -132,6 +133,13 @@ def _parsed(line: bytes) -> tuple[int, Any]:
         return (int(number), content) if is_whole else (-1, None)
     except (ValueError, TypeError, KeyError, RecursionError):
         return -1, None
+
+
+def _holds_a_line(tail: bytes, number: int) -> bool:
+    """A whole one out of turn; or one whose newline is damaged, with the next behind it."""
+    is_whole = tail.endswith(b"\n") and _parsed(tail[:-1])[0] >= 0
+    following = re.finditer(rb"[0-9a-f]{8} %d [\[{]" % (number + 1), tail)
+    return is_whole or any(_parsed(tail[: at.start() - 1])[0] == number for at in following)
 
 
 def _sync(file: int) -> None:

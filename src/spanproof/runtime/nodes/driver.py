@@ -58,6 +58,7 @@ class Driver:
         self._loop, self._pace = asyncio.get_running_loop(), plan.timeout_ns / TIMEOUT_NS
         self.failure: asyncio.Future[None] = self._loop.create_future()
         self.decoded = Decoder(self.node)
+        self._stamps = plan.protocol.level(plan.settings, len(cluster)) == "eventual"
         self._recorder = self._tracer = None
         if traces:
             about = {"service.name": f"{name}-{id}", "service.instance.id": str(id)}
@@ -146,7 +147,8 @@ class Driver:
 
     @property
     def now(self) -> int:
-        return int(time.monotonic_ns() / self._pace)
+        """Stores that converge stamp their writes with it; the others measure time-outs."""
+        return time.time_ns() if self._stamps else int(time.monotonic_ns() / self._pace)
 
     def random(self, n: int) -> int:
         return random.randrange(n)  # noqa: S311 - for time-outs
