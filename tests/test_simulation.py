@@ -14,7 +14,7 @@ from spanproof.errors import UsageError
 from spanproof.experiments.svg import svg
 from spanproof.experiments.trials import trial
 from spanproof.protocols import TIMEOUT_NS, Node, Protocol
-from spanproof.protocols.catalogue import protocol
+from spanproof.protocols.catalogue import HOMES, protocol
 from spanproof.simulation.conditions import MS, SECOND, Weather, weather
 from spanproof.simulation.disk import Disk
 from spanproof.simulation.faults import PPM, Fault, cut
@@ -307,4 +307,4 @@ def test_the_same_seed_gives_the_same_bytes_in_any_process_and_another_seed_othe
         for seed in "12"
     )
     assert first == second
-    assert len(set(first)) == 29
+    assert len(set(first)) == 4 * len(HOMES) + 1

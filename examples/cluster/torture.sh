@@ -162,8 +162,9 @@ judge "$dir/planted.jsonl" >"$dir/planted.txt" || planted=$?
 if [ $status = 1 ] || [ $lost = 1 ]; then status=1 word=failed
 elif [ $status$lost$planted = 001 ]; then word=passed
 else status=3 word=unknown; fi
-echo "$word: ${store[*]}, $n_kills times kill -9 and $n_partitions partitions, by $network"
+echo "$word: ${store[*]}, partitioned by $network"
 echo "  $(head -n 1 "$dir/verdict.txt"); the evidence is in $dir/verdict.txt"
+echo "  faults: $n_kills × kill -9, $n_partitions × partition"
 sed 's/^/  /' "$dir/load.txt"
 echo "  with one stale read planted: $(head -n 1 "$dir/planted.txt")"
 exit $status

@@ -36,7 +36,13 @@ def _of_traces(recording: Recording) -> bool:
 
 def _of_consensus(recording: Recording) -> bool:
     spans = (name for name in consensus.SPANS if name.startswith(("raft", "paxos")))
-    return bool(recording.journal_files) or recording.mentions(consensus.ORDER, *spans)
+    if recording.journal_files or recording.mentions(*spans):
+        return True
+    judged = {consensus.Kind.PANICKED, consensus.Kind.LEADER_TRUSTED}
+    return recording.mentions(consensus.ORDER) and (  # a store may do without consensus
+        not recording.mentions(operations.FUNCTION)
+        or any(each.families or each.occurring & judged for _path, each in recording.journals)
+    )
 
 
 def _of_memory(recording: Recording) -> bool:
@@ -293,7 +299,7 @@ CHECKS: Final = {
             source="Ongaro & Ousterhout 2014 (Raft); Lamport 2001 (Paxos); Cachin et al. 2011",
             concerns=_of_consensus,
             stacks=False,
-            families=("raft", "paxos", "broadcast", "commit", "detector", "node"),
+            families=("raft", "paxos", "broadcast", "commit", "consensus", "detector", "node"),
         ),
         Check(
             name="monitor",
