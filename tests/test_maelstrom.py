@@ -73,6 +73,12 @@ def test_our_raft_is_linearizable_under_every_fault(tmp_path):
     assert said["faults"].keys() == {"partition", "kill", "pause"}
 
 
+def test_a_raft_that_reads_locally_fails_when_a_node_is_cut_off(tmp_path):
+    node = f"{OURS} raft --maelstrom --mutant local-reads"
+    status, said = hosted(tmp_path, "lin-kv", node, f"{FAULTS} partition --rate 600 --timeout 0.2")
+    assert (status, said["reason"]) == (1, "not linearizable")
+
+
 def test_our_crdt_loses_nothing_when_it_is_killed(tmp_path):
     options = f"{FAULTS} kill,partition --time-limit 1 --latency 2 --latency-dist exponential"
     status, said = hosted(tmp_path, "pn-counter", f"{OURS} crdt --maelstrom", options)

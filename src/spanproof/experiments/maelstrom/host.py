@@ -152,6 +152,7 @@ class _Host:
     async def _client(self, number: int) -> None:
         test, process = self._test, next(self._processes)
         stream, name = Stream(test.seed, f"client {number}"), self._names[number % test.n_nodes]
+        ask = self._workload.watch if number // test.n_nodes % 2 else self._workload.call
         due = time.monotonic()
         while True:
             due = max(
@@ -160,7 +161,7 @@ class _Host:
             if not await self._rest(max(due - time.monotonic(), 1e-6)):
                 return
             self._progress(f"{len(self._record.operations):,} operations")
-            if await self._perform(process, name, self._workload.call(process)) == "info":
+            if await self._perform(process, name, ask(process)) == "info":
                 process = next(self._processes)  # the call may go on for ever
 
     async def _read_last(self, name: str, read: Call) -> None:

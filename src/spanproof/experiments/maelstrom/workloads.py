@@ -52,6 +52,10 @@ class Workload:
     def call(self, process: int) -> Call:
         raise NotImplementedError
 
+    def watch(self, process: int) -> Call:
+        """What every second client of a node asks."""
+        return self.call(process)
+
     def _key(self, n_uses: int, most: int) -> int:
         """One of those in use; after `most` uses a new one takes its place."""
         key = self._keys[place := self._stream.below(len(self._keys))]
@@ -118,15 +122,19 @@ class LinKv(Workload):
         super().__init__(stream, sizes)
         self._recent: defaultdict[int, list[int]] = defaultdict(list)
 
-    def call(self, _process: int) -> Call:
+    def watch(self, _process: int) -> Call:
+        """Reads go on at a node that is cut off, while its writers wait."""
+        body = {"type": "read", "key": (key := self._key(1, _CALLS_A_KEY))}
+        return Call("read", None, body, _field("value"), key, Error.KEY_DOES_NOT_EXIST)
+
+    def call(self, process: int) -> Call:
         """No value is written twice, so that a stale read cannot pass for a fresh one."""
-        key, choice = self._key(1, _CALLS_A_KEY), self._stream.below(4)
-        if choice < 2:
-            body = {"type": "read", "key": key}
-            return Call("read", None, body, _field("value"), key, Error.KEY_DOES_NOT_EXIST)
+        if not (choice := self._stream.below(5)):
+            return self.watch(process)
+        key = self._key(1, _CALLS_A_KEY)
         recent, value = self._recent[key], next(self._numbers)
         expected, recent[:] = self._stream.one_of(recent or [0]), [*recent[-1:], value]
-        if choice == 2:
+        if choice <= 2:
             return Call("write", value, {"type": "write", "key": key, "value": value}, key=key)
         body = {"type": "cas", "key": key, "from": expected, "to": value}
         return Call("cas", [expected, value], body, lambda _body: True, key)
