@@ -105,9 +105,7 @@ def test_the_adversary_stays_bivalent_and_nobody_fails(name):
     found = proof(name)
     assert (found.lacks, found.endless.stopped, found.wrong) == ("termination", None, None)
     assert {moment.node for moment in found.endless.cycle if moment.event} == {1, 2, 3}
-    assert [
-        run.prefix[-1].decision is not None or not run.prefix[-1].ways for run in found.deciding
-    ] == [True] * 2
+    assert [{m.decision for m in run.prefix} - {None} for run in found.deciding] == [{0}, {1}]
     done = replayed(json.loads(certificate(found)), of(name), 20_000)
     assert done.steps >= 20_000
     assert done.longest_wait < 2 * len(found.endless.cycle)

@@ -213,7 +213,12 @@ class Processes:
 
     def _numbers_in(self, value: Any) -> frozenset[int]:
         numbers: set[int] = set()
-        self._mapped(value, lambda number: numbers.add(number) or number)  # type: ignore[func-returns-value] # None
+
+        def noted(number: int) -> int:
+            numbers.add(number)
+            return number
+
+        self._mapped(value, noted)
         return frozenset(numbers)
 
     def _rounds_of_state(self, state: int) -> tuple[int, frozenset[int]]:

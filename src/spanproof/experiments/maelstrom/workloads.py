@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from itertools import count
@@ -38,7 +39,7 @@ def _field(name: str, kind: Any = Any) -> Callable[[Body], Any]:
     return lambda body: convert(body[name], kind)
 
 
-class Workload:
+class Workload(ABC):
     """`object` and `levels` are those of `spanproof consistency`."""
 
     object: ClassVar[str]
@@ -49,8 +50,9 @@ class Workload:
         self._stream, self._sizes, self._numbers = stream, sizes, count(1)
         self._keys, self._n_uses = list(range(sizes.key_count)), Counter[int]()
 
+    @abstractmethod
     def call(self, process: int) -> Call:
-        raise NotImplementedError
+        """What a client asks next."""
 
     def watch(self, process: int) -> Call:
         """What every second client of a node asks."""

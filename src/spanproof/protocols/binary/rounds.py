@@ -67,7 +67,7 @@ class Rounds(Node):
 
     def end_phase(self, io: Effects, messages: list[Any]) -> bool:
         """Act on the messages of this phase, and leave it; False if they are too few."""
-        raise NotImplementedError
+        raise NotImplementedError  # abstract: each protocol has its own phases
 
     def go_on(self, io: Effects) -> None:
         while self.stage.round and self.decision is None:

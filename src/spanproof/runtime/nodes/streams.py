@@ -109,8 +109,12 @@ class Streams:
         cluster = tuple(range(1, len(names) + 1))
         self._driver = driver = Driver(self._plan, names.index(name) + 1, cluster, data, traces)
         self._service, driver.transmit = Service(driver, self._keyless), self._transmit
-        driver.failure.add_done_callback(lambda end: end.cancelled() or self._stop(end.exception()))  # type: ignore[func-returns-value] # for its effect
+        driver.failure.add_done_callback(self._failed)
         driver.start()
+
+    def _failed(self, end: asyncio.Future[None]) -> None:
+        if not end.cancelled():
+            self._stop(end.exception())
 
     def _transmit(self, to: int, stamp: str, messages: list[Hashable]) -> None:
         body: Body = {"type": _PEER, "messages": list(map(encoded, messages))}
