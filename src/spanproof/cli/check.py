@@ -20,31 +20,35 @@ EVENTS_MAX: Final = 30  # of a window whose orders are all tried
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "check",
-        "Judge traces: can every cause have come before its effects, can clocks explain what is\n"
-        "timed otherwise, is every trace a tree? Where threads, channels or actors were recorded:\n"
-        "did they race, deadlock, lose messages, or would they in another run?\n"
-        "Did the nodes of Raft or Paxos keep their promises?\n"
-        "The verdict is holds, violated or unknown; every finding comes with its evidence.",
-        options.FORMATS_READ
-        + "\nexit status: 0 holds, 1 violated, 2 usage or unreadable input, 3 unknown",
+        "Check traces and say what is wrong, where, and what to do: impossible timing, clock\n"
+        "skew, broken traces, and where errors began. In recordings of threads, channels and\n"
+        "actors: data races, deadlocks, lost messages. In logs of Raft and Paxos: broken "
+        "promises.\n"
+        "The verdict is passed, failed or unknown; every finding comes with its evidence.",
+        "try:\n"
+        "  spanproof check traces.json\n"
+        "  curl -s localhost:16686/api/traces/TRACE_ID | spanproof check -\n"
+        "  spanproof check traces.json -o report.html\n"
+        "  spanproof check traces/ --baseline known.json -o findings.sarif\n\n"
+        "[check] in spanproof.toml sets trust, distrust, same-clock, ignore, baseline, fail-on\n"
+        "and only for a whole project.\n\n"
+        + options.FORMATS_READ
+        + "\nexit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown",
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
-    options.add_output(parser, FORMATS, "ndjson: each file judged alone, a report a line")
+    options.add_output(parser, FORMATS, "ndjson: each file checked alone, a report a line")
     parser.add_argument(
-        "--only",
-        metavar="CHECK|CODE,…",
-        default="",
-        help="run these checks, or keep these finding codes, alone",
+        "--all",
+        action="store_true",
+        help="list every finding with its spans, also those that a cause explains",
     )
     parser.add_argument(
-        "--fail-on",
-        choices=("error", "warning", "note"),
-        default="error",
-        help="the least severity that makes a check violated (default: error)",
+        "-v",
+        "--verbose",
+        action="store_true",
+        help="add the inputs, what each check covered, and figures",
     )
-    parser.add_argument(
-        "--all", action="store_true", help="list every finding, not the first 100 of a code"
-    )
+    _add_choice(parser)
     _add_threads(parser)
     _add_monitors(parser)
     options.add_model(parser)
@@ -52,11 +56,38 @@ def parser() -> argparse.ArgumentParser:
     options.add_reading(parser).add_argument(
         "--names",
         metavar="FILE",
-        help="a TOML file that says which span, event and attribute names mean those that are "
-        "read here, and which spans are operations on stores (default: spanproof.toml in the "
-        "working directory, if it is there)",
+        help="the TOML file of settings: [check], your names for spans and attributes, and which "
+        "spans are store operations (default: spanproof.toml in the working directory)",
     )
     return parser
+
+
+def _add_choice(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group("which findings count")
+    group.add_argument(
+        "--only",
+        metavar="CHECK|CODE,…",
+        default="",
+        help="run only these checks, or keep only these finding codes",
+    )
+    group.add_argument(
+        "--ignore",
+        metavar="CODE[:SERVICE]",
+        action="append",
+        default=[],
+        help="leave out this code or check, everywhere or for one service; may be repeated",
+    )
+    group.add_argument(
+        "--fail-on",
+        choices=("error", "warning", "note"),
+        help="the least severity that fails a check (default: error)",
+    )
+    group.add_argument("--baseline", metavar="FILE", help="leave out the findings known from FILE")
+    group.add_argument(
+        "--write-baseline",
+        metavar="FILE",
+        help="write today's findings to FILE, so that only new ones fail later builds",
+    )
 
 
 def _add_threads(parser: argparse.ArgumentParser) -> None:
@@ -66,7 +97,7 @@ def _add_threads(parser: argparse.ArgumentParser) -> None:
         "--recording",
         choices=("complete", "cut"),
         default="cut",
-        help="complete: no thread did anything after the last event, so that who waits then waits "
+        help="complete: no thread did anything after the last event, so a waiting thread waits "
         "for ever, and no event of a consensus protocol is missing; cut: the recording was "
         "stopped (default)",
     )
@@ -74,7 +105,7 @@ def _add_threads(parser: argparse.ArgumentParser) -> None:
         "--non-reentrant",
         metavar="LOCK,…",
         default="",
-        help="these locks cannot be taken again by who holds them",
+        help="locks that their holder cannot take again",
     )
     group.add_argument(
         "--exact",
@@ -100,29 +131,52 @@ def _add_monitors(parser: argparse.ArgumentParser) -> None:
 
 def _window(text: str) -> int:
     if not text.isdecimal() or int(text) > EVENTS_MAX:
-        raise argparse.ArgumentTypeError(f"{text!r} is no number of events from 0 to {EVENTS_MAX}")
+        raise argparse.ArgumentTypeError(
+            f"{text!r} is not a number of events from 0 to {EVENTS_MAX}"
+        )
     return int(text)
 
 
 def run(args: argparse.Namespace) -> int:
     form = options.output_form(args, FORMATS, args.paths)
+    if args.write_baseline:
+        return _write_baseline(args)
     if form == "ndjson":
         return _each_alone(args)
     report = _checked(args, args.paths, draw=form == "html")
+    from spanproof.report.groups import headline, outcome
+
     if form == "text" and args.output == "-":
         from spanproof.cli.terminal import console, is_plain
-        from spanproof.report import text
 
-        if is_plain():
-            sys.stdout.write(text.render(report, every=args.all))
-        else:
-            text.print_report(report, console(), every=args.all)
-        return report.verdict.exit_status
-    from spanproof.report.groups import headline
+        if not is_plain():
+            from spanproof.report.text import print_report
 
-    in_short = f"{report.verdict.value}: {headline(report)}"
-    options.write(args, _rendered(report, form, every=args.all), in_short)
+            print_report(report, console(), every=args.all, verbose=args.verbose)
+            return report.verdict.exit_status
+        sys.stdout.write(_rendered(report, form, args))
+    else:
+        options.write(args, _rendered(report, form, args), f"{outcome(report)}: {headline(report)}")
     return report.verdict.exit_status
+
+
+def _write_baseline(args: argparse.Namespace) -> int:
+    """Of every finding that no cause explains and that is not ignored."""
+    from spanproof.errors import UsageError
+    from spanproof.findings.durations import plural
+    from spanproof.recording.output import refuse_inputs, written
+    from spanproof.report.known import baseline_of
+
+    if args.output != "-" or args.format:
+        raise UsageError("--write-baseline writes no report", "run check again with --baseline")
+    refuse_inputs(args.write_baseline, args.paths)
+    args.baseline, args.all = False, True
+    report = _checked(args, args.paths)
+    text, n = baseline_of(told for told in report.findings if not told.explained_by)
+    with written(args.write_baseline) as file:
+        file.write(text.encode())
+    sys.stderr.write(f"wrote {args.write_baseline}: {plural(n, 'known finding')}\n")
+    return 0
 
 
 def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) -> Report:
@@ -145,7 +199,10 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
             paths,
             names=args.names,
             only=args.only,
+            ignore=args.ignore,
+            baseline=args.baseline,
             trust=args.trust,
+            distrust=args.distrust,
             same_clock=args.same_clock,
             model=args.model,
             threads=Threads(
@@ -153,7 +210,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
                 non_reentrant=[n for n in args.non_reentrant.split(",") if n],
                 exact=args.exact,
             ),
-            fail_on=Severity[args.fail_on.upper()],
+            fail_on=args.fail_on and Severity[args.fail_on.upper()],
             limit=None if args.all else FINDINGS_MAX,
             draw=draw,
             **how,
@@ -167,18 +224,17 @@ def _each_alone(args: argparse.Namespace) -> int:
     from spanproof.recording.files import each_alone
     from spanproof.report.json_report import render
 
-    reports = list(each_alone(args.paths, lambda path: _checked(args, [path])))
-    counts = Counter(report.verdict.value for report in reports)
-    in_short = ", ".join(f"{n:,} {verdict}" for verdict, n in counts.items())
-    options.write(args, "".join(render(report, indent=None) for report in reports), in_short)
-    return Verdict.of([report.verdict for report in reports]).exit_status
+    reports = each_alone(args.paths, lambda path: _checked(args, [path]))
+    lines = [(report.verdict, render(report, indent=None)) for report in reports]
+    counts = Counter(verdict for verdict, _line in lines)
+    in_short = ", ".join(f"{n:,} {verdict.word}" for verdict, n in counts.items())
+    options.write(args, "".join(line for _verdict, line in lines), in_short)
+    return Verdict.of(list(counts)).exit_status
 
 
-def _rendered(report: Report, form: str, *, every: bool) -> str:
+def _rendered(report: Report, form: str, args: argparse.Namespace) -> str:
     if form == "text":
-        from spanproof.report import text
-
-        return text.render(report, every=every)
+        return report.text(every=args.all, verbose=args.verbose)
     module = "json_report" if form == "json" else form
     rendered: str = import_module(f"spanproof.report.{module}").render(report)
     return rendered

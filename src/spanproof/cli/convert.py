@@ -70,6 +70,7 @@ def run(args: argparse.Namespace) -> int:
             vector_clocks=args.vector_clocks,
             reference=args.reference,
             trust=args.trust,
+            distrust=args.distrust,
             same_clock=args.same_clock,
             **how,
         )

@@ -172,13 +172,20 @@ def add_limits(group: argparse._ArgumentGroup) -> None:
 
 def add_vouching(parser: argparse.ArgumentParser) -> None:
     """Options by which a caller says what the data does not."""
-    group = parser.add_argument_group("vouching for what the data does not say")
+    group = parser.add_argument_group("assumptions you confirm")
     group.add_argument(
         "--trust",
         metavar="KIND,…",
         default="",
-        help="take these assumptions for true: sync-end (a server ends before the caller that "
-        "waits for it), link-start (a link was given as its span began)",
+        help="these assumptions hold here, so a conflict with them is an error: sync-end (a server "
+        "ends before its caller), link-start (links are given as a span starts), service-clock (a "
+        "service that names no host runs on one machine)",
+    )
+    group.add_argument(
+        "--distrust",
+        metavar="KIND,…",
+        default="",
+        help="these assumptions do not hold here: do not use them, and do not warn of them",
     )
     group.add_argument(
         "--same-clock",

@@ -18,9 +18,9 @@ FORMATS: Final = ("text", "json", "svg")
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "skew",
-        "Find by how much clocks differ, from what must have come first: a caller begins before\n"
-        "whom it calls. Each clock gets the interval in which its offset lies; where no offsets\n"
-        "fit, the constraints that contradict each other are shown.",
+        "Find clock offsets from the order of spans: a parent starts before its child.\n"
+        "Each clock gets the interval in which its offset lies; where no offsets fit, the\n"
+        "spans that conflict are shown.",
         "An offset is what a clock shows minus what the reference shows at that instant. A\n"
         "clock is named by its host, container or instance, else by its service.\n\n"
         "try:\n"
@@ -29,9 +29,8 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof skew --same-clock 5f2d886ca819,b1ebc66777d5 traces.json -o clocks.svg\n"
         "  spanproof convert --correct-skew traces.json corrected.json\n\n"
         + options.FORMATS_READ
-        + "\nexit status: 0 clocks of the model agree with every constraint, 1 no steady clocks\n"
-        "agree with the definite ones, 2 usage or unreadable input, 3 unknown: it takes an\n"
-        "assumption to say so",
+        + "\nexit status: 0 passed, 1 no clock offset or drift explains the order of the spans,\n"
+        "2 usage or unreadable input, 3 unknown",
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
     options.add_output(parser, FORMATS)
@@ -67,10 +66,11 @@ def run(args: argparse.Namespace) -> int:
             resolution=args.resolution,
             reference=args.reference,
             trust=args.trust,
+            distrust=args.distrust,
             same_clock=args.same_clock,
             **how,
         )
-    options.write(args, _rendered(report, form, every=args.all), report.verdict.value)
+    options.write(args, _rendered(report, form, every=args.all), report.verdict.word)
     return report.exit_status
 
 

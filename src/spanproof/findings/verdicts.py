@@ -7,7 +7,7 @@ is one sentence, everything else stands in `evidence`.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
 from typing import Any, Final, NamedTuple
@@ -25,6 +25,10 @@ class Verdict(Enum):
     @property
     def exit_status(self) -> int:
         return {"holds": 0, "violated": 1, "unknown": 3}[self.value]
+
+    @property
+    def word(self) -> str:
+        return {"holds": "passed", "violated": "failed", "unknown": "unknown"}[self.value]
 
     @staticmethod
     def of(verdicts: list[Verdict]) -> Verdict:
@@ -53,6 +57,9 @@ class Finding:
 
     `rows` are span rows of the table that was judged, the accused first; `evidence` is
     plain data (numbers, text, lists, dicts) from which the claim can be checked by hand.
+    `details` are more sentences, `advice` replaces the code's. A cause `explains` so many
+    findings of other codes, and those are `explained_by` its code. `subject` is what the fault
+    is known by in a later run, where its spans are mere examples.
     """
 
     code: str
@@ -60,6 +67,11 @@ class Finding:
     message: str
     rows: tuple[int, ...]
     evidence: dict[str, Any]
+    details: tuple[str, ...] = ()
+    advice: str = ""
+    explains: dict[str, int] = field(default_factory=dict)
+    explained_by: str = ""
+    subject: str = ""
 
     @property
     def check(self) -> str:
@@ -67,20 +79,33 @@ class Finding:
 
     @staticmethod
     def of(
-        codes: Mapping[str, Code], code: str, message: str, rows: tuple[int, ...], evidence: Any
+        codes: Mapping[str, Code],
+        code: str,
+        message: str,
+        rows: tuple[int, ...],
+        evidence: Any,
+        **more: Any,
     ) -> Finding:
         """Internal: one of that code, with the code's severity."""
         severity = codes[code].severity
-        return Finding(code=code, severity=severity, message=message, rows=rows, evidence=evidence)
+        return Finding(
+            code=code, severity=severity, message=message, rows=rows, evidence=evidence, **more
+        )
 
 
 class Code(NamedTuple):
-    """What is said of every finding of one code; the long form is its page."""
+    """What is said of every finding of one code; the long form is its page.
+
+    `many` heads several findings, with their number for `{}`; without it the first one does.
+    A `cause` is told before findings that are none, unless those are errors.
+    """
 
     severity: Severity
     title: str
     why: str
     todo: str
+    many: str = ""
+    cause: bool = False
 
 
 UNLISTED: Final = Code(Severity.WARNING, "", "", "")
@@ -93,6 +118,8 @@ class Judgement:
     `lacking` names the budget or the data without which there is no answer; empty where the
     check could answer. `figures` are named measurements that go into the report's summary.
     A check with `properties` has a verdict on each; `missing` names the fields that one lacks.
+    `explains` counts, for codes of other checks, the findings that each of its codes accounts
+    for, listed or not; `cause_of` gives that code for one of them, or "".
     """
 
     check: str
@@ -103,6 +130,8 @@ class Judgement:
     lacking: str = ""
     missing: tuple[str, ...] = ()
     properties: tuple[Judgement, ...] = ()
+    explains: dict[str, dict[str, int]] = field(default_factory=dict)
+    cause_of: Callable[[Finding], str] | None = field(default=None, compare=False, repr=False)
 
     @staticmethod
     def of(check: str, findings: Iterable[Finding], limit: int | None, **more: Any) -> Judgement:

@@ -2,7 +2,7 @@
 
 Too many domains only weaken what can be said; one too few would make it false. So equal
 names are one clock, and different names two, unless a span says that its parent is of its
-own process. Source: docs/explanation/skew.md.
+own process. A bare service name is one clock only by assumption. Source: docs/explanation/skew.md.
 """
 
 from __future__ import annotations
@@ -12,42 +12,69 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.errors import UsageError
 from spanproof.order import recorded
+from spanproof.order.devices import on_devices, visitors
 from spanproof.table.identity import Identity
 from spanproof.table.resources import same_resource
 from spanproof.vocabulary.attributes import CLOCK_DOMAIN, LOCAL_ADDRESS, PROCESS_PID, SERVICE_NAME
+from spanproof.vocabulary.otlp import FLAG_HAS_IS_REMOTE, FLAG_IS_REMOTE, SpanKind
 
 _NAMELESS: Final = "no service name"
-# Span.flags and Link.flags (opentelemetry-proto, trace.proto): whether the parent is known to
-# be remote or not, and whether it is.
-_HAS_IS_REMOTE: Final = 0x100
-_IS_REMOTE: Final = 0x200
-
-Domains = tuple[Int32, list[str]]
-"""(int32[n]: domain of each span, the domains' names)"""
 
 
-def clock_domains(identity: Identity, same_clock: Sequence[Sequence[str]] = ()) -> Domains:
-    """(int32[n]: domain of each span, the domains' names, all different).
+class Clocks(NamedTuple):
+    """The clock domains of a table.
+
+    of       int32[n]       domain of each span
+    names    all different
+    assumed  bool[domains]  named by a service alone, or a device: it may be several clocks
+    device   bool[domains]  a visitor's browser or phone; these stand last
+    """
+
+    of: Int32
+    names: list[str]
+    assumed: Mask
+    device: Mask
+
+
+def clocks_of(identity: Identity, same_clock: Sequence[Sequence[str]] = ()) -> Clocks:
+    """Which clock timed each span.
 
     A domain is named by the first of `CLOCK_DOMAIN` that the resource has and that is not
     empty, else the first that the span has (Zipkin knows no resources), else by its service,
     with the address and the process id where they are recorded: by the bare value where no
-    other domain has it, else with more. Domains of a parent and a child of one
-    process (the child's flags say so) are one, named as the first of them; so are those
-    that a group of `same_clock` names, named as it stands there.
-    Raises UsageError for a name that no domain has. O(resources + spans).
+    other domain has it, else with more. A device has a domain for each session, or trace.
+    Domains of a parent and a child of one process (the child's flags say so) are one, named
+    as the first of them; so are those that a group of `same_clock` names, named as it stands
+    there. Raises UsageError for a name that no domain has. O(resources + spans).
     """
-    domain, names = _named(identity)
-    domain, names = _merged(domain, names, _of_one_process(identity, domain))
-    numbers = {name: number for number, name in enumerate(names)}
+    clocks = _used(_with_devices(identity, _named(identity)))
+    clocks = _merged(clocks, _of_one_process(identity, clocks.of))
+    if not same_clock:
+        return clocks
+    numbers = {name: number for number, name in enumerate(clocks.names)}
     pairs = []
     for group in same_clock:
         members = [domain_number(numbers, name) for name in group]
         pairs += [(members[0], other) for other in members[1:]]
-    return _merged(domain, names, np.array(pairs, np.int64).reshape(-1, 2), first_named=True)
+        clocks.assumed[members] = False
+    return _merged(clocks, np.array(pairs, np.int64).reshape(-1, 2), first_named=True)
+
+
+def of_one_process(identity: Identity, child: Integers) -> Mask:
+    """bool[m]: whether these spans' parents are of their own process, given one service.
+
+    As their flags say; else unless their kinds say that a call or a message lay between.
+    """
+    flags = identity.table.numbers("spans", "flags")[child]
+    kind = identity.table.numbers("spans", "kind")
+    own, above = kind[child], kind[identity.parent[child]]
+    sent = (above == SpanKind.CLIENT) | (above == SpanKind.PRODUCER)
+    arrived = (own == SpanKind.SERVER) | (own == SpanKind.CONSUMER)
+    guess = ~arrived & ~(sent & (own == SpanKind.UNSPECIFIED))
+    return np.where(flags & FLAG_HAS_IS_REMOTE, (flags & FLAG_IS_REMOTE) == 0, guess)
 
 
 def domain_number(numbers: dict[str, int], name: str) -> int:
@@ -72,8 +99,7 @@ class _Name(NamedTuple):
     process: str = ""
 
 
-def _named(identity: Identity) -> Domains:
-    """(int32[n]: domain of each span, the names)."""
+def _named(identity: Identity) -> Clocks:
     table = identity.table
     columns = [(key, table.attribute("resources", key)) for key in CLOCK_DOMAIN]
     services, addresses, processes = (
@@ -102,14 +128,40 @@ def _named(identity: Identity) -> Domains:
         if mine.size:
             known = [numbers.setdefault(_Name(key, value), len(numbers)) for value in values]
             domain[mine] = np.array(known, np.int32)[own[mine]]
-    return _used(domain, _names_of(list(numbers)))
+    bare = np.array([name.key == SERVICE_NAME and not name.address for name in numbers], np.bool_)
+    return Clocks(domain, _names_of(list(numbers)), bare, np.zeros_like(bare))
 
 
-def _used(domain: Int32, names: list[str]) -> Domains:
+def _with_devices(identity: Identity, clocks: Clocks) -> Clocks:
+    rows = np.flatnonzero(on_devices(identity)).astype(np.int32)
+    if not rows.size:
+        return clocks
+    who, visitor = visitors(identity, rows)
+    key = (identity.service[rows].astype(np.int64) << 32) | who
+    _keys, first, number = np.unique(key, return_index=True, return_inverse=True)
+    services = identity.table.attribute("resources", SERVICE_NAME)
+    names = [
+        f"{_told(services[resource]) or _NAMELESS} in {visitor[whose]}"
+        for resource, whose in zip(
+            identity.resource[rows[first]].tolist(), who[first].tolist(), strict=True
+        )
+    ]
+    clocks.of[rows] = number + len(clocks.names)
+    new = np.ones(len(names), np.bool_)
+    return Clocks(
+        clocks.of,
+        clocks.names + names,
+        np.append(clocks.assumed, new),
+        np.append(clocks.device, new),
+    )
+
+
+def _used(clocks: Clocks) -> Clocks:
     """Without the domains that no span has, in the order in which they were met."""
-    there = np.bincount(domain, minlength=len(names)) > 0
+    there = np.bincount(clocks.of, minlength=len(clocks.names)) > 0
     number = np.cumsum(there, dtype=np.int32) - 1
-    return number[domain], [name for name, used in zip(names, there, strict=True) if used]
+    names = [name for name, used in zip(clocks.names, there.tolist(), strict=True) if used]
+    return Clocks(number[clocks.of], names, clocks.assumed[there], clocks.device[there])
 
 
 def _told(value: object) -> str:
@@ -139,24 +191,19 @@ def _names_of(domains: list[_Name]) -> list[str]:
 def _of_one_process(identity: Identity, domain: Int32) -> Int64:
     """int64[k, 2]: domains of a child and its parent where both are of one process."""
     flags = identity.table.numbers("spans", "flags")
-    local = (flags & (_HAS_IS_REMOTE | _IS_REMOTE)) == _HAS_IS_REMOTE
+    local = (flags & (FLAG_HAS_IS_REMOTE | FLAG_IS_REMOTE)) == FLAG_HAS_IS_REMOTE
     child = np.flatnonzero(local & (identity.parent >= 0) & ~identity.doubtful)
     pairs = np.stack([domain[identity.parent[child]], domain[child]], axis=1)
     pairs = pairs[pairs[:, 0] != pairs[:, 1]].astype(np.int64)
     return np.unique(pairs, axis=0) if pairs.size else pairs
 
 
-def _merged(
-    domain: Int32,
-    names: list[str],
-    pairs: Int64,
-    *,
-    first_named: bool = False,
-) -> Domains:
+def _merged(clocks: Clocks, pairs: Int64, *, first_named: bool = False) -> Clocks:
     """Domains joined by pairs are one: the lowest number of them names it, or (with
     `first_named`) the first of a pair. Union by number, path halving."""
     if not pairs.size:
-        return domain, names
+        return clocks
+    names = clocks.names
     root = list(range(len(names)))
 
     def find(number: int) -> int:
@@ -176,4 +223,7 @@ def _merged(
     kept = sorted(set(roots))
     renumber = {old: new for new, old in enumerate(kept)}
     codes = np.array([renumber[old] for old in roots], np.int32)
-    return codes[domain], [title[old] for old in kept]
+    named_ones = np.bincount(codes, ~clocks.assumed, len(kept))
+    return Clocks(
+        codes[clocks.of], [title[old] for old in kept], named_ones == 0, clocks.device[kept]
+    )

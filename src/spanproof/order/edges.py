@@ -7,12 +7,14 @@ is worth.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Final
 
 import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Int32, Int64, Mask, Nanoseconds
 from spanproof.order import recorded
+from spanproof.order.devices import page_loads
 from spanproof.order.relations import Relation
 from spanproof.table import Table
 from spanproof.table.facts import started
@@ -22,9 +24,13 @@ from spanproof.table.schema import TIME_MAX
 from spanproof.table.views import code_of
 from spanproof.vocabulary.concurrency import (
     MESSAGING_OPERATION,
+    MESSAGING_OPERATION_NAME,
     MESSAGING_OPERATION_OLD,
     WAITING_FOR_LINKS,
 )
+from spanproof.vocabulary.otlp import SpanKind
+
+_ASKING: Final = ("receive", "poll")
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,11 +92,30 @@ def linked_early(table: Table, rows: Int32) -> Mask:
     for name in WAITING_FOR_LINKS:
         if (code := code_of(names, name)) >= 0:
             early &= codes[rows] != code
-    for key in (MESSAGING_OPERATION, MESSAGING_OPERATION_OLD):
+    return early & ~_receiving(table, rows)
+
+
+def _receiving(table: Table, rows: Int32) -> Mask:
+    found = np.zeros(rows.size, np.bool_)
+    for key in (MESSAGING_OPERATION, MESSAGING_OPERATION_OLD, MESSAGING_OPERATION_NAME):
         codes, texts = recorded.texts(table, key)
-        if "receive" in texts:
-            early &= codes[rows] != texts.index("receive")
-    return early
+        if asks := [code for code, text in enumerate(texts) if text.lower() in _ASKING]:
+            found |= np.isin(codes[rows], asks)
+    return found
+
+
+def dated_back(identity: Identity, parent: Int32, child: Int32) -> Mask:
+    """bool[m]: children that learn of their parent while they run, and may start before it.
+
+    A page load below the span that served the page, and a receive below the send.
+    """
+    table = identity.table
+    found = page_loads(identity, parent, child)
+    sends = table.numbers("spans", "kind") == SpanKind.PRODUCER
+    if sends.any():
+        sent = np.flatnonzero(sends[parent])
+        found[sent] |= _receiving(table, child[sent])
+    return found
 
 
 @dataclass(frozen=True, slots=True)

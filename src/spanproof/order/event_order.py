@@ -18,7 +18,7 @@ import numpy as np
 from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import UsageError
 from spanproof.order.clock_edges import clock
-from spanproof.order.clocks import clock_domains
+from spanproof.order.clocks import clocks_of
 from spanproof.order.edges import Edges
 from spanproof.order.graph import Graph, graph_of
 from spanproof.order.index import Chains, Index, chains_of, index_of
@@ -287,4 +287,4 @@ class _Refutes:
     @cached_property
     def _clocks(self) -> tuple[Int32, Int64]:
         resolution = resolution_ns(self._identity)
-        return clock_domains(self._identity)[0], np.where(resolution > 1, resolution, 0)
+        return clocks_of(self._identity).of, np.where(resolution > 1, resolution, 0)

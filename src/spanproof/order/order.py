@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Bytes, Int32, Int64, Mask
+from spanproof.order.clocks import Clocks, clocks_of
 from spanproof.order.edges import Edges, Precedence, early_link_edges, parent_edges, precedence
 from spanproof.order.relations import Relation
 from spanproof.order.tracing import traced
@@ -175,6 +176,12 @@ class Order:
         self,
     ) -> dict[frozenset[Relation], Successors]:
         return {}
+
+    @cached_property
+    def clocks(self) -> Clocks:
+        """Which clock timed each row. Raises UsageError where `vouched` names one that is
+        absent."""
+        return clocks_of(self.identity, self.vouched.same_clock)
 
     @cached_property
     def start(self) -> Int64:

@@ -1,8 +1,8 @@
 """How finely clocks were read: recorded t stands for [t, t + the resolution].
 
 Too coarse a resolution only weakens what can be said; one too fine would make it false. What
-the data says for certain is used; what it merely suggests is asked about only where it would
-turn a verdict. Source: docs/explanation/skew.md.
+the data says for certain is used; what it merely suggests, only where times are in the wrong
+order. Source: docs/explanation/skew.md.
 """
 
 from __future__ import annotations
@@ -61,34 +61,39 @@ def resolution_ns(identity: Identity) -> Nanoseconds:
         found[:] = MICROSECOND_NS
     milli = start % MILLISECOND_NS == 0
     coarse = _all_of(service, milli, begun, _TELLING) | _all_of(resource, milli, begun, _TELLING)
-    found[coarse | _from_script(identity) | _from_skywalking(table)] = MILLISECOND_NS
+    found[coarse | from_script(identity) | _from_skywalking(table)] = MILLISECOND_NS
     dialect = table.numbers("spans", "dialect")
     for bit, unit_ns in _UNITS.items():
         found[(dialect & bit) != 0] = np.maximum(found[(dialect & bit) != 0], unit_ns)
     return found
 
 
-def suspected_ns(identity: Identity) -> Nanoseconds:
-    """int64[n]: the same, with what is likely but not certain: too few spans to tell.
+def suspected_ns(identity: Identity, known: Nanoseconds) -> Nanoseconds:
+    """int64[n]: `known` (itself, if that is all), with what few spans make likely.
 
-    A millisecond where all starts of a service are whole ones, though not all times of the
-    table are (those are written by hand); a microsecond where all times of a resource are.
-    A time of 0 suggests nothing.
+    A millisecond or a second where all starts of a service or a resource are whole ones, though
+    not all times of the table are (those are written by hand); a microsecond where their ends
+    are too. A time of 0 suggests nothing.
     """
-    table, found = identity.table, resolution_ns(identity)
+    table, found = identity.table, known
     start = table.numbers("spans", "start_time_unix_nano")
     end = table.numbers("spans", "end_time_unix_nano")
     begun = started(table) & (start > 0) & (start < TIME_MAX)
-    ended = begun & (end < TIME_MAX)
+    rows = np.flatnonzero(begun & (start % MICROSECOND_NS == 0))
     resource = same_resource(table)[identity.resource]
-    for unit_ns, group, whole in (
-        (MICROSECOND_NS, resource, (start % MICROSECOND_NS == 0) & (end % MICROSECOND_NS == 0)),
-        (MILLISECOND_NS, identity.service.astype(np.int64) + 1, start % MILLISECOND_NS == 0),
-    ):
-        by_hand = not (start[begun] % unit_ns).any() and not (end[ended] % unit_ns).any()
-        if not by_hand:
-            coarse = _all_of(group, whole, begun, 1)
-            found[coarse] = np.maximum(found[coarse], unit_ns)
+    for group in (identity.service + 1, resource):
+        size = np.bincount(group if begun.all() else group[begun], minlength=group.max() + 1)
+        for unit_ns, telling in ((MICROSECOND_NS, 1), (MILLISECOND_NS, 1), (SECOND_NS, 3)):
+            whole = start[rows] % unit_ns == 0
+            if unit_ns == MICROSECOND_NS:
+                whole &= end[rows] % unit_ns == 0
+            coarse = (np.bincount(group[rows[whole]], minlength=size.size) == size) & (
+                size >= telling
+            )
+            if not coarse.any() or not (finer := coarse[group] & (found < unit_ns)).any():
+                continue
+            if (start[begun] % unit_ns).any() or (end[begun & (end < TIME_MAX)] % unit_ns).any():
+                found = np.where(finer, unit_ns, found)
     return found
 
 
@@ -104,7 +109,7 @@ def _all_of(
     return ((size >= telling) & (have == size))[group]
 
 
-def _from_script(identity: Identity) -> Mask:
+def from_script(identity: Identity) -> Mask:
     """bool[n]: spans of the JavaScript SDKs, as their resources or (Zipkin) they themselves say."""
     table = identity.table
     languages = table.attribute("resources", SDK_LANGUAGE)
@@ -130,4 +135,6 @@ def coarse_starts(identity: Identity) -> Mask:
     Such a start may be up to a millisecond early.
     """
     whole = identity.table.numbers("spans", "start_time_unix_nano") % MILLISECOND_NS == 0
-    return whole & (resolution_ns(identity) == MILLISECOND_NS)
+    if not whole.any():
+        return whole
+    return whole & (suspected_ns(identity, resolution_ns(identity)) == MILLISECOND_NS)

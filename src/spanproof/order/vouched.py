@@ -15,13 +15,18 @@ class Vouched:
     """Nothing, unless said otherwise.
 
     trust       kinds of assumed edges that hold here, and so are as good as definite
+    distrust    kinds of assumed edges that do not hold here, and are left out
+    service_clock  whether a bare service name is one machine; None: until the data contradicts it
     same_clock  groups of clock domains' names; those of a group were timed by one clock
     drifting    clocks may gain or lose steadily, and that is no contradiction here
     """
 
     trust: tuple[Relation, ...] = ()
+    distrust: tuple[Relation, ...] = ()
+    service_clock: bool | None = None
     same_clock: tuple[tuple[str, ...], ...] = ()
     drifting: bool = False
 
 
 NOTHING = Vouched()
+SERVICE_CLOCK = "service-clock"  # the name of the assumption that a bare service name is one clock

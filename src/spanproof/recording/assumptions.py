@@ -7,10 +7,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from spanproof.errors import UsageError, suggestion
-from spanproof.order.relations import Relation
 from spanproof.order.skew.answer import Model
 from spanproof.order.skew.system import TRUSTED
-from spanproof.order.vouched import Vouched
+from spanproof.order.vouched import SERVICE_CLOCK, Vouched
 
 if TYPE_CHECKING:
     from spanproof.execution import Execution
@@ -19,39 +18,54 @@ Groups = str | Iterable[str | Sequence[str]]
 """Clocks that are one: "web,db", or several such groups; a group may be a list of names."""
 
 
-def vouched_for(
-    trust: str | Iterable[str], same_clock: Groups, model: str = Model.CONSTANT.value
-) -> Vouched:
-    """Kinds of edges ("sync-end,link-start"), groups of clocks and what clocks do, by name.
+ASSUMPTIONS: Final = (*(kind.label for kind in TRUSTED), SERVICE_CLOCK)
 
-    Raises UsageError for a kind that cannot be trusted, a group of a single name and another
-    model than "constant" and "drift".
+
+def vouched_for(
+    trust: str | Iterable[str],
+    same_clock: Groups,
+    model: str = Model.CONSTANT.value,
+    distrust: str | Iterable[str] = (),
+) -> Vouched:
+    """Assumptions ("sync-end,link-start"), groups of clocks and what clocks do, by name.
+
+    Raises UsageError for an unknown assumption, one that is trusted and distrusted, a group of a
+    single name and another model than "constant" and "drift".
     Whether a clock has that name is known when the data is.
     """
+    yes, no = assumptions(trust), assumptions(distrust)
+    if both := [name for name in yes if name in no]:
+        raise UsageError(f"{both[0]} is both trusted and distrusted", "keep one of the two")
     kinds = {kind.label: kind for kind in TRUSTED}
     return Vouched(
-        trust=tuple(dict.fromkeys(_kind(name, kinds) for name in _names(trust))),
+        trust=tuple(kinds[name] for name in yes if name in kinds),
+        distrust=tuple(kinds[name] for name in no if name in kinds),
+        service_clock=SERVICE_CLOCK in yes if SERVICE_CLOCK in yes + no else None,
         same_clock=tuple(map(_group, [same_clock] if isinstance(same_clock, str) else same_clock)),
         drifting=_model(model) is Model.DRIFT,
     )
 
 
-def _names(text: str | Iterable[str]) -> list[str]:
+def assumptions(text: str | Iterable[str]) -> list[str]:
+    """Their names, each once. Raises UsageError for an unknown one."""
+    names = list(dict.fromkeys(listed(text)))
+    for name in names:
+        if name not in ASSUMPTIONS:
+            raise UsageError(
+                f"unknown assumption {name!r}",
+                suggestion(name, ASSUMPTIONS, f"choose from {', '.join(ASSUMPTIONS)}"),
+            )
+    return names
+
+
+def listed(text: str | Iterable[str]) -> list[str]:
+    """Names with commas between them, or a list of such texts."""
     parts = text.split(",") if isinstance(text, str) else [p for t in text for p in t.split(",")]
     return [part.strip() for part in parts if part.strip()]
 
 
-def _kind(name: str, kinds: dict[str, Relation]) -> Relation:
-    if name not in kinds:
-        raise UsageError(
-            f"{name!r} is no kind of edge to trust",
-            suggestion(name, kinds, f"choose of {', '.join(kinds)}"),
-        )
-    return kinds[name]
-
-
 def _group(group: str | Sequence[str]) -> tuple[str, ...]:
-    names = tuple(_names(group)) if isinstance(group, str) else tuple(group)
+    names = tuple(listed(group)) if isinstance(group, str) else tuple(group)
     if len(names) < 2:
         raise UsageError(
             f"{','.join(names)!r} is one clock, not several that are the same",
@@ -65,7 +79,7 @@ def _model(name: str) -> Model:
     if name not in models:
         raise UsageError(
             f"there is no clock model {name!r}",
-            suggestion(name, models, f"choose of {', '.join(models)}"),
+            suggestion(name, models, f"choose from {', '.join(models)}"),
         )
     return models[name]
 

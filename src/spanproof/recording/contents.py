@@ -20,7 +20,7 @@ from spanproof.order import Order
 from spanproof.recording.files import Paths, read_files
 from spanproof.recording.inputs import Input, described
 from spanproof.recording.names import read_names, renamed
-from spanproof.recording.rules import normalised
+from spanproof.recording.rules import Touched, normalised
 from spanproof.table import Table
 from spanproof.table.identity import Identity, identify
 from spanproof.table.logs import Logs
@@ -35,7 +35,7 @@ class Repaired(NamedTuple):
     """The spans of all inputs as one table, after every rule."""
 
     identity: Identity
-    repairs: dict[str, int]  # rule → spans that it touched
+    touched: dict[str, Touched]  # by rule
     resources: Int64  # where those of each input end
 
 
@@ -71,7 +71,7 @@ class Contents:
             empty = Table.empty()
             self.readings = [replace(read, table=empty) for read in self.readings]
         identity, touched = (unrepaired, []) if self._given else normalised(unrepaired)
-        return Repaired(identity, {each.rule: each.count for each in touched}, resources)
+        return Repaired(identity, {each.rule: each for each in touched}, resources)
 
 
 def readings_of(source: Held, names: str | Literal[False] | None, how: How) -> list[Reading]:

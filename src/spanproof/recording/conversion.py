@@ -32,6 +32,7 @@ def convert(
     vector_clocks: bool = False,
     reference: str | None = None,
     trust: str | Iterable[str] = (),
+    distrust: str | Iterable[str] = (),
     same_clock: Groups = (),
     **options: Unpack[Options],
 ) -> tuple[Mixed, list[str]]:
@@ -40,14 +41,15 @@ def convert(
     The format is that of the file's ending unless it is named. Formats are translated
     (Zipkin's shared ids become two spans), nothing else is changed unless `normalise`, and no
     time is moved unless `correct_skew`: then the table is normalised, each clock's offset taken
-    off its times and said on each of its spans; `reference`, `trust` and `same_clock` are as in
-    `skew`. `vector_clocks` writes each span's clock in its trace, of the normalised table.
+    off its times and said on each of its spans; `reference`, `trust`, `distrust` and `same_clock`
+    are as in `skew`.
+    `vector_clocks` writes each span's clock in its trace, of the normalised table.
     The file appears when it is complete.
     Returns the tables, and what a reader of the file should know: what was not written, which
     clocks were moved; a sentence each. Raises TraceError where no offsets fit any clock.
     """
     name = format or by_ending(out)
-    vouched = vouched_for(trust, same_clock)
+    vouched = vouched_for(trust, same_clock, distrust=distrust)
     if not correct_skew and (reference or vouched != NOTHING):
         raise UsageError("clocks are only reconciled to correct them", "add --correct-skew")
     if name not in FORMATS:

@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
+
+import numpy as np
 
 from spanproof.errors import TraceError
 from spanproof.findings.durations import compared, duration, plural
 from spanproof.findings.printable import printable
-from spanproof.order.skew import Domain, Skew, corrected, solve
+from spanproof.order.skew import Domain, Skew, corrected
+from spanproof.order.skew.reconciling import Reconciled
+from spanproof.order.skew.system import System, system_of
 from spanproof.order.vouched import Vouched
 from spanproof.table import Table
+from spanproof.table.identity import identify
 
 _CLOCKS_TOLD: Final = 10
 
@@ -21,13 +27,29 @@ def without_skew(table: Table, reference: str | None, vouched: Vouched) -> tuple
     Clocks that no offset fits keep their times, which is said too. Raises TraceError where
     that is all of them, and where a time would leave what OTLP can write.
     """
-    skew = solve(table, reference=reference, trust=vouched.trust, same_clock=vouched.same_clock)
+    system = system_of(identify(table), vouched, reference=reference)
+    skew = _closely(system, Reconciled(system).skew)
     if skew.domains and all(domain.corrected_ns is None for domain in skew.domains):
         raise TraceError(
-            "no offsets of the clocks agree with what must have come first: nothing is corrected",
-            hint="spanproof skew says what contradicts what",
+            "no clock offsets fit these timestamps: nothing is corrected",
+            hint="run spanproof skew to see which spans conflict",
         )
     return corrected(table, skew), list(_told(skew))
+
+
+def _closely(system: System, skew: Skew) -> Skew:
+    """With offsets that fit at face value too, for the clocks that must move, where some do."""
+    found = system.constraints
+    moves = np.array([bool(domain.corrected_ns) for domain in skew.domains], np.bool_)
+    if not found.resolution[moves[found.domain]].any():
+        return skew
+    exact = found.read_to(np.where(moves[found.domain], 0, found.resolution))
+    closer = Reconciled(system._replace(constraints=exact)).skew
+    pairs = list(zip(skew.domains, closer.domains, strict=True))
+    lost = any((a.corrected_ns is None) != (b.corrected_ns is None) for a, b in pairs)
+    if lost or closer.feasible_all != skew.feasible_all:
+        return skew
+    return replace(skew, domains=tuple(replace(a, corrected_ns=b.corrected_ns) for a, b in pairs))
 
 
 def _told(skew: Skew) -> Iterator[str]:

@@ -21,6 +21,7 @@ from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed
 from spanproof.recording.contents import Contents, Held, readings_of
 from spanproof.recording.inputs import Input
+from spanproof.recording.rules import Touched
 from spanproof.recording.settings import settings
 from spanproof.table import Table
 from spanproof.table.identity import Identity
@@ -127,7 +128,12 @@ class Recording:
     @property
     def repairs(self) -> dict[str, int]:
         """How many spans each rule of normalisation touched."""
-        return dict(self._contents.repaired.repairs)
+        return {rule: each.count for rule, each in self.touched.items()}
+
+    @property
+    def touched(self) -> dict[str, Touched]:
+        """Internal: and which ones."""
+        return self._contents.repaired.touched
 
     @cached_property
     def order(self) -> Order:
@@ -213,7 +219,7 @@ class Recording:
     @cached_property
     def mappings(self) -> list[Mapping]:
         """Internal: which spans are operations on stores, as far as the file of names says it."""
-        if self.names is False or not (self.names or settings().told):
+        if self.names is False or not (self.names or settings().told.keys() - {"check"}):
             return []
         from spanproof.recording.history_mappings import read_mappings
 

@@ -1,7 +1,7 @@
 """`spanproof.toml`: what it says, and where, so that a mistake can be pointed at.
 
 Decides how the file is read. Refuses to know what its tables mean: names.py reads `[map]`,
-history_mappings.py `[history.NAME]`.
+history_mappings.py `[history.NAME]`, report/options.py `[check]`.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from spanproof.errors import UsageError
 
 FILE: Final = "spanproof.toml"
 BYTES_MAX: Final = 2**20
-TABLES: Final = ("map", "history")
-_SHAPE: Final = 'write [map] and below it "their.name" = "our.name", or [history.NAME]'
+TABLES: Final = ("map", "history", "check")
+_SHAPE: Final = 'write [map] and below it "their.name" = "our.name", or [history.NAME], or [check]'
 _AT: Final = re.compile(r"(.*) \(at (?:line (\d+), column \d+|(end) of document)\)", re.DOTALL)
 
 

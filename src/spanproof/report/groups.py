@@ -1,4 +1,4 @@
-"""Findings by code, worst first: the order in which every form tells them."""
+"""Findings by code, causes first: the order in which every form tells them."""
 
 from __future__ import annotations
 
@@ -7,7 +7,9 @@ from typing import Any, Final, NamedTuple
 from spanproof.findings import Code, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
+from spanproof.report.known import subject
 from spanproof.report.model import CheckResult, NamedFinding, Report
+from spanproof.report.results import counted
 from spanproof.topics.registry import about
 
 _HEADLINE_MAX: Final = 200
@@ -15,13 +17,17 @@ _NAMED_MAX: Final = 2  # undecided properties in a headline
 
 
 class Group(NamedTuple):
-    """One code with what the report holds of it; `n` is exact, `findings` may be fewer."""
+    """One code with what the report holds of it; `n` is exact, `findings` may be fewer.
+
+    `explained_by`: the code of their cause, or "" for those that stand by themselves.
+    """
 
     code: str
     about: Code
     severity: Severity
     n: int
     findings: tuple[NamedFinding, ...]
+    explained_by: str = ""
 
     @property
     def n_left_out(self) -> int:
@@ -29,65 +35,82 @@ class Group(NamedTuple):
 
 
 def groups(report: Report) -> list[Group]:
-    """Every code that was found; the more severe first, then the more frequent, then by name.
+    """Every code that was found, in the order of its first finding; what is explained comes last.
 
     Properties of a protocol come in the order in which they broke: the first is often the cause.
     """
-    told: dict[str, list[NamedFinding]] = {code: [] for code, n in report.counts.items() if n}
+    told: dict[tuple[str, str], list[NamedFinding]] = {}
     for finding in report.findings:
-        told.setdefault(finding.code, []).append(finding)
+        told.setdefault((finding.code, finding.explained_by), []).append(finding)
+    n = {(code, cause): many for code, by in report.explained.items() for cause, many in by.items()}
+    for code, many in report.counts.items():
+        n[code, ""] = many - sum(report.explained.get(code, {}).values())
     found = []
-    for code, findings in told.items():
-        row = about(code)
+    for code, cause in dict.fromkeys([*told, *(key for key, many in n.items() if many > 0)]):
+        row, findings = about(code), tuple(told.get((code, cause), ()))
         severity = max((f.severity for f in findings), default=row.severity)
-        n = max(report.counts.get(code, 0), len(findings))
-        found.append(Group(code=code, about=row, severity=severity, n=n, findings=tuple(findings)))
-    in_turn = list(dict.fromkeys(told.code for told in report.findings if "cone" in told.evidence))
-    turn = {code: nth - len(in_turn) for nth, code in enumerate(in_turn)}
-    return sorted(found, key=lambda g: (-g.severity, turn.get(g.code, 0), -g.n, g.code))
+        many = max(n.get((code, cause), 0), len(findings))
+        found.append(Group(code, row, severity, many, findings, cause))
+    return sorted(found, key=lambda g: (bool(g.explained_by), g.severity < Severity.ERROR))
 
 
-def judged_by(report: Report) -> dict[int, str]:
-    """id(finding) → the code that says what it means: of reversed edges that `skew` judges.
+def causes(report: Report) -> list[Group]:
+    """The groups that nothing explains: what a reader has to look at."""
+    return [group for group in groups(report) if not group.explained_by]
 
-    Two checks speak of the same spans then; who reads both in words need not read it twice.
-    """
-    judged = {
-        (told.trace_id, told.spans): told.code for told in report.findings if told.check == "skew"
-    }
-    return {
-        id(told): judged[told.trace_id, told.spans]
-        for told in report.findings
-        if told.code == "causality.reversed_edge" and (told.trace_id, told.spans) in judged
-    }
+
+def alike(group: Group) -> list[tuple[NamedFinding, int]]:
+    """Its findings by the services and operations that they concern: the first, and how many."""
+    found: dict[str, list[NamedFinding]] = {}
+    for finding in group.findings:
+        found.setdefault(finding.message if finding.subject else subject(finding), []).append(
+            finding
+        )
+    return [(findings[0], len(findings)) for findings in found.values()]
+
+
+def heading(group: Group) -> str:
+    """What a group is about, in a sentence: its number first, or else its first finding."""
+    if group.findings and (group.n == 1 or not group.about.many):
+        return group.findings[0].message
+    return counted(group.code, group.n)
+
+
+def advice(group: Group) -> str:
+    """What to do, to stand after "help:"."""
+    todo = group.about.todo
+    own = group.findings[0].advice if group.findings else ""
+    one_sentence = ". " not in todo
+    return own or todo[:1].lower() + (todo[1:].removesuffix(".") if one_sentence else todo[1:])
 
 
 def severities(report: Report) -> list[tuple[Severity, int]]:
-    """How many findings of each severity, worst first; those without any are left out."""
+    """How many unexplained findings of each severity, worst first; those without any are left
+    out."""
     n = dict.fromkeys(reversed(Severity), 0)
-    for group in groups(report):
+    for group in causes(report):
         n[group.severity] += group.n
     return [(severity, total) for severity, total in n.items() if total]
 
 
+def outcome(report: Report) -> str:
+    """The verdict in words: "failed", "unknown", "passed", "passed with warnings"."""
+    found = severities(report)
+    if report.verdict is Verdict.HOLDS and found:
+        return f"passed with {found[0][0].label}s"
+    return report.verdict.word
+
+
 def headline(report: Report) -> str:
-    """What was found in how much, after the verdict."""
-    found = [plural(n, severity.label) for severity, n in severities(report)]
-    n_spans = sum(read.spans for read in report.inputs)
-    n_traces = report.n_traces or sum(read.traces for read in report.inputs)
-    told = " and ".join(found) if found else "nothing found"
-    n_events = sum(read.signals.get("events", 0) for read in report.inputs)
-    amounts = [f"{plural(n_spans, 'span')} of {plural(n_traces, 'trace')}"] if n_spans else []
-    amounts += [f"{plural(n_events, 'event')} of threads"] if n_events else []
-    for signal, noun in (("consensus_events", "event"), ("lines", "line")):
-        if n := sum(read.signals.get(signal, 0) for read in report.inputs):
-            amounts.append(plural(n, noun))
-    runs = (r.covered.get("runs", 0) for r in report.checks if "." in r.check)
-    if amounts and (n_runs := max(runs, default=0)):
-        amounts[-1] += f" of {n_runs:,} separate runs"
-    if not amounts and (n_points := sum(r.signals.get("data_points", 0) for r in report.inputs)):
-        amounts = [plural(n_points, "metric point")]
-    told += f" in {' and '.join(amounts) or '0 spans'}"
+    """What was found in how much, after the outcome."""
+    every = severities(report)
+    grave = [(severity, n) for severity, n in every if severity > Severity.NOTE]
+    found = [plural(n, severity.label) for severity, n in grave or every]
+    told = _amounts(report)
+    if not found:
+        told = f"no {'new ' * bool(report.known)}findings in {told}"
+    elif report.verdict is not Verdict.HOLDS:
+        told = f"{' and '.join(found)} in {told}"
     unanswered = [printable(r.check) for r in report.checks if r.verdict is Verdict.UNKNOWN]
     if first := next(
         (f for f in report.findings if "cone" in f.evidence or f.check == "monitor"), None
@@ -99,8 +122,33 @@ def headline(report: Report) -> str:
             "the others are undecided"
         )
     elif unanswered:
-        told += "; no answer from " + ", ".join(unanswered)
+        told += f"; {', '.join(unanswered)} {'is' if len(unanswered) == 1 else 'are'} undecided"
     return told
+
+
+def in_short(report: Report) -> str:
+    """The first line, and the first cause: for a `repr`."""
+    told = f"{outcome(report)}: {headline(report)}"
+    first = [f"; {g.code}: {printable(heading(g), _HEADLINE_MAX // 2)}" for g in causes(report)[:1]]
+    return printable(told, _HEADLINE_MAX) + "".join(first)
+
+
+def _amounts(report: Report) -> str:
+    n_spans = sum(read.spans for read in report.inputs)
+    n_traces = report.n_traces or sum(read.traces for read in report.inputs)
+    n_events = sum(read.signals.get("events", 0) for read in report.inputs)
+    amounts = [plural(n_spans, "span"), plural(n_traces, "trace")] if n_spans else []
+    amounts += [plural(report.n_services, "service")] if n_spans and report.n_services else []
+    amounts += [f"{plural(n_events, 'event')} of threads"] if n_events else []
+    for signal, noun in (("consensus_events", "event"), ("lines", "line")):
+        if n := sum(read.signals.get(signal, 0) for read in report.inputs):
+            amounts.append(plural(n, noun))
+    runs = (r.covered.get("runs", 0) for r in report.checks if "." in r.check)
+    if amounts and (n_runs := max(runs, default=0)):
+        amounts[-1] += f" of {n_runs:,} separate runs"
+    if not amounts and (n_points := sum(r.signals.get("data_points", 0) for r in report.inputs)):
+        amounts = [plural(n_points, "metric point")]
+    return ", ".join(amounts) or "0 spans"
 
 
 def met(result: CheckResult) -> dict[str, Any]:

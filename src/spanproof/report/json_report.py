@@ -33,6 +33,7 @@ def content(report: Report) -> dict[str, Any]:
         "normalisation": dict(report.normalisation),
         "checks": [_check(c) for c in report.checks],
         "counts": dict(report.counts),
+        **_some(explained=report.explained, ignored=report.ignored, known=report.known),
         "figures": dict(report.figures),
         "findings": [_finding(f) for f in report.findings],
     }
@@ -81,7 +82,18 @@ def _finding(told: NamedFinding) -> dict[str, Any]:
         "span_ids": [span.span_id for span in told.spans],
         "spans": [_span(span) for span in told.spans],
         "evidence": dict(told.evidence),
+        **_some(
+            details=list(told.details),
+            help=told.advice,
+            explains=told.explains,
+            explained_by=told.explained_by,
+        ),
     }
+
+
+def _some(**members: Any) -> dict[str, Any]:
+    """Those that are not empty."""
+    return {key: value for key, value in members.items() if value}
 
 
 def _span(span: SpanLine) -> dict[str, Any]:

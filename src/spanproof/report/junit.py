@@ -16,6 +16,7 @@ from spanproof.findings import Verdict
 from spanproof.findings.printable import printable, words
 from spanproof.report.groups import Group, groups, met
 from spanproof.report.model import CheckResult, Report
+from spanproof.report.results import counted
 from spanproof.topics.registry import CODES
 
 _FINDINGS_MAX: Final = 100  # listed in one failure
@@ -27,8 +28,11 @@ _FORBIDDEN: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0
 def render(report: Report) -> str:
     """The report as XML text. O(checks + findings)."""
     root = ET.Element("testsuites", name="spanproof")
-    found = {group.code: group for group in groups(report)}
-    for result in report.checks:
+    found: dict[str, list[Group]] = {}
+    for group in groups(report):
+        found.setdefault(group.code, []).append(group)
+    first = {code.partition(".")[0]: -nth for nth, code in enumerate(reversed(found), 1)}
+    for result in sorted(report.checks, key=lambda r: first.get(r.check, 0)):  # causes first
         root.append(_suite(result, found, report))
     for name in ("tests", "failures", "errors"):
         root.set(name, str(sum(int(suite.get(name, "0")) for suite in root)))
@@ -36,7 +40,7 @@ def render(report: Report) -> str:
     return '<?xml version="1.0" encoding="UTF-8"?>\n' + ET.tostring(root, "unicode") + "\n"
 
 
-def _suite(result: CheckResult, found: dict[str, Group], report: Report) -> ET.Element:
+def _suite(result: CheckResult, found: dict[str, list[Group]], report: Report) -> ET.Element:
     suite = ET.Element("testsuite", name=_text(result.check))
     cases = [_verdict(result), *_codes(result, found, report)]
     suite.extend(cases)
@@ -60,26 +64,31 @@ def _verdict(result: CheckResult) -> ET.Element:
     return case
 
 
-def _codes(result: CheckResult, found: dict[str, Group], report: Report) -> Iterator[ET.Element]:
+def _codes(
+    result: CheckResult, found: dict[str, list[Group]], report: Report
+) -> Iterator[ET.Element]:
     first = result.check.partition(".")[0]
     own = [code for code in dict.fromkeys([*CODES, *found]) if code.partition(".")[0] == first]
     for code in [result.check] if result.check in CODES else own:
         case = _case(result, code)
-        group = found.get(code)
-        if group is not None:
-            message = f"{group.about.title}: {group.n}"
-            listing = "\n".join(_listing(group))
-            if group.severity >= report.fail_on:
-                _child(case, "failure", message, group.severity.label, listing)
+        if mine := found.get(code):
+            message = counted(code, sum(group.n for group in mine))
+            listing = "\n".join(line for group in mine for line in _listing(group))
+            severity = max(group.severity for group in mine)
+            if severity >= report.fail_on and result.verdict is Verdict.VIOLATED:
+                _child(case, "failure", message, severity.label, listing)
             else:
                 ET.SubElement(case, "system-out").text = _text(f"{message}\n{listing}")
         yield case
 
 
 def _listing(group: Group) -> Iterator[str]:
+    if group.explained_by:
+        yield f"{group.n:,} explained by {group.explained_by}:"
     for told in group.findings[:_FINDINGS_MAX]:
         spans = " ".join(printable(span.span_id) for span in told.spans[:_FINDINGS_MAX])
         yield f"{printable(told.message, _MESSAGE_MAX)} [trace {printable(told.trace_id)}: {spans}]"
+        yield from (f"  {printable(detail, _MESSAGE_MAX)}" for detail in told.details)
     n_more = group.n - min(len(group.findings), _FINDINGS_MAX)
     if n_more:
         yield f"… {n_more:,} more"

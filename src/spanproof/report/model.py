@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from spanproof.drawing.span_line import SpanLine
 from spanproof.findings import Severity, Verdict
+from spanproof.findings.printable import escaped
 
 if TYPE_CHECKING:  # they know the order's relations, and with them NumPy
     from spanproof.drawing.waterfall.model import Drawing
@@ -38,15 +40,34 @@ class NamedFinding:
     trace_id: str
     spans: tuple[SpanLine, ...]
     evidence: dict[str, Any]
+    details: tuple[str, ...] = ()  # more sentences
+    advice: str = ""  # what to do, where it says more than the code's
+    explains: dict[str, int] = field(default_factory=dict)  # code → findings that it accounts for
+    explained_by: str = ""  # the code of its cause
+    subject: str = ""  # what it concerns, where its spans are mere examples
 
     @property
     def check(self) -> str:
         return self.code.partition(".")[0]
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+class Pictures:
+    """Draws a report's traces when its page is asked for. A pickled report leaves them behind."""
+
+    def __init__(self, draw: Callable[[Report], Report] | None = None) -> None:
+        self.draw = draw
+
+    def __reduce__(self) -> tuple[type[Pictures], tuple[()]]:
+        return Pictures, ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Report:
-    """A verdict on all inputs together, with everything that was found; what `check` returns."""
+    """A verdict on all inputs together, with everything that was found; what `check` returns.
+
+    It prints as its text, and a notebook shows its page. It has no truth value, since a verdict
+    has three: write `assert report.verdict is Verdict.HOLDS, report`.
+    """
 
     verdict: Verdict
     inputs: tuple[Input, ...]
@@ -54,8 +75,45 @@ class Report:
     checks: tuple[CheckResult, ...]
     counts: dict[str, int]  # code → findings, exact
     figures: dict[str, Any]
-    findings: tuple[NamedFinding, ...]  # worst first; capped per code unless all were asked for
+    findings: tuple[NamedFinding, ...]  # errors, causes, the rest; capped per code unless told
     drawings: tuple[Drawing, ...] = ()
     threads: tuple[Picture, ...] = ()  # deadlocks, locks and races drawn
     n_traces: int = 0  # in all inputs; more than the drawings where not all are drawn
     fail_on: Severity = Severity.ERROR  # the least severity that makes a check violated
+    explained: dict[str, dict[str, int]] = field(default_factory=dict)  # code → cause → findings
+    ignored: dict[str, int] = field(default_factory=dict)  # code → findings that are not counted
+    known: dict[str, int] = field(default_factory=dict)  # the same, for being in the baseline
+    n_services: int = 0
+    pictures: Pictures = field(default_factory=Pictures, compare=False)
+
+    def text(self, *, every: bool = False, verbose: bool = False) -> str:
+        """As `spanproof check` prints it; `every` is `--all`."""
+        from spanproof.report.text import render
+
+        return render(self, every=every, verbose=verbose)
+
+    def html(self) -> str:
+        """One page that needs no network, with the traces drawn."""
+        from spanproof.report.html import render
+
+        return render(self.pictures.draw(self) if self.pictures.draw else self)
+
+    def __str__(self) -> str:
+        return self.text().rstrip("\n")
+
+    def __repr__(self) -> str:
+        from spanproof.report.groups import in_short
+
+        return f"<Report {in_short(self)}>"
+
+    def _repr_html_(self) -> str:
+        """In a frame: the page's style and script must not reach the notebook's."""
+        style = "width:100%;height:40em;border:1px solid #8884"
+        page = escaped(self.html())
+        return f'<iframe sandbox="allow-scripts" style="{style}" srcdoc="{page}"></iframe>'
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError(
+            "a report is passed, failed or unknown, not true or false; write: "
+            "assert report.verdict is spanproof.Verdict.HOLDS, report"
+        )

@@ -14,8 +14,9 @@ from spanproof.drawing.waterfall.model import Drawing
 from spanproof.findings import Finding
 from spanproof.findings.durations import unread
 from spanproof.recording import Options, Recording, Source
+from spanproof.report.causes import folded
 from spanproof.report.page import along
-from spanproof.report.run import judged, worst_first
+from spanproof.report.run import judged
 from spanproof.topics.registry import CHECKS, CODES
 from spanproof.topics.speed.critical import Until, critical_rows
 
@@ -70,10 +71,10 @@ def waterfall(
 
 
 def _judged(recording: Recording) -> tuple[Drawer, list[Finding]]:
-    """What draws its traces, and every finding about spans, the worst first."""
+    """What draws its traces, and every finding about spans, causes first."""
     recording = recording.in_spans
     checks = [n for n, row in CHECKS.items() if row.signal == "traces" and row.concerns(recording)]
-    findings = [finding for finding in worst_first(judged(recording, checks, None)) if finding.rows]
+    findings = [f for f in folded([*judged(recording, checks, None)]).findings if f.rows]
     return Drawer(recording.order, CODES, len(recording.left_out)), findings
 
 

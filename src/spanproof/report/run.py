@@ -2,18 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+import os
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from typing import Any, Literal, Unpack
+from functools import partial
+from typing import Literal, Unpack
+
+import numpy as np
 
 from spanproof.drawing.spans import SpanLines
 from spanproof.findings import FINDINGS_MAX, Finding, Judgement, Severity, Verdict
-from spanproof.findings.durations import plural, unread
+from spanproof.order.clocks import clocks_of
+from spanproof.order.vouched import Vouched
 from spanproof.recording import Options, Recording, Source
-from spanproof.recording.assumptions import NOTHING_KNOWN, Groups, Threads, vouched_for
+from spanproof.recording.assumptions import (
+    NOTHING_KNOWN,
+    Groups,
+    Threads,
+    assumptions,
+    listed,
+    vouched_for,
+)
 from spanproof.recording.inputs import Input
-from spanproof.report.model import CheckResult, NamedFinding, Report
-from spanproof.topics.registry import CHECKS, Check, about, check_of, chosen
+from spanproof.report.causes import folded
+from spanproof.report.known import Known, known
+from spanproof.report.model import NamedFinding, Pictures, Report
+from spanproof.report.options import Settled, settled
+from spanproof.report.results import result_of, severity_of
+from spanproof.topics.registry import CHECKS, Check, check_of, chosen
 
 
 def check(
@@ -21,44 +38,67 @@ def check(
     *,
     names: str | None = None,
     only: str | Iterable[str] = (),
+    ignore: str | Iterable[str] = (),
+    baseline: str | os.PathLike[str] | Literal[False] | None = None,
     trust: str | Iterable[str] = (),
+    distrust: str | Iterable[str] = (),
     same_clock: Groups = (),
     model: Literal["constant", "drift"] = "constant",
     threads: Threads = NOTHING_KNOWN,
-    fail_on: Severity = Severity.ERROR,
+    fail_on: Severity | None = None,
     limit: int | None = FINDINGS_MAX,
     draw: bool = False,
     **options: Unpack[Options],
 ) -> Report:
-    """Judge the traces of files, directories and globs, or of a table: `spanproof check`.
+    """Check traces: `spanproof check`. The source is paths, or whatever a `Recording` takes.
 
-    `only` names checks or finding codes (several by commas, or as a list); `trust` names kinds of
-    assumed edges that hold here ("sync-end", "link-start"), `same_clock` clocks that are one
-    ("web,db", or a list of such groups); with `model="drift"` clocks may gain or lose up to 500
-    ppm, and that is no contradiction; `threads` is what is known of recorded threads;
-    `fail_on` is the least severity that makes a check violated; `limit` bounds the findings
-    listed of one code (None: all), never the counts; `names` is a file
-    that says which names mean ours (else `spanproof.toml`, if it is there); `draw` adds the
-    drawings that a page wants.
-    Raises UsageError for unknown names, TraceError for input that cannot be read whole.
+    `only` names checks or finding codes (several by commas, or as a list), `ignore` those to leave
+    out ("CODE" or "CODE:service"), `baseline` a file of known findings (False: none). `trust` and
+    `distrust` name assumptions that do and do not hold here ("sync-end", "link-start",
+    "service-clock"), `same_clock` clocks that are one ("web,db", or a list of such groups); with
+    `model="drift"` clocks may gain or lose up to 500 ppm; `threads` is what is known of recorded
+    threads; `fail_on` is the least severity that fails a check (default: error); `limit` bounds
+    the findings listed of one code (None: all), never the counts; `draw` fills `drawings`.
+    `names` is the file of settings (else `spanproof.toml`, if it is there); arguments come before
+    its `[check]`. Raises UsageError for unknown names, TraceError for unreadable input.
     """
-    checks, codes = chosen(only)
-    vouched = vouched_for(trust, same_clock, model)
-    recording = Recording.of(source, names, **options).assuming(vouched, threads)
+    recording = Recording.of(source, names, **options)
+    usual = settled(recording.names or None, wanted=recording.names is not False)
+    checks, codes = chosen(only or usual.only)
+    file = usual.baseline if baseline is None else baseline or None
+    settled_once = known([*usual.ignore, *listed(ignore)], file)
+    yes, no = assumptions(trust), assumptions(distrust)
+    vouched = vouched_for(
+        [*yes, *(name for name in usual.trust if name not in no)],
+        same_clock,
+        model,
+        [*no, *(name for name in usual.distrust if name not in yes)],
+    )
     _ = recording.mappings  # a mistake in them is reported before a long read
-    inputs, order = recording.inputs, recording.order
+    inputs = recording.inputs
+    recording = recording.assuming(_with_usual_clocks(vouched, usual, recording), threads)
     checks = checks or [name for name, row in CHECKS.items() if row.concerns(recording)]
     judgements = [_restricted(each, codes) for each in judged(recording, checks, limit)]
-    lines = SpanLines(order)
-    findings = worst_first(judgements)
+    name = partial(_named, recording, SpanLines(recording.order))
+    left_out: dict[str, Counter[str]] = {"ignored": Counter(), "known": Counter()}
+    if any(settled_once):
+        judgements = [_whole(each, settled_once, recording, codes) for each in judgements]
+        judgements = _without(judgements, settled_once, name, left_out, limit)
+    findings, explained = folded(judgements)
+    counts = {code: n for each in judgements for code, n in each.counts.items()}
+    severity = {code: severity_of(each, code) for each in judgements for code in each.counts}
+    at_most = {
+        code: max(severity[cause] for cause in by)
+        for code, by in explained.items()
+        if sum(by.values()) >= counts[code]
+    }
+    fail_on = fail_on or usual.fail_on
     results = tuple(
-        _result(one, fail_on) for each in judgements for one in each.properties or [each]
+        result_of(one, fail_on, at_most) for each in judgements for one in each.properties or [each]
     )
     if any(each.check == "consensus" for each in judgements):
         inputs = _with_journals(inputs, recording)
-    counts: dict[str, int] = {}
-    for judgement in judgements:
-        counts |= judgement.counts
+    identity = recording.identity
     report = Report(
         verdict=Verdict.of([result.verdict for result in results]),
         inputs=inputs,
@@ -66,11 +106,83 @@ def check(
         checks=results,
         counts=counts,
         figures={k: v for judgement in judgements for k, v in judgement.figures.items()},
-        findings=tuple(_named(f, recording, lines) for f in findings),
-        n_traces=order.identity.n_traces,
+        findings=tuple(map(name, findings)),
+        explained=explained,
+        ignored=dict(left_out["ignored"]),
+        known=dict(left_out["known"]),
+        n_traces=identity.n_traces,
+        n_services=int(np.count_nonzero(np.bincount(identity.service + 1)[1:])),
         fail_on=fail_on,
     )
-    return _drawn(report, recording, findings) if draw else report
+    drawn = partial(_drawn, recording, findings)
+    return drawn(report) if draw else replace(report, pictures=Pictures(drawn))
+
+
+def _with_usual_clocks(vouched: Vouched, usual: Settled, recording: Recording) -> Vouched:
+    """A project's groups of clocks count as far as they are in this recording."""
+    if not usual.same_clock:
+        return vouched
+    there = set(clocks_of(recording.identity).names)
+    groups = (tuple(name for name in group if name in there) for group in usual.same_clock)
+    return replace(vouched, same_clock=(*vouched.same_clock, *(g for g in groups if len(g) > 1)))
+
+
+def _whole(
+    judgement: Judgement, settled_once: Known, recording: Recording, codes: frozenset[str]
+) -> Judgement:
+    """With every finding listed, where each has to be looked at."""
+    n_listed = Counter(finding.code for finding in judgement.findings)
+    if all(n_listed[code] >= judgement.counts.get(code, 0) for code in settled_once.one_by_one):
+        return judgement
+    return _restricted(CHECKS[judgement.check].judge(recording, limit=None), codes)
+
+
+def _without(
+    judgements: list[Judgement],
+    settled_once: Known,
+    name: Callable[[Finding], NamedFinding],
+    left_out: dict[str, Counter[str]],
+    limit: int | None,
+) -> list[Judgement]:
+    """Without the findings that are ignored or known, which are counted in `left_out`.
+
+    What a code explains goes with its last finding.
+    """
+    findings, explained = folded(judgements)
+    left = Counter({code: n for each in judgements for code, n in each.counts.items()})
+    gone, why_gone, looked_at = set(), {}, settled_once.one_by_one
+    for code in settled_once.codes & left.keys():
+        left_out["ignored"][code], left[code], why_gone[code] = left[code], 0, "ignored"
+    for finding in (f for f in findings if f.code in looked_at and not f.explained_by):
+        told = name(finding)
+        why = "ignored" if settled_once.ignores(told) else "known" * settled_once.knows(told)
+        if why:
+            gone.add(_key(finding))
+            left_out[why][finding.code] += 1
+            left[finding.code] -= 1
+            why_gone[finding.code] = why
+    for code, by in explained.items():
+        for cause, n in by.items():
+            if not left[cause] and left[code] >= n:
+                left_out[why_gone.setdefault(code, why_gone.get(cause, "ignored"))][code] += n
+                left[code] -= n
+    gone |= {_key(f) for f in findings if f.explained_by and not left[f.explained_by]}
+
+    def rest(judgement: Judgement) -> Judgement:
+        kept = (f for f in judgement.findings if left[f.code] and _key(f) not in gone)
+        return replace(
+            judgement,
+            findings=Judgement.of(judgement.check, kept, limit).findings,
+            counts={code: min(n, left[code]) for code, n in judgement.counts.items() if left[code]},
+            properties=tuple(map(rest, judgement.properties)),
+        )
+
+    return list(map(rest, judgements))
+
+
+def _key(finding: Finding) -> tuple[object, ...]:
+    """What tells a finding from others, before and after folding."""
+    return (finding.code, finding.rows) if finding.subject else (finding.code, id(finding.evidence))
 
 
 def _with_journals(inputs: tuple[Input, ...], recording: Recording) -> tuple[Input, ...]:
@@ -92,7 +204,7 @@ def _row(name: str) -> Check:
     return check
 
 
-def _drawn(report: Report, recording: Recording, findings: list[Finding]) -> Report:
+def _drawn(recording: Recording, findings: list[Finding], report: Report) -> Report:
     from spanproof.drawing.waterfall.bars import Drawer
     from spanproof.report.page import drawings
     from spanproof.topics.registry import CODES
@@ -114,10 +226,6 @@ def judged(recording: Recording, checks: Iterable[str], limit: int | None) -> It
         yield CHECKS[name].judge(recording, limit=limit)
 
 
-def worst_first(judgements: Iterable[Judgement]) -> list[Finding]:
-    return sorted((f for each in judgements for f in each.findings), key=lambda f: -f.severity)
-
-
 def _restricted(judgement: Judgement, codes: frozenset[str]) -> Judgement:
     if not codes:
         return judgement
@@ -134,57 +242,7 @@ def _restricted(judgement: Judgement, codes: frozenset[str]) -> Judgement:
     )
 
 
-def verdict_of(judgement: Judgement, fail_on: Severity = Severity.ERROR) -> Verdict:
-    """Violated by a finding of at least that severity; else unknown if anything was lacking."""
-    if any(_severity(judgement, code) >= fail_on for code in judgement.counts):
-        return Verdict.VIOLATED
-    partial = judgement.lacking or judgement.covered.get("left_out")
-    return Verdict.UNKNOWN if partial else Verdict.HOLDS
-
-
-def _severity(judgement: Judgement, code: str) -> Severity:
-    """The worst of the code's findings; where not all are listed, what the code says."""
-    listed = [finding.severity for finding in judgement.findings if finding.code == code]
-    return max(listed) if len(listed) == judgement.counts[code] else about(code).severity
-
-
-def _result(judgement: Judgement, fail_on: Severity) -> CheckResult:
-    verdict = verdict_of(judgement, fail_on)
-    told = [
-        f"{plural(n, 'time')} {about(code).title}" for code, n in sorted(judgement.counts.items())
-    ]
-    match verdict:
-        case Verdict.VIOLATED:
-            reason = "; ".join(filter(None, [*told, judgement.lacking]))
-        case Verdict.UNKNOWN if judgement.lacking:
-            reason = judgement.lacking
-        case Verdict.UNKNOWN:
-            reason = unread(judgement.covered["left_out"])
-        case Verdict.HOLDS:
-            reason = f"nothing against it in {_amount(judgement.covered)}"
-            reason += f" (warnings: {'; '.join(told)})" if told else ""
-    row = _row(judgement.check)
-    one = row.codes.get(judgement.check)  # a property
-    return CheckResult(
-        check=judgement.check,
-        question=f"Fails if {one.title}." if one else row.question,
-        verdict=verdict,
-        sound=row.sound,
-        complete=row.complete,
-        covered=judgement.covered,
-        reason=reason,
-        missing=judgement.missing if verdict is Verdict.UNKNOWN else (),
-    )
-
-
-def _amount(covered: dict[str, Any]) -> str:
-    """How much a check saw: spans, log records, metric points, or the events of threads."""
-    nouns = ("log_record", "span", "event", "point", "line")
-    noun = next((noun for noun in nouns if covered.get(noun + "s")), "span")
-    return plural(int(covered.get(noun + "s", 0)), noun.replace("_", " "))
-
-
-def _named(finding: Finding, recording: Recording, lines: SpanLines) -> NamedFinding:
+def _named(recording: Recording, lines: SpanLines, finding: Finding) -> NamedFinding:
     evidence = dict(finding.evidence)
     if len(recording.inputs) > 1 and finding.rows:
         evidence["input"] = recording.input_of(finding.rows[0])
@@ -197,4 +255,9 @@ def _named(finding: Finding, recording: Recording, lines: SpanLines) -> NamedFin
         trace_id=lines.trace_id(finding.rows[0]) if finding.rows else "",
         spans=tuple(lines(row) for row in finding.rows),
         evidence=evidence,
+        details=finding.details,
+        advice=finding.advice,
+        explains=finding.explains,
+        explained_by=finding.explained_by,
+        subject=finding.subject,
     )

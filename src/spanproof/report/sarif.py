@@ -18,6 +18,7 @@ from spanproof.drawing.span_line import SpanLine
 from spanproof.findings import Severity, Verdict
 from spanproof.findings.printable import printable
 from spanproof.report.groups import groups
+from spanproof.report.known import fingerprint
 from spanproof.report.model import NamedFinding, Report
 from spanproof.report.pages import page
 from spanproof.topics.registry import CODES
@@ -29,7 +30,7 @@ _LEVEL: Final = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.
 
 
 def render(report: Report) -> str:
-    """The report as SARIF text. O(findings), at most 25,000 of them, worst first."""
+    """The report as SARIF text. O(findings), at most 25,000 of them, causes first."""
     return written(content(report))
 
 
@@ -108,7 +109,7 @@ def _result(told: NamedFinding, report: Report, rule: int) -> dict[str, Any]:
         "ruleId": told.code,
         "ruleIndex": rule,
         "level": _LEVEL[told.severity],
-        "message": {"text": printable(told.message, _MESSAGE_MAX)},
+        "message": {"text": _text(told)},
         "locations": [
             {
                 "physicalLocation": {
@@ -121,9 +122,22 @@ def _result(told: NamedFinding, report: Report, rule: int) -> dict[str, Any]:
                 ],
             }
         ],
-        "partialFingerprints": {"spanproof/v1": _fingerprint(told)},
-        "properties": {"traceId": told.trace_id, "evidence": plain(told.evidence)},
+        "partialFingerprints": {
+            "spanproof/v1": _fingerprint(told),
+            "primaryLocationLineHash": f"{fingerprint(told)}:1",
+        },
+        "properties": {
+            "traceId": told.trace_id,
+            "evidence": plain(told.evidence),
+            **({"explains": told.explains} if told.explains else {}),
+            **({"explainedBy": told.explained_by} if told.explained_by else {}),
+        },
     }
+
+
+def _text(told: NamedFinding) -> str:
+    cause = [f"Explained by {told.explained_by}."] * bool(told.explained_by)
+    return "\n".join(printable(one, _MESSAGE_MAX) for one in (told.message, *told.details, *cause))
 
 
 def _first_path(report: Report) -> str:

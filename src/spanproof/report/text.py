@@ -7,16 +7,28 @@ honoured. Text from the trace is data: no markup, no escape and no line break in
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.styles import SEVERITY_STYLE, VERDICT_STYLE
+from spanproof.findings import Severity, Verdict
 from spanproof.findings.durations import count, duration, plural
 from spanproof.findings.printable import label, printable, words
-from spanproof.report.groups import Group, groups, headline, judged_by, met
+from spanproof.report.groups import (
+    Group,
+    advice,
+    alike,
+    causes,
+    groups,
+    heading,
+    headline,
+    met,
+    outcome,
+)
 from spanproof.report.model import CheckResult, NamedFinding, Report
+from spanproof.report.results import counted
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
     from rich.console import Console
@@ -26,7 +38,7 @@ if TYPE_CHECKING:  # a report is rendered without NumPy
 _SPANS_MAX: Final = 8  # named per finding; a cycle may have thousands
 _TRACES_MAX: Final = 4  # likewise
 _MESSAGE_MAX: Final = 1000
-_FINDINGS_MAX: Final = 10
+_KINDS_MAX: Final = 3  # findings in a paragraph, beside the one that heads it
 
 
 class Line:
@@ -41,25 +53,34 @@ class Line:
         return (" " * self.indent + words).rstrip()
 
 
-def render(report: Report, *, width: int = 100, colour: bool = False, every: bool = False) -> str:
+def render(
+    report: Report,
+    *,
+    width: int = 100,
+    colour: bool = False,
+    every: bool = False,
+    verbose: bool = False,
+) -> str:
     """The report as text; with `colour`, as a terminal of that width would show it."""
     if not colour:
-        return "".join(f"{line.plain}\n" for line in _lines(report, every=every))
+        return "".join(f"{line.plain}\n" for line in _lines(report, every=every, verbose=verbose))
     from spanproof.drawing.characters import captured
 
-    return captured(
-        lambda console: print_report(report, console, every=every), width=width, colour=colour
-    )
+    show = partial(print_report, report, every=every, verbose=verbose)
+    return captured(show, width=width, colour=colour)
 
 
-def print_report(report: Report, console: Console, *, every: bool = False) -> None:
+def print_report(
+    report: Report, console: Console, *, every: bool = False, verbose: bool = False
+) -> None:
     """Write the report to a console; wrapped to its width only where it is a terminal.
 
-    Of each code the first ten findings; `every`: all that the report holds.
+    A paragraph for each cause; `every`: each finding that the report holds, with its spans;
+    `verbose`: the inputs, what each check covered, and the figures as well.
     """
     from rich.text import Text
 
-    for line in _lines(report, every=every):
+    for line in _lines(report, every=every, verbose=verbose):
         parts = [Text.assemble(*line.parts)]
         if console.is_terminal and console.width - line.indent > 20:
             parts = list(parts[0].wrap(console, console.width - line.indent)) or parts
@@ -69,17 +90,75 @@ def print_report(report: Report, console: Console, *, every: bool = False) -> No
             console.print(whole, soft_wrap=True, markup=False, highlight=False, emoji=False)
 
 
-def _lines(report: Report, *, every: bool) -> Iterator[Line]:
-    verdict = (report.verdict.value, VERDICT_STYLE[report.verdict])
-    yield Line(0, verdict, f": {headline(report)}")
-    yield Line(0)
-    for read in report.inputs:
-        yield from _input(read)
-    judged = judged_by(report)
-    for group in groups(report):
+def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
+    yield Line(0, (outcome(report), VERDICT_STYLE[report.verdict]), f": {headline(report)}")
+    told = groups(report) if every else causes(report)
+    read = (_input(one) if verbose else _unread(one) for one in report.inputs)
+    blocks = [
+        [line for lines in read for line in lines],
+        *(_listing(group) if every else _paragraph(group, verbose=verbose) for group in told),
+        _coverage(report) if verbose else (),
+    ]
+    n_blocks = 0
+    for block in filter(None, map(list, blocks)):
+        n_blocks += 1
+        yield from (Line(0), *block)
+    if n_blocks:
         yield Line(0)
-        yield from _group(group, None if every else _most(group), judged)
-    yield Line(0)
+    yield from _foot(report, told, verbose=verbose)
+
+
+def _head(group: Group, said: str) -> Line:
+    severity = (group.severity.label, "bold " + SEVERITY_STYLE[group.severity])
+    return Line(
+        0, severity, (f" {printable(group.code)}", "bold"), f": {printable(said, _MESSAGE_MAX)}"
+    )
+
+
+def _help(group: Group) -> Iterator[Line]:
+    if todo := advice(group):
+        yield Line(2, ("help: ", "bold"), printable(todo, _MESSAGE_MAX))
+
+
+def _paragraph(group: Group, *, verbose: bool) -> Iterator[Line]:
+    """The cause, one example, how sure it is, and what to do."""
+    said, kinds = heading(group), alike(group)
+    yield _head(group, said)
+    first = group.findings[0] if group.findings else None
+    led = first is not None and said == first.message  # by its first finding, not by a number
+    shown = kinds[: 1 if first and "cone" in first.evidence else _KINDS_MAX + led]
+    exact = not group.n_left_out
+    for nth, (told, n) in enumerate(shown):
+        like = f" (and {n - 1:,} like it)" if n > 1 and exact else ""
+        if nth or not led:
+            yield Line(2, "also: " * led + printable(told.message, _MESSAGE_MAX) + like)
+        if not nth:
+            indent = 2 if led else 4
+            yield from (Line(indent, printable(one, _MESSAGE_MAX)) for one in told.details)
+            if verbose or group.severity > Severity.NOTE or not group.about.cause:  # else harmless
+                yield from _where(told, indent, like * led, spans=verbose)
+    if more := group.n - sum(n if exact else 1 for _told, n in shown):
+        yield Line(2, f"… {more:,} more: --all lists them")
+    if verbose and group.about.why:
+        yield Line(2, group.about.why)
+    yield from _help(group)
+
+
+def _listing(group: Group) -> Iterator[Line]:
+    """Every finding of a group, with its spans."""
+    said = counted(group.code, group.n)
+    yield _head(group, f"{said}, explained by {group.explained_by}" if group.explained_by else said)
+    for told in group.findings:
+        yield Line(2, ("- ", SEVERITY_STYLE[group.severity]), printable(told.message, _MESSAGE_MAX))
+        yield from (Line(4, printable(one, _MESSAGE_MAX)) for one in told.details)
+        yield from _where(told, 4, "", spans=True)
+    if group.n_left_out:
+        yield Line(2, f"… {group.n_left_out:,} more")
+    if not group.explained_by:
+        yield from _help(group)
+
+
+def _coverage(report: Report) -> Iterator[Line]:
     if report.normalisation:
         yield Line(0, ("normalised", "bold"))
         for rule, n in report.normalisation.items():
@@ -93,28 +172,44 @@ def _lines(report: Report, *, every: bool) -> Iterator[Line]:
         yield Line(0, ("figures", "bold"))
         for name, value in report.figures.items():
             yield Line(2, f"{printable(name)}: {words(value, name)}")
-    codes = [group.code for group in groups(report)]
-    if codes:
-        yield Line(0)
-        command = f"spanproof explain {printable(codes[0])}"
-        yield Line(0, (command, "bold"), _hint(codes))
 
 
-def _most(group: Group) -> int:
-    """Once a property of a protocol is broken, its later findings are mostly consequences."""
-    return 1 if group.findings and "cone" in group.findings[0].evidence else _FINDINGS_MAX
+def _foot(report: Report, told: list[Group], *, verbose: bool) -> Iterator[Line]:
+    """What stayed undecided and why, what was left out on request, what passed."""
+    reasons: dict[str, list[str]] = {}
+    for result in report.checks if not verbose else ():
+        if result.verdict is Verdict.UNKNOWN:
+            reasons.setdefault(result.reason, []).append(printable(result.check))
+    for reason, checks in reasons.items():
+        unknown = ("unknown", VERDICT_STYLE[Verdict.UNKNOWN])
+        yield Line(0, unknown, f": {', '.join(checks)}: {printable(reason, _MESSAGE_MAX)}")
+    for why, counts in (("ignored", report.ignored), ("in the baseline", report.known)):
+        if counts:
+            yield Line(
+                0, f"{why}: " + ", ".join(f"{n:,} {printable(c)}" for c, n in counts.items())
+            )
+    # `status` reports the application's errors, and has nothing to pass.
+    passed = [r.check for r in report.checks if r.verdict is Verdict.HOLDS and r.check != "status"]
+    parts = []
+    if passed and not verbose:
+        clean = report.verdict is Verdict.HOLDS and not told
+        parts.append(f"{'checked' if clean else 'passed'}: {', '.join(map(printable, passed))}")
+    if codes := {group.code for group in told}:
+        code = printable(told[0].code) if len(codes) == 1 else "CODE"
+        parts.append(f"details: spanproof explain {code}")
+    if parts:
+        yield Line(0, "; ".join(parts))
 
 
-def _hint(codes: list[str]) -> str:
-    others = f" (and so for the {len(codes) - 1} other codes)" if len(codes) > 2 else ""
-    if len(codes) == 2:
-        others = f" (or {printable(codes[1])})"
-    return f"{others} says what it means, how sure it is, and what to do"
+def _unread(read: Input) -> Iterator[Line]:
+    """An input, if some of it was not checked."""
+    if read.left_out or not read.format:
+        yield from _input(read)
 
 
 def _input(read: Input) -> Iterator[Line]:
     if not read.format:
-        why = ": not read" if read.left_out else ": passed over, not a trace"
+        why = ": not read" if read.left_out else ": skipped: not a trace"
         yield Line(0, (printable(read.path), "bold"), why)
         yield from _left_out(read)
         return
@@ -152,43 +247,25 @@ def inputs(read: Iterable[Input]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _group(group: Group, most: int | None, judged: dict[int, str]) -> Iterator[Line]:
-    style = SEVERITY_STYLE[group.severity]
-    severity = (group.severity.label, "bold " + style)
-    code = (f" {printable(group.code)}", "bold")
-    times = "once" if group.n == 1 else f"{group.n:,} times"
-    yield Line(0, severity, code, f": {group.about.title}, {times}")
-    if group.about.why:
-        yield Line(2, group.about.why)
-        yield Line(2, ("what to do: ", "bold"), group.about.todo)
-    listed = group.findings[:most]
-    elsewhere = Counter(judged[id(told)] for told in listed if id(told) in judged)
-    for told in listed:
-        if id(told) not in judged:
-            yield from _finding(told, style)
-    for other, n in elsewhere.items():
-        yield Line(2, ("- ", style), f"{n:,} that {printable(other)} tells of")
-    if group.n > len(listed):
-        yield Line(2, f"… {group.n - len(listed):,} more: --all shows them")
-
-
-def _finding(told: NamedFinding, style: str) -> Iterator[Line]:
-    yield Line(2, ("- ", style), printable(told.message, _MESSAGE_MAX))
+def _where(told: NamedFinding, indent: int, more: str, *, spans: bool) -> Iterator[Line]:
+    """Its trace and file, and its spans: a line each, or their first id."""
     place = _traces(told) if told.spans else ""
+    if told.spans and not spans:
+        place = f"trace {printable(told.trace_id)}, span {printable(told.spans[0].span_id)}"
     source = told.evidence.get("input")
     if isinstance(source, str):
         place += f" in {printable(source)}"
-    if place:
-        yield Line(4, (place.strip(), "dim"))
+    if place := (place + more).strip():
+        yield Line(indent, (place, "dim"))
     if frontier := told.evidence.get("cone_frontier"):
         ends = ", ".join(
             f"node {printable(node)} up to {at}" for node, at in list(frontier.items())[:_SPANS_MAX]
         )
         size = plural(told.evidence["cone_events"], "span" if told.spans else "line")
-        yield Line(4, (f"causal cone: {size}" + ("" if told.spans else f"; {ends}"), "dim"))
-    for span in told.spans[:_SPANS_MAX]:
+        yield Line(indent, (f"causal cone: {size}" + ("" if told.spans else f"; {ends}"), "dim"))
+    for span in told.spans[:_SPANS_MAX] if spans else ():
         yield _span(span)
-    if len(told.spans) > _SPANS_MAX:
+    if spans and len(told.spans) > _SPANS_MAX:
         yield Line(4, f"… and {plural(len(told.spans) - _SPANS_MAX, 'span')} more")
 
 
@@ -214,7 +291,7 @@ def _span(span: SpanLine) -> Line:
 
 
 def _check(result: CheckResult, told: dict[str, Any]) -> Iterator[Line]:
-    verdict = (f"{result.verdict.value} ", VERDICT_STYLE[result.verdict])
+    verdict = (f"{result.verdict.word} ", VERDICT_STYLE[result.verdict])
     reason = f": {printable(result.reason, _MESSAGE_MAX)}" if result.reason else ""
     yield Line(2, verdict, (printable(result.check), "bold"), reason)
     if (covered := met(result)) and covered != told:  # else it stands above

@@ -13,6 +13,7 @@ from spanproof.errors import UsageError, suggestion
 from spanproof.findings import Code, Judgement, Severity
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary import consensus, operations, parallel, pram, turing
+from spanproof.vocabulary.otlp import StatusCode
 
 if TYPE_CHECKING:  # listing checks loads neither NumPy nor a judge
     from spanproof.recording import Recording
@@ -32,6 +33,10 @@ def _of_traces(recording: Recording) -> bool:
     """Even without spans, so that an empty file is no pass; unless it holds something else."""
     others = (recording.event_files, recording.journal_files, recording.texts)
     return bool(len(recording.spans)) or not (recording.metrics.n_points or any(others))
+
+
+def _of_errors(recording: Recording) -> bool:
+    return bool((recording.spans.numbers("spans", "status_code") == StatusCode.ERROR).any())
 
 
 def _of_consensus(recording: Recording) -> bool:
@@ -121,9 +126,9 @@ CHECKS: Final = {
         Check(
             name="causality",
             home="causality",
-            question="Can every cause have come before its effects?",
-            sound="yes: only a circle of causes says no. What is timed before its cause is a "
-            "warning about the times as recorded, which skew judges",
+            question="Does every span start after its parent, and are there no cycles?",
+            sound="yes: only a cycle fails it. A span that starts before its parent is a warning, "
+            "for which skew finds the cause",
             complete="for direct edges between spans that are in the data, and for cycles",
             cost="O(spans log spans + links), and the closure where links join traces",
             partition=(Key.TRACE, Key.LINK, Key.NODE),
@@ -142,11 +147,24 @@ CHECKS: Final = {
             stacks=False,
         ),
         Check(
+            name="status",
+            home="status",
+            question="Where did the errors that spans report begin?",
+            sound="yes, of the statuses as recorded; a note, which fails nothing",
+            complete="for errors whose spans are in the data",
+            cost="O(spans + attributes), and a sort of the spans in error",
+            partition=(),  # one callee may fail in any traces
+            source="OpenTelemetry specification, Trace API, Set Status; semantic conventions",
+            concerns=_of_errors,
+            stacks=False,
+        ),
+        Check(
             name="skew",
             home="clocks",
-            question="Can steady clocks have timed every effect after its cause?",
+            question="Do clock offsets, drift or rounding explain spans in the wrong order?",
             sound="yes, if the edges and the names of clocks in the evidence are true",
-            complete="for constant offsets; a drift that can be certified neither way is unknown",
+            complete="for constant offsets of named clocks; a drift that can be certified neither "
+            "way is unknown",
             cost="O(spans + links) and a sort; O(d · e) for d clocks in e pairs that talk",
             partition=(),  # spans of any two traces may share a clock
             source="Cormen et al., Introduction to Algorithms, 3rd ed., 24.4",
@@ -171,8 +189,8 @@ CHECKS: Final = {
             question="Do threads wait for each other for ever, or would they in another run?",
             sound="yes, if every user of the locks was recorded; `lock_order` names a risk",
             complete="for what a whole recording ends in; of other schedules, for those that keep "
-            "the order of each lock's sections, in circles of at most 8 locks",
-            cost="O(events), and as much again at worst for each circle of the lock graph",
+            "the order of each lock's sections, in cycles of at most 8 locks",
+            cost="O(events), and as much again at worst for each cycle of the lock graph",
             partition=(Key.PROCESS,),
             source="Knapp 1987 (knots); Havelund 2000 (Goodlock); Tunç et al. 2023 (SPDOffline)",
             concerns=_of_waits,
@@ -208,7 +226,7 @@ CHECKS: Final = {
             question="Did supervisors do what their strategies say, and is every message handled?",
             sound="yes, of what was recorded: a decision is held against the rule that stands "
             "beside it",
-            complete="for decisions that say what they rest on and for circles that were broken; "
+            complete="for decisions that say what they rest on and for cycles that were broken; "
             "growth, starvation and storms from the thresholds on that their pages name",
             cost="O(spans log spans)",
             partition=(Key.PROCESS,),

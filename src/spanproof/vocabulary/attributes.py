@@ -23,6 +23,51 @@ CLOCK_DOMAIN: Final = (
     "service.instance.id",
 )
 
+# A visitor's device: what names its clock, the most telling first, and what else only it has.
+VISITOR: Final = ("session.id", "device.id", "app.installation.id")
+DEVICE: Final = (
+    "device.model.identifier",
+    "device.model.name",
+    "device.manufacturer",
+    "browser.platform",
+    "browser.language",
+    "browser.mobile",
+)
+
+# What a failed span says of its callee and of its error, the most telling first; older names too.
+CALLEE: Final = (
+    "peer.service",
+    "server.address",
+    "net.peer.name",
+    "url.full",
+    "http.url",
+    "rpc.service",
+    "db.system.name",
+    "db.system",
+)
+CALLEE_PORT: Final = ("server.port", "net.peer.port")
+ERROR_TEXT: Final = (
+    "exception.message",
+    "error.message",
+    "grpc.error_message",
+    "error",
+    "exception.type",
+)
+ERROR_CODE: Final = (
+    "http.response.status_code",
+    "http.status_code",
+    "rpc.grpc.status_code",
+    "error.type",
+)
+# What a metric's resource is called.
+SOURCE: Final = (
+    "container.name",
+    "k8s.container.name",
+    "k8s.deployment.name",
+    SERVICE_NAME,
+    "host.name",
+)
+
 # Logfire's pending spans (the Logfire SDK's convention).
 LOGFIRE_SPAN_TYPE: Final = "logfire.span_type"
 LOGFIRE_PENDING: Final = "pending_span"
@@ -52,6 +97,9 @@ INSTANT: Final = "spanproof.instant"  # the span stands for one event, and is on
 SKEW_OFFSET_NS: Final = "spanproof.skew.offset_ns"
 SKEW_OFFSET_LEAST_NS: Final = "spanproof.skew.offset_least_ns"
 SKEW_OFFSET_MOST_NS: Final = "spanproof.skew.offset_most_ns"
+
+# Jaeger's warnings about a span: as its JSON is read here, and as its API v3 writes them.
+JAEGER_WARNINGS: Final = ("jaeger.warnings", "@jaeger@warnings")
 
 # A span that the Collector's SkyWalking receiver translated carries its old id.
 SKYWALKING_TRACE_ID: Final = "sw8.trace_id"

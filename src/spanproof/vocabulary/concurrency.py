@@ -112,6 +112,7 @@ TASK_JOINED: Final = "spanproof.task.joined"
 MESSAGING_SYSTEM: Final = "messaging.system"  # as OpenTelemetry has these three
 MESSAGING_DESTINATION: Final = "messaging.destination.name"
 MESSAGING_OPERATION: Final = "messaging.operation.type"
+MESSAGING_OPERATION_NAME: Final = "messaging.operation.name"
 MESSAGING_OPERATION_OLD: Final = "messaging.operation"  # deprecated, and still written
 CHANNEL_NAME: Final = "channel_name"
 CHANNEL_SIZE: Final = "channel_size"

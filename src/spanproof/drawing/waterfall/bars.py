@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import Final, NamedTuple
 
@@ -172,13 +173,17 @@ class Drawer:
 
 def _edge(finding: Finding) -> str:
     """ "parent" or "link" where a finding is about one reversed edge between starts, else ""."""
-    if finding.code == _REVERSED:
+    if "edge" in finding.evidence and "early_ns" in finding.evidence:
         return str(finding.evidence["edge"])
     constraints = finding.evidence.get("constraints") or []
     return _BETWEEN_STARTS.get(constraints[0]["kind"], "") if len(constraints) == 1 else ""
 
 
 def _told_once(findings: Sequence[Finding]) -> list[Finding]:
-    """Without the reversed edges of which another finding says what they mean."""
+    """Each reversed edge once, under the code of its cause where it has one."""
     judged = {(f.rows, _edge(f)) for f in findings if f.code != _REVERSED and _edge(f)}
-    return [f for f in findings if f.code != _REVERSED or (f.rows, _edge(f)) not in judged]
+    return [
+        replace(f, code=f.explained_by or f.code) if f.code == _REVERSED else f
+        for f in findings
+        if f.code != _REVERSED or (f.rows, _edge(f)) not in judged
+    ]

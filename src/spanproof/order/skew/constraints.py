@@ -10,14 +10,14 @@ Refuses to know whether the constraints can be met. Source: docs/explanation/ske
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Bytes, Int32, Mask, Nanoseconds
-from spanproof.order.edges import link_edges, linked_early
+from spanproof.order.edges import dated_back, link_edges, linked_early
 from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
 from spanproof.table import Table
 from spanproof.table.facts import parent_cycles, started
@@ -39,7 +39,10 @@ ENDS: Final = {
     Relation.LINK_START: (False, False),
     Relation.LINK_END: (False, True),
 }
-_TIME_LIMIT: Final = TIME_MAX - 2 * 10**6  # a resolution can still be added
+_COLUMNS: Final = (
+    "kind", "cause", "effect", "source", "target", "cause_ns", "effect_ns", "slack_ns", "definite",
+)  # fmt: skip
+_TIME_LIMIT: Final = TIME_MAX - 2 * 10**9  # a resolution can still be added
 
 
 class Clocked(NamedTuple):
@@ -71,7 +74,7 @@ class Constraints:
     definite       bool[m]
     n              constraints by kind, those within a domain included
     left_out       what took no part, by reason
-    identity       whose spans they are of
+    identity       whose spans they are of; `domain`, `resolution`: by span, as in `Clocked`
     """
 
     kind: Bytes
@@ -86,6 +89,8 @@ class Constraints:
     n: dict[Relation, int]
     left_out: dict[str, int]
     identity: Identity
+    domain: Int32
+    resolution: Nanoseconds
 
     def __len__(self) -> int:
         return int(self.cause.size)
@@ -94,6 +99,22 @@ class Constraints:
     def face_ns(self) -> Nanoseconds:
         """int64[m]: the slack without any resolution."""
         return self.effect_ns - self.cause_ns
+
+    @property
+    def n_violated(self) -> dict[str, int]:
+        """Those that are violated at face value, by kind."""
+        kind = self.kind[self.face_ns < 0]
+        return {told.name.lower(): int(np.count_nonzero(kind == told)) for told in KINDS}
+
+    def read_to(self, resolution: Nanoseconds) -> Constraints:
+        """The same, with another resolution of each span's times."""
+        return replace(self, resolution=resolution, slack_ns=self.face_ns + resolution[self.effect])
+
+    def keep(self, kept: Mask) -> Constraints:
+        """Some of them; the counts stay those of all."""
+        if kept.all():
+            return self
+        return replace(self, **{name: getattr(self, name)[kept] for name in _COLUMNS})
 
 
 def clocked(table: Table, domain: Int32, resolution: Nanoseconds | None) -> Clocked:
@@ -114,8 +135,13 @@ def clocked(table: Table, domain: Int32, resolution: Nanoseconds | None) -> Cloc
     return Clocked(start, end, begun, ended, domain, added)
 
 
-def constraints(identity: Identity, by: Clocked, trust: Collection[Relation]) -> Constraints:
-    """Every constraint of the four kinds. O(spans + links).
+def constraints(
+    identity: Identity,
+    by: Clocked,
+    trust: Collection[Relation],
+    distrust: Collection[Relation] = (),
+) -> Constraints:
+    """Every constraint of the four kinds, but for those that are distrusted. O(spans + links).
 
     Parents that could be another span, links to a shared id, edges of a span to itself or on
     a circle of causes, and points without a time take no part.
@@ -147,12 +173,14 @@ def constraints(identity: Identity, by: Clocked, trust: Collection[Relation]) ->
         link_cause, link_effect = link_cause[~linked], link_effect[~linked]
     early = linked_early(identity.table, link_effect)
     called = _synchronous(identity.table, above, child)
+    back = dated_back(identity, above, child)
     pairs = {
-        Relation.PARENT_START: (above, child),
+        Relation.PARENT_START: (above[~back], child[~back]) if back.any() else (above, child),
         Relation.SYNC_END: (child[called], above[called]),
         Relation.LINK_START: (link_cause[early], link_effect[early]),
         Relation.LINK_END: (link_cause, link_effect),
     }
+    pairs |= dict.fromkeys(distrust, (above[:0], child[:0]))
     parts, counted = [], {}
     for kind, (cause, effect) in pairs.items():
         part, counted[kind] = _of_kind(kind, cause, effect, by)
@@ -177,6 +205,8 @@ def constraints(identity: Identity, by: Clocked, trust: Collection[Relation]) ->
         n=counted,
         left_out=left_out,
         identity=identity,
+        domain=by.domain,
+        resolution=by.resolution,
     )
 
 

@@ -6,6 +6,7 @@ Definite edges are decided alone, and all of them together. Refuses to know tabl
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 import numpy as np
 
@@ -24,10 +25,12 @@ from spanproof.order.skew.answer import (
     Skew,
     Step,
 )
-from spanproof.order.skew.constraints import KINDS, Constraints
+from spanproof.order.skew.constraints import Constraints
 from spanproof.order.skew.drift import Fit
 from spanproof.order.skew.grades import Grade, Setting
 from spanproof.order.skew.ranges import ranges
+
+_STEP_TIMES: Final = 10  # a step that is larger than so many times the violations is far-fetched
 
 
 class Judged:
@@ -59,13 +62,13 @@ class Judged:
             domains=tuple(self._domains()),
             domain_of=setting.domain_of,
             n_constraints={kind.name.lower(): n for kind, n in self.constraints.n.items()},
-            raw_violations=self._counted(),
+            raw_violations=self.constraints.n_violated,
             how={told.value: int(n) for told, n in zip(How, how, strict=True)},
-            cycles=tuple(self._cycles()),
+            cycles=tuple(self.cycles()),
             refutations=tuple(self._refutations()),
-            step=self._step(),
+            step=self.step(),
             left_out=self.constraints.left_out,
-            lacking=self._lacking(),
+            lacking=self.lacking(),
             raw=raw,
             between=self._between,
         )
@@ -78,14 +81,21 @@ class Judged:
             return Verdict.VIOLATED
         return Verdict.HOLDS if self.all.holds(self.setting.model) else Verdict.UNKNOWN
 
-    def _step(self) -> Step | None:
+    def step(self) -> Step | None:
+        """One step of one clock that explains what contradicts itself, and is of its size."""
         if self.all.constant:
             return None
         from spanproof.order.skew.steps import step_of
 
-        return step_of(self.all, self.definite)
+        step = step_of(self.all, self.definite)
+        if step is None:
+            return None
+        low, high = step.size_ns
+        missing = [-cycle.weight_ns for cycle in self.cycles()]
+        worst = max([*missing, -int(self.constraints.face_ns.min(initial=0))])
+        return step if max(low or 0, -(high or 0)) <= _STEP_TIMES * worst else None
 
-    def _lacking(self) -> str:
+    def lacking(self) -> str:
         """What is not decided and would matter."""
         for grade in (self.definite, self.all):
             asked = self.setting.model is Model.DRIFT or grade is self.definite
@@ -96,7 +106,8 @@ class Judged:
                 )
         return ""
 
-    def _cycles(self) -> Iterator[Cycle]:
+    def cycles(self) -> Iterator[Cycle]:
+        """The least contradiction of each group of clocks and grade, the definite ones first."""
         seen = set()
         for grade in (self.definite, self.all):
             for circle in grade.circles:
@@ -213,11 +224,6 @@ class Judged:
             slack_ns=found.slack_ns[rows],
             how=how.astype(np.uint8),
         )
-
-    def _counted(self) -> dict[str, int]:
-        """Constraints violated at face value, by kind."""
-        kind = self.constraints.kind[self.constraints.face_ns < 0]
-        return {told.name.lower(): int(np.count_nonzero(kind == told)) for told in KINDS}
 
     def _between(self, cause: int, effect: int) -> Interval | None:
         """By constant offsets, from the edges that the cause's offset comes from."""

@@ -26,11 +26,13 @@ _DRIFT_TRIED: Final = 200  # and of those, how many are tried with drift
 
 
 class Setting(NamedTuple):
-    """What is asked, and of whom. `reference` is a domain's number."""
+    """What is asked, and of whom. `reference` is a domain's number; of clocks that do not talk to
+    it, the one with the most `weight` stays as it is."""
 
     names: tuple[str, ...]
     domain_of: Int32
     n_spans: Integers
+    weight: Integers
     resolution_ns: Int64
     reference: int
     origin_ns: int
@@ -66,7 +68,7 @@ class Grade:
     @cached_property
     def offsets(self) -> Offsets:
         graph = graph_of(self.constraints, self.chosen, len(self.setting.names))
-        return offsets_of(graph, self.setting.n_spans, self.setting.reference)
+        return offsets_of(graph, self.setting.weight, self.setting.reference)
 
     @property
     def graph(self) -> Graph:

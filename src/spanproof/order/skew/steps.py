@@ -237,6 +237,7 @@ class _Search:
         setting = self.setting._replace(
             names=(*self.setting.names, ""),
             n_spans=np.append(self.setting.n_spans, 0),
+            weight=np.append(self.setting.weight, 0),
         )
         concerned = np.zeros(len(found), np.bool_)
         concerned[self.rows] = concerned[self.grade.inner] = True

@@ -3,26 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Integers, Nanoseconds
+from spanproof.arrays import Int32, Integers
 from spanproof.errors import UsageError
-from spanproof.findings import Verdict
-from spanproof.findings.durations import duration
-from spanproof.order.clocks import clock_domains, domain_number
+from spanproof.order.clocks import Clocks, clocks_of, domain_number
 from spanproof.order.relations import Relation
 from spanproof.order.resolution import resolution_ns, suspected_ns
 from spanproof.order.skew.answer import Model, Skew
 from spanproof.order.skew.constraints import Constraints, clocked, constraints
 from spanproof.order.skew.decision import Judged
 from spanproof.order.skew.grades import Setting
+from spanproof.order.vouched import Vouched
 from spanproof.table import Table
 from spanproof.table.identity import Identity, identify
 
-_NAMED: Final = 5  # clocks that a sentence names
 TRUSTED: Final = (Relation.SYNC_END, Relation.LINK_START)
 
 
@@ -35,7 +32,7 @@ def solve(
     same_clock: Sequence[Sequence[str]] = (),
     trust: Collection[Relation] = (),
 ) -> Skew:
-    """Decide whether clocks of this model can have timed the spans of a table.
+    """Decide whether clocks of this model can have timed the spans of a table, a name a clock.
 
     resolution  read each recorded time t as [t, t + its resolution]; False: at face value
     reference   the domain with offset 0; the one with the most spans unless named
@@ -52,52 +49,61 @@ def solve(
     wrong = [kind for kind in trust if kind not in TRUSTED]
     if wrong:
         kinds = ", ".join(kind.label for kind in TRUSTED)
-        raise UsageError(f"{wrong[0].label} is no kind of assumed edge", f"choose of {kinds}")
+        raise UsageError(f"{wrong[0].label} is not an assumption", f"choose from {kinds}")
     identity = source if isinstance(source, Identity) else identify(source)
-    domain_of, names = clock_domains(identity, same_clock)
-    n_spans = np.bincount(domain_of, minlength=len(names))
-    zero = _reference(names, n_spans, reference)
-    coarse = resolution_ns(identity) if resolution else None
-
-    def solved(fine: Nanoseconds | None) -> Skew:
-        found = constraints(identity, clocked(identity.table, domain_of, fine), trust)
-        coarsest = np.ones(len(names), np.int64)
-        if fine is not None:
-            np.maximum.at(coarsest, domain_of, fine)
-        setting = Setting(
-            names=tuple(names),
-            domain_of=domain_of,
-            n_spans=n_spans,
-            resolution_ns=coarsest,
-            reference=zero,
-            origin_ns=_origin(identity.table, domain_of, zero, found),
-            model=model,
-            resolution=resolution,
-        )
-        return Judged(setting, found).skew()
-
-    skew = solved(coarse)
-    if coarse is None or skew.verdict is not Verdict.VIOLATED:
-        return skew
-    suspected = suspected_ns(identity)
-    again = solved(suspected) if (suspected > coarse).any() else skew
-    if again.verdict is Verdict.VIOLATED:
-        return skew
-    return replace(again, verdict=Verdict.UNKNOWN, lacking=_suspicion(again, skew))
-
-
-def _suspicion(coarser: Skew, finer: Skew) -> str:
-    """What would have to be known: how finely some clocks were read."""
-    names = [
-        f"{a.name} ({duration(a.resolution_ns)})"
-        for a, b in zip(coarser.domains, finer.domains, strict=True)
-        if a.resolution_ns > b.resolution_ns
-    ]
-    more = f" and {len(names) - _NAMED:,} others" if len(names) > _NAMED else ""
-    return (
-        "some times are impossible, unless clocks were read as coarsely as their few spans look: "
-        f"{', '.join(names[:_NAMED])}{more}"
+    vouched = Vouched(
+        trust=tuple(trust), same_clock=tuple(map(tuple, same_clock)), drifting=model is Model.DRIFT
     )
+    system = system_of(identity, vouched, resolution=resolution, reference=reference)
+    return Judged(system.setting, system.constraints).skew()
+
+
+class System(NamedTuple):
+    """The constraints of a table, ready to be decided."""
+
+    clocks: Clocks
+    vouched: Vouched
+    setting: Setting
+    constraints: Constraints
+
+
+def system_of(
+    identity: Identity,
+    vouched: Vouched,
+    *,
+    resolution: bool = True,
+    reference: str | None = None,
+    clocks: Clocks | None = None,
+) -> System:
+    """`clocks`: those of the identity, if they are known. Raises UsageError as `solve`.
+
+    Where a time is in the wrong order, times that look rounded are taken to be.
+    """
+    table, clocks = identity.table, clocks or clocks_of(identity, vouched.same_clock)
+    fine = resolution_ns(identity) if resolution else None
+    found = constraints(identity, clocked(table, clocks.of, fine), vouched.trust, vouched.distrust)
+    if fine is not None and (found.slack_ns < 0).any():
+        suspected = suspected_ns(identity, fine)
+        if suspected is not fine:
+            found = found.read_to(np.where(suspected > 1, suspected, 0))
+    n_spans = np.bincount(clocks.of, minlength=len(clocks.names))
+    weight = np.where(clocks.device, 0, n_spans)
+    zero = _reference(clocks.names, weight, reference)
+    coarsest = np.ones(n_spans.size, np.int64)
+    if found.resolution.any():
+        np.maximum.at(coarsest, clocks.of, found.resolution)
+    setting = Setting(
+        names=tuple(clocks.names),
+        domain_of=clocks.of,
+        n_spans=n_spans,
+        weight=weight,
+        resolution_ns=coarsest,
+        reference=zero,
+        origin_ns=_origin(table, clocks.of, zero, found),
+        model=Model.DRIFT if vouched.drifting else Model.CONSTANT,
+        resolution=resolution,
+    )
+    return System(clocks, vouched, setting, found)
 
 
 def _reference(names: list[str], n_spans: Integers, named: str | None) -> int:

@@ -31,13 +31,16 @@ _HERE: Final = __name__
 RULES: Final = (
     Rule("trace_id_64bit", "Trace ids of 64 bits are padded with zeros on the left.",
          "trace_id_64bit:pad", True),
+    Rule("cut_trace_id", "Spans whose trace id was cut to 64 bits join the trace of their parent "
+         "or child, which has the whole id.", "cut_trace_id:join", True),
     Rule("time_unit", "Times in seconds, milli- or microseconds are scaled to nanoseconds, "
          "unless file, trace or service count from 0.", "time_unit:scale", True),
     Rule("pending_span", "Logfire's pending spans make way for the real span; where that is "
          "missing, they become it, still open.", "pending_span:settle", True),
     Rule("start_record", "A span that log records announce makes way for the span itself; where "
          "that is missing, the last announcement stays, still open.", "start_record:settle", True),
-    Rule("duplicate_exact", "Of spans that are equal in every field, one is kept.",
+    Rule("duplicate_exact", "Of spans that are equal in every field but Jaeger's warnings, one is "
+         "kept.",
          "duplicate_exact:drop_copies", True),
     Rule("shared_id", "The SERVER half of a call that shares its CLIENT's id gets an id of its "
          "own, and the CLIENT as parent; its children follow it.", "shared_id:split", True),

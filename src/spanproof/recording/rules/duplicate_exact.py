@@ -9,7 +9,10 @@ from __future__ import annotations
 import numpy as np
 
 from spanproof.recording.rules.change import Change
+from spanproof.table import Table, views
 from spanproof.table.identity import Identity
+from spanproof.table.marks import with_span_attributes
+from spanproof.vocabulary.attributes import JAEGER_WARNINGS
 
 
 def drop_copies(identity: Identity) -> Change | None:
@@ -19,7 +22,7 @@ def drop_copies(identity: Identity) -> Change | None:
     from spanproof.recording.rules.content import span_contents
 
     candidates = np.isin(identity.key, identity.key[identity.duplicate])
-    numbers = span_contents(identity.table.keep(candidates))
+    numbers = span_contents(_without_warnings(identity.table.keep(candidates)))
     _unique, first, number, copies = np.unique(
         numbers, return_index=True, return_inverse=True, return_counts=True
     )
@@ -37,3 +40,12 @@ def drop_copies(identity: Identity) -> Change | None:
         table=identity.table.keep(kept),
         kept=kept,
     )
+
+
+def _without_warnings(table: Table) -> Table:
+    """Jaeger writes "duplicate span IDs" on all copies but the first."""
+    codes, keys = table.codes("span_attributes", "key")
+    warns = np.isin(codes, [views.code_of(keys, key) for key in JAEGER_WARNINGS]) & (codes >= 0)
+    if not warns.any():
+        return table
+    return with_span_attributes(table, table.span_attributes.slice(0, 0), ~warns)

@@ -1,4 +1,4 @@
-"""Codes of `causality`: effects timed before their causes, and circles."""
+"""Codes of `causality`: spans that start before their parent, and cycles."""
 
 from __future__ import annotations
 
@@ -9,24 +9,24 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "causality.reversed_edge": Code(
         Severity.WARNING,
-        "an effect is timed before its cause",
-        "A span that was started by another, or links to it, cannot have begun before it: "
-        "durations, critical paths and orderings drawn from these times are wrong.",
-        "See what skew says of the same spans: whether an offset between two clocks "
-        "explains it, the clocks' resolution does, or nothing can.",
+        "a span starts before its parent or linked span",
+        "A span cannot start before its parent or a span that it links to: latencies and critical "
+        "paths from these times are wrong.",
+        "Run spanproof skew on the same file.",
+        many="{} spans start before their parent or linked span",
     ),
     "causality.cycle": Code(
         Severity.ERROR,
-        "spans cause each other in a circle",
-        "Nothing can happen before itself: at least one of these parents or links is not true.",
-        "Find the instrumentation that links to a span which had not begun when the link "
-        "was made, or that reuses ids.",
+        "parents or links form a cycle",
+        "Nothing can happen before itself: at least one of these parents or links is wrong.",
+        "Find the instrumentation that reuses ids, or links to a span that has not started yet.",
+        many="parents or links form {} cycles",
     ),
     "causality.stale_clock": Code(
         Severity.WARNING,
-        "a vector clock has not counted what came before it",
-        "Whoever compares these clocks takes spans for concurrent that are cause and effect.",
-        "Find where the clock is not carried along with the context, or not merged on receipt; a "
-        "process that starts anew needs a new node name.",
+        "a vector clock misses an event that came before it",
+        "Compared by these clocks, a child and its parent look concurrent.",
+        "Pass the clock along with the context and merge it on receipt; give a restarted process "
+        "a new node name.",
     ),
 }

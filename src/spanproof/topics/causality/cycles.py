@@ -28,7 +28,7 @@ def cycle_findings(order: Order, names: Names, limit: int | None) -> tuple[Seque
             Finding.of(
                 CODES,
                 CODE,
-                f"{by} form a circle: {' → '.join(told)}{more} → {told[0]}",
+                f"{by} form a cycle: {' → '.join(told)}{more} → {told[0]}",
                 rows,
                 {
                     "edges": [

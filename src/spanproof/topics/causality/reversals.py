@@ -11,7 +11,7 @@ from spanproof.arrays import Int32, Mask, distinct
 from spanproof.findings import Finding
 from spanproof.findings.durations import duration
 from spanproof.order import EDGE_KINDS, Order, Relation
-from spanproof.order.clocks import clock_domains
+from spanproof.order.edges import dated_back
 from spanproof.order.names import Names
 from spanproof.order.resolution import MILLISECOND_NS, coarse_starts
 from spanproof.topics.causality.codes import CODES
@@ -26,7 +26,7 @@ def reversal_findings(
     """(findings, the worst first, and how many there are in all).
 
     An edge whose cause could as well be another span counts only if that one started later
-    too. Spans without a start take no part. Links repeated count once.
+    too. Spans without a start are skipped. Links repeated count once.
     """
     start, timed = order.start, order.timed
     causes, effects, kinds = [], [], []
@@ -37,6 +37,8 @@ def reversal_findings(
         else:  # the first of several with that id was taken
             begun = np.where(edges.doubtful, np.iinfo(np.int64).min, begun)
         wrong = (begun > start[edges.effect]) & timed[edges.cause] & timed[edges.effect]
+        if wrong.any():
+            wrong[wrong] = ~_allowed(order, edges.relation, edges.cause[wrong], edges.effect[wrong])
         causes.append(edges.cause[wrong])
         effects.append(edges.effect[wrong])
         kinds.append(np.full(int(wrong.sum()), int(edges.relation)))
@@ -46,13 +48,19 @@ def reversal_findings(
     found = distinct(found, axis=0)
     early = start[found[:, 1]] - start[found[:, 2]]
     worst = np.lexsort((found[:, 0], found[:, 1], found[:, 2], -early))[:limit]
-    domains = clock_domains(order.identity, order.vouched.same_clock)
-    clocks = Clocks(*domains, coarse_starts(order.identity))
+    clocks = Clocks(order.clocks.of, order.clocks.names, coarse_starts(order.identity))
     component = order.components
     return [
         _finding(order, names, Relation(kind), cause, effect, clocks, component)
         for kind, cause, effect in found[worst].tolist()
     ], int(found.shape[0])
+
+
+def _allowed(order: Order, relation: Relation, cause: Int32, effect: Int32) -> Mask:
+    """bool[m]: spans that may start before their parent, or before what they link to."""
+    if relation is Relation.PARENT:
+        return dated_back(order.identity, cause, effect)
+    return np.full(cause.size, Relation.LINK_START in order.vouched.distrust)
 
 
 class Clocks(NamedTuple):
@@ -85,7 +93,7 @@ def _finding(
         told = f"two clocks timed them ({clocks.of(cause)}, {clocks.of(effect)})"
     if truncated:
         service = names.service(effect)
-        told += f"; starts of {service} are cut to the millisecond, which alone may explain it"
+        told += f"; {service} rounds start times down to the millisecond, which can explain it"
     return Finding.of(
         CODES,
         CODE,

@@ -9,13 +9,11 @@ from spanproof.errors import UsageError
 from spanproof.findings import Verdict
 from spanproof.findings.durations import unread
 from spanproof.order.names import Names
-from spanproof.order.skew import Model, Skew, solve
-from spanproof.order.vouched import Vouched
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.assumptions import Groups, vouched_for
+from spanproof.topics.clocks.conflicts import IMPOSSIBLE
 from spanproof.topics.clocks.evidence import cycle_data, step_data
-from spanproof.topics.clocks.findings import SkewFindings
-from spanproof.topics.clocks.judge import unjudged
+from spanproof.topics.clocks.judge import judged
 from spanproof.topics.clocks.report import Said, SkewReport
 
 FINDINGS_MAX: Final = 10  # of one code, in sentences
@@ -29,6 +27,7 @@ def skew(
     resolution: Literal["auto", "off"] = "auto",
     reference: str | None = None,
     trust: str | Iterable[str] = (),
+    distrust: str | Iterable[str] = (),
     same_clock: Groups = (),
     **options: Unpack[Options],
 ) -> SkewReport:
@@ -36,38 +35,25 @@ def skew(
 
     `model="drift"` lets clocks gain or lose up to 500 ppm; `resolution="off"` reads times at
     face value; `reference` names the clock whose offset is 0 (default: the one with the most
-    spans); `trust` and `same_clock` are as in `check`. Files are normalised as `check` does it.
+    spans); `trust`, `distrust` and `same_clock` are as in `check`.
+    Files are normalised as `check` does it.
     Raises UsageError and TraceError as `check`, UsageError for a clock that does not occur.
     """
-    vouched = vouched_for(trust, same_clock, model)
+    vouched = vouched_for(trust, same_clock, model, distrust)
     if resolution not in {"auto", "off"}:
         raise UsageError(f"there is no resolution {resolution!r}", "choose of auto, off")
     recording = Recording.of(source, **options).in_spans
     recording.how.progress(f"reconciling the clocks of {len(recording.spans):,} spans")
     identity, vouched = recording.identity, recording.assuming(vouched).vouched
-    found = solve(
-        identity,
-        model=Model.DRIFT if vouched.drifting else Model.CONSTANT,
-        resolution=resolution == "auto",
-        reference=reference,
-        same_clock=vouched.same_clock,
-        trust=vouched.trust,
+    judgement, reconciled = judged(
+        identity, vouched, FINDINGS_MAX, resolution=resolution == "auto", reference=reference
     )
-    lacking = unread(len(recording.left_out)) if recording.left_out else ""
-    return report_of(found, Names(identity.table), vouched, lacking)
-
-
-def report_of(found: Skew, names: Names, vouched: Vouched, left_out: str = "") -> SkewReport:
-    """The answer in plain values, with what the judge `skew` says of it.
-
-    What was not read, or has no times, is no pass.
-    """
-    wording = SkewFindings(found, names, vouched.trust)
-    lacking = unjudged(found) or wording.lacking or left_out
-    findings = wording.findings(FINDINGS_MAX)
+    lacking = judgement.lacking or (unread(len(recording.left_out)) if recording.left_out else "")
+    verdict = Verdict.UNKNOWN if lacking else Verdict.HOLDS
+    found, names = reconciled.skew, Names(identity.table)
     return SkewReport(
-        spans=int(found.domain_of.size),
-        verdict=Verdict.UNKNOWN if lacking and found.verdict is Verdict.HOLDS else found.verdict,
+        spans=len(identity.table),
+        verdict=Verdict.VIOLATED if IMPOSSIBLE in judgement.counts else verdict,
         reference=found.reference,
         origin_ns=found.origin_ns,
         model=found.model,
@@ -77,9 +63,9 @@ def report_of(found: Skew, names: Names, vouched: Vouched, left_out: str = "") -
         domains=found.domains,
         constraints=found.n_constraints,
         raw_violations={kind: found.raw_violations[kind] for kind in _VIOLATIONS},
-        told_apart=found.how,
-        findings=tuple(Said(finding.code, finding.message) for finding in findings),
-        findings_left_out=sum(wording.counts.values()) - len(findings),
+        told_apart=judgement.figures["skew.violations"],
+        findings=tuple(Said(f.code, f.message, f.details) for f in judgement.findings),
+        findings_left_out=sum(judgement.counts.values()) - len(judgement.findings),
         cycles=tuple(cycle_data(cycle, names) for cycle in found.cycles),
         step=None if found.step is None else step_data(found.step),
         left_out=found.left_out,

@@ -9,28 +9,50 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "skew.impossible": Code(
         Severity.ERROR,
-        "no steady clocks agree with what must have come first",
+        "no clock offset or drift explains the order of these spans",
         "Whatever offset and drift (up to 500 ppm) the clocks had, these spans cannot have "
-        "happened as recorded: a time, an edge or the clock domain is untrue.",
-        "Read the constraints in the evidence one by one: look for times set by hand, a clock "
-        "that was stepped, a parent or link taken from the wrong place, or two clocks under one "
-        "name.",
+        "happened as recorded: a timestamp, a parent or link, or a clock's name is wrong.",
+        "Look for times set by hand, a clock that was stepped, a wrong parent or link, or two "
+        "machines with one host name.",
+        many="{} spans are in an order that no clock offset or drift explains",
     ),
     "skew.contradiction": Code(
         Severity.WARNING,
-        "the times contradict each other, or an assumption does not hold",
-        "It takes an assumption to call these times impossible: that servers end before their "
-        "callers, that links were given as their spans began, or that clocks do not drift. Either "
-        "it is wrong here or the times are, and the data cannot say which.",
-        "Decide about the assumption that the finding rests on: --trust sync-end,link-start "
-        "vouches for a kind of edge, --model drift lets the clocks drift.",
+        "timestamps conflict, unless an assumption is wrong here",
+        "These times conflict only if servers end before their callers, links are given as their "
+        "spans begin, or clocks do not drift. The assumption is dropped, and the verdict rests on "
+        "what is definite.",
+        "If the assumption holds in your system, add --trust KIND; if not, --distrust KIND.",
     ),
     "skew.explained": Code(
         Severity.WARNING,
-        "an offset between two clocks explains why effects are timed before their causes",
-        "Both clocks may be steady and every edge true, yet they do not show the same time: "
-        "durations between these spans are wrong by an amount within the interval.",
-        "Synchronise the clocks (NTP, PTP); spanproof skew shows the offsets, "
-        "spanproof convert --correct-skew writes corrected times and records by how much.",
+        "a clock offset explains spans in the wrong order",
+        "The two clocks show different times: latencies between their spans are wrong by the "
+        "offset.",
+        "Synchronise the clocks (NTP, PTP); spanproof convert --correct-skew corrects this file.",
+        cause=True,
+    ),
+    "skew.rounded": Code(
+        Severity.NOTE,
+        "rounded start times explain spans that seem to start early",
+        "A start that is rounded down can lie before its parent's, with clocks that agree.",
+        "Ignore differences below that unit.",
+        cause=True,
+    ),
+    "skew.adjusted": Code(
+        Severity.WARNING,
+        "another tool moved these timestamps",
+        "Moved times hide a clock offset, and latencies between hosts are then guesses.",
+        "Export the raw spans.",
+        cause=True,
+    ),
+    "skew.shared_name": Code(
+        Severity.WARNING,
+        "timestamps conflict, unless several machines share one service name",
+        "Spans without a host or an instance id cannot be told apart by machine, so no offset can "
+        "be found or corrected.",
+        "Set host.name or service.instance.id in the resource; if it is one machine, add "
+        "--trust service-clock.",
+        cause=True,
     ),
 }

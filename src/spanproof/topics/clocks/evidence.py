@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from spanproof.order.names import Names
-from spanproof.order.skew import Constraint, Cycle, Interval, Refutation, Skew, Step
+from spanproof.order.skew import Constraint, Cycle, Interval, Refutation, Step
 
 _TERMS_MAX: Final = 200  # constraints that refute drift and are listed
 
@@ -77,6 +77,6 @@ def interval_data(interval: Interval | None) -> list[int | None] | None:
     return None if interval is None else list(interval)
 
 
-def missing(skew: Skew) -> dict[str, int]:
-    """What took no part, by reason, where there was any: missing parents, dropped links, …"""
-    return {why: n for why, n in skew.left_out.items() if n}
+def missing(left_out: dict[str, int]) -> dict[str, int]:
+    """What was skipped, by reason, where there was any: missing parents, dropped links, …"""
+    return {why: n for why, n in left_out.items() if n}

@@ -1,10 +1,9 @@
-"""Skew: can steady clocks have timed these spans, each effect after its cause?
+"""Skew: can steady clocks have timed these spans, each child after its parent?
 
-Sound and complete for constant offsets: difference constraints have a solution or a negative
-cycle, never both (Cormen et al., 3rd ed., 24.4); *impossible* is said only where drift up to
-500 ppm does not help the definite edges either. Holds with the offsets that explain what is
-timed backwards, violated with the constraints, unknown where an assumed edge or drift decides.
-Source: docs/explanation/skew.md.
+Sound and complete for constant offsets of named clocks: difference constraints have a solution or
+a negative cycle, never both (Cormen et al., 3rd ed., 24.4); *impossible* is said only where drift
+up to 500 ppm does not help the definite edges either. An assumption that the data contradicts is
+dropped, and reported. Source: docs/explanation/skew.md.
 """
 
 from __future__ import annotations
@@ -12,24 +11,26 @@ from __future__ import annotations
 from spanproof.errors import LimitError
 from spanproof.findings import Judgement
 from spanproof.findings.durations import plural
-from spanproof.order import Order
-from spanproof.order.names import Names
-from spanproof.order.skew import Model, Skew, solve
+from spanproof.order.clocks import Clocks
+from spanproof.order.skew.constraints import Constraints
+from spanproof.order.skew.reconciling import Reconciled
+from spanproof.order.skew.system import system_of
+from spanproof.order.vouched import Vouched
 from spanproof.recording import Recording
+from spanproof.table.identity import Identity
+from spanproof.topics.clocks.adjusted import moved, restored
+from spanproof.topics.clocks.causes import Causes
 from spanproof.topics.clocks.evidence import missing
-from spanproof.topics.clocks.findings import SkewFindings
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `skew`; at most `limit` findings each, all counted.
 
-    By constant offsets, unless the order's caller says that clocks drift; what else is vouched
-    for makes assumed edges definite and clocks one.
     O(spans + links) and a sort; for d clocks with e pairs that talk O(d · e) at worst.
     """
     order = recording.order
     try:
-        return _judged(order, limit)
+        return judged(order.identity, order.vouched, limit, clocks=order.clocks)[0]
     except LimitError as error:  # of clocks, whose number no other check minds
         return Judgement(
             check="skew",
@@ -38,38 +39,47 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         )
 
 
-def _judged(order: Order, limit: int | None) -> Judgement:
-    vouched = order.vouched
-    skew = solve(
-        order.identity,
-        model=Model.DRIFT if vouched.drifting else Model.CONSTANT,
-        trust=vouched.trust,
-        same_clock=vouched.same_clock,
+def judged(
+    identity: Identity,
+    vouched: Vouched,
+    limit: int | None,
+    *,
+    resolution: bool = True,
+    reference: str | None = None,
+    clocks: Clocks | None = None,
+) -> tuple[Judgement, Reconciled]:
+    """The judgement of the times as they were recorded, and the clocks behind it."""
+    by = moved(identity.table)
+    system = system_of(
+        restored(identity, by), vouched, resolution=resolution, reference=reference, clocks=clocks
     )
-    wording = SkewFindings(skew, Names(order.table), vouched.trust)
-    return Judgement(
+    reconciled, found = Reconciled(system), system.constraints
+    causes = Causes(reconciled, by, identity.table.numbers("spans", "start_time_unix_nano"), limit)
+    unknown = any((one.by_ns == 0).any() for one in by)
+    judgement = Judgement(
         check="skew",
-        findings=tuple(wording.findings(limit)),
-        counts=wording.counts,
-        covered=_covered(skew),
-        figures={"skew.violations": dict(skew.how)},
-        lacking=unjudged(skew) or wording.lacking,
+        findings=tuple(causes.findings),
+        counts=causes.counts,
+        covered={
+            "spans": len(identity.table),
+            "clocks": len(system.clocks.names),
+            "constraints": {kind.name.lower(): n for kind, n in found.n.items() if n},
+            "took_no_part": missing(found.left_out),
+        },
+        figures={"skew.violations": causes.how},
+        lacking="times were moved by an unknown amount" * unknown
+        or _unjudged(found)
+        or reconciled.lacking,
+        explains=causes.explains,
+        cause_of=causes.cause_of,
     )
+    return judgement, reconciled
 
 
-def _covered(skew: Skew) -> dict[str, object]:
-    return {
-        "spans": int(skew.domain_of.size),
-        "clocks": len(skew.domains),
-        "constraints": {kind: n for kind, n in skew.n_constraints.items() if n},
-        "took_no_part": missing(skew),
-    }
-
-
-def unjudged(skew: Skew) -> str:
+def _unjudged(found: Constraints) -> str:
     """Why nothing could be judged: no spans, or no times of any that edges join; else empty."""
-    if not skew.domain_of.size:
+    if not found.domain.size:
         return "there are no spans"
-    if any(skew.n_constraints.values()) or not skew.left_out["untimed"]:
+    if any(found.n.values()) or not found.left_out["untimed"]:
         return ""
-    return f"none of {plural(skew.left_out['untimed'], 'edge')} could be judged: no span has times"
+    return f"none of {plural(found.left_out['untimed'], 'edge')} could be judged: no span has times"

@@ -32,14 +32,15 @@ class Said(NamedTuple):
 
     code: str
     message: str
+    details: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SkewReport:
     """Whether clocks can have timed some spans, each effect after its cause, and which.
 
-    verdict      violated: no steady clocks agree with the definite edges; unknown: it takes an
-                 assumption to say so; holds: clocks of the model agree with all edges
+    verdict      violated: no steady clocks agree with the definite edges; unknown: times are
+                 lacking; holds: some do, and `findings` name the assumptions that were dropped
     reference    the clock whose offset is 0; `domains` are the clocks, by first appearance
     origin_ns    what it shows at the instant that drifting clocks' offsets are of
     feasible_definite, feasible_all  whether the model fits the definite edges, and all edges
@@ -129,6 +130,7 @@ def text(report: SkewReport, *, width: int = WIDTH_PIPED, every: bool = False) -
         lines += [*_table(report, max(width, 60), every=every), ""]
     for said in report.findings:
         lines.append(f"{printable(said.code)}: {printable(said.message, _SENTENCE_MAX)}")
+        lines += [f"  {printable(detail, _SENTENCE_MAX)}" for detail in said.details]
     if report.findings_left_out:
         lines.append(f"… {report.findings_left_out:,} more: spanproof check --all lists them")
     lines += [*_left_out(report)]
@@ -138,14 +140,15 @@ def text(report: SkewReport, *, width: int = WIDTH_PIPED, every: bool = False) -
 
 
 def _head(report: SkewReport) -> Iterator[str]:
-    yield f"{report.verdict.value}: {reason(report)}"
+    yield f"{report.verdict.word}: {reason(report)}"
     yield (
         f"  {plural(report.spans, 'span')}, {plural(len(report.domains), 'clock')}, "
         f"{plural(sum(report.constraints.values()), 'constraint')}"
     )
     if n := sum(report.told_apart.values()):
-        parts = [f"{_APART[how]} {many:,}" for how, many in report.told_apart.items() if many]
-        yield f"  {plural(n, 'constraint')} not met by the times as they stand: {', '.join(parts)}"
+        kinds = {how: many for how, many in report.told_apart.items() if many}
+        parts = [f"{f'{many:,} ' * (len(kinds) > 1)}{_APART[how]}" for how, many in kinds.items()]
+        yield f"  {plural(n, 'ordering conflict')}, {', '.join(parts)}"
     if at := as_of(report):
         yield f"  {at}"
 
@@ -159,25 +162,27 @@ def as_of(report: SkewReport) -> str:
 
 _APART: Final = {
     "resolution": "within the clocks' resolution",
-    "explained": "explained by offsets",
-    "contradiction": "contradictory",
+    "explained": "explained by clock offsets",
+    "contradiction": "against an assumption",
     "impossible": "impossible",
 }
 
 
 def reason(report: SkewReport) -> str:
     """What follows the verdict."""
-    clocks = "offsets and drifts" if report.model is Model.DRIFT else "constant offsets"
+    clocks = "clock offsets and drifts" if report.model is Model.DRIFT else "constant clock offsets"
     match report.verdict:
         case Verdict.VIOLATED:
-            return "no steady clocks can have timed what must have come first"
+            return "no clock offset or drift explains the order of these spans"
         case Verdict.UNKNOWN:
             return report.lacking
         case Verdict.HOLDS if not any(report.constraints.values()):
-            return "nothing that was timed had to come after anything else"
+            return "no parents or links order these spans"
+        case Verdict.HOLDS if report.told_apart["contradiction"] or not report.feasible_all:
+            return "no timestamp is impossible, but some conflict with an assumption"
         case Verdict.HOLDS if len(report.domains) < 2:
-            return "one clock timed every effect after its cause"
-    return f"{clocks} of the clocks agree with every constraint"
+            return "one clock timed all spans, in the right order"
+    return f"{clocks} fit all timestamps"
 
 
 def _table(report: SkewReport, width: int, *, every: bool) -> Iterator[str]:
@@ -247,4 +252,4 @@ def _drift(domain: Domain) -> str:
 def _left_out(report: SkewReport) -> Iterator[str]:
     if any(report.left_out.values()):
         parts = [f"{label(why)} {n:,}" for why, n in report.left_out.items() if n]
-        yield f"took no part: {', '.join(parts)}"
+        yield f"skipped: {', '.join(parts)}"

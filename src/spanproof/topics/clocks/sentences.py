@@ -8,17 +8,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from spanproof.findings.durations import apart, duration, moment
+from spanproof.findings.durations import apart, duration, moment, plural
 from spanproof.order.names import Names
 from spanproof.order.relations import ASSUMED, EDGE_KINDS, Relation
-from spanproof.order.skew import Constraint, Cycle, Step, Violation
+from spanproof.order.skew import Constraint, Cycle, Step
 
-_CLOCKS_TOLD: Final = 5  # of a longer circle; the evidence has them all
+_CLOCKS_TOLD: Final = 5  # of a longer cycle; the evidence has them all
 
 # How an effect that is timed before its cause is said to be so.
 _EARLY: Final = {
     Relation.PARENT_START: "{effect} starts {early} before its parent {cause}",
-    Relation.SYNC_END: "{effect} ends {early} before {cause}, which answered it",
+    Relation.SYNC_END: "{cause} ends {early} after its caller {effect}",
     Relation.LINK_START: "{effect} starts {early} before {cause}, which it links to",
     Relation.LINK_END: "{effect} ends {early} before {cause} starts, which it links to",
 }
@@ -29,16 +29,19 @@ _BECAUSE: Final = {
     Relation.LINK_START: "{effect} linked to {cause} as it began",
     Relation.LINK_END: "{effect} links to {cause}",
 }
-NO_DRIFT: Final = "no-drift"
-ASSUMPTIONS: Final = {
-    Relation.SYNC_END.label: "servers end before their callers",
-    Relation.LINK_START.label: "links were given as their spans began",
-    NO_DRIFT: "clocks do not drift",
+# Violated edges, counted: one, and several.
+_EFFECTS: Final = {
+    "parent_start": ("starts before its parent", "start before their parent"),
+    "sync_end": ("ends after its caller", "end after their caller"),
+    "link_start": ("starts before its link's target", "start before their link's target"),
+    "link_end": ("ends before its link's target starts", "end before their link's target starts"),
 }
-# What else may be the case where only an assumed edge is violated.
-UNLESS: Final = {
+NO_DRIFT: Final = "no-drift"
+# What is the case where an assumption is wrong.
+_UNLESS: Final = {
     Relation.SYNC_END.label: "servers end after their callers",
     Relation.LINK_START.label: "links were added later",
+    NO_DRIFT: "clocks drift",
 }
 
 
@@ -48,21 +51,42 @@ def assumed_kinds(constraints: Sequence[Constraint], trust: Sequence[Relation]) 
     return sorted(kinds - set(trust))
 
 
-def impossible_if(assumed: Sequence[Sequence[str]]) -> str:
-    """What would make the times impossible: each of the groups alone would."""
-    told = [listed([f"{ASSUMPTIONS[name]} ({name})" for name in group]) for group in assumed]
-    return f"these times are impossible if it holds here that {', or that '.join(told)}" * bool(
-        told
+def unless(assumptions: Sequence[str]) -> str:
+    """What would make the times possible."""
+    return either([_UNLESS[name] for name in assumptions])
+
+
+def settle(kinds: Sequence[str], *, drifts: bool = False) -> str:
+    """How to say once whether these assumptions hold."""
+    if drifts:
+        return "synchronise the clocks, or add --model drift to allow for it"
+    listed_ = ", ".join(f'"{kind}"' for kind in kinds)
+    return (
+        f"if so, set distrust = [{listed_}] under [check] in spanproof.toml; if never, add "
+        f"--trust {','.join(kinds)}"
     )
 
 
-def listed(parts: Sequence[str]) -> str:
+def listed(parts: Sequence[str], last: str = " and ") -> str:
     """ "a", "a and b", "a, b and c"."""
-    return " and ".join(filter(None, [", ".join(parts[:-1]), *parts[-1:]]))
+    return last.join(filter(None, [", ".join(parts[:-1]), *parts[-1:]]))
 
 
-def early(violation: Violation | Constraint, early_ns: int, names: Names) -> str:
-    """An effect timed before its cause, as recorded."""
+def either(parts: Sequence[str]) -> str:
+    return listed(parts, " or ")
+
+
+def effects(n: dict[str, int]) -> str:
+    """Violated edges by kind, in words."""
+    parts = [
+        f"{f'{many:,}' if nth else plural(many, 'span')} that {_EFFECTS[kind][many > 1]}"
+        for nth, (kind, many) in enumerate(n.items())
+    ]
+    return listed(parts) or "these times"
+
+
+def early(violation: Constraint, early_ns: int, names: Names) -> str:
+    """A violated edge, as recorded."""
     return _EARLY[violation.kind].format(
         effect=names(violation.effect), cause=names(violation.cause), early=duration(early_ns)
     )
@@ -77,18 +101,22 @@ def because(constraint: Constraint, names: Names, trust: Sequence[Relation]) -> 
     return f"{word} {told}"
 
 
-def no_offsets(cycle: Cycle, names: Names, trust: Sequence[Relation]) -> str:
-    """Why no constant offsets fit the clocks of a circle of two or more."""
+def no_fit(cycle: Cycle) -> str:
+    """That no constant offsets fit the clocks of a cycle."""
     clocks, n = cycle.domains, len(cycle.domains)
     cut = n > _CLOCKS_TOLD + 1
     shown = [*clocks[:_CLOCKS_TOLD], f"{n - _CLOCKS_TOLD:,} others"] if cut else clocks
-    told = f"no offsets fit the clocks of {listed(shown)}"
-    if n == 2:
+    return f"no offsets fit the clocks of {listed(shown)}"
+
+
+def why_not(cycle: Cycle, names: Names, trust: Sequence[Relation]) -> str:
+    """The bounds that exclude each other."""
+    clocks = cycle.domains
+    if len(clocks) == 2:
         there, back = cycle.constraints
         return (
-            f"{told}: the second is {apart((None, there.slack_ns))}, "
-            f"{because(there, names, trust)}, yet {apart((-back.slack_ns, None))}, "
-            f"{because(back, names, trust)}"
+            f"{clocks[1]} is {apart((None, there.slack_ns))}, {because(there, names, trust)}, "
+            f"yet {apart((-back.slack_ns, None))}, {because(back, names, trust)}"
         )
     bounds = [
         f"{effect} {apart((None, constraint.slack_ns))} {'of ' * (constraint.slack_ns >= 0)}{cause}"
@@ -96,24 +124,28 @@ def no_offsets(cycle: Cycle, names: Names, trust: Sequence[Relation]) -> str:
             cycle.constraints, clocks, (*clocks[1:], clocks[0]), strict=True
         )
     ]
-    if cut:
+    if len(clocks) > _CLOCKS_TOLD + 1:
         bounds = [*bounds[:_CLOCKS_TOLD], "…"]
-    return f"{told}: {listed(bounds)}; round the circle {duration(-cycle.weight_ns)} are missing"
+    return f"{listed(bounds)}; around the cycle, {duration(-cycle.weight_ns)} are missing"
 
 
-def stepped(step: Step, what: str = "it") -> str:
+def stepped(step: Step, what: str) -> str:
     """The one step of one clock that would explain it."""
-    what = what if step.grade == "all" else "the definite edges"
-    told = f"one step of the clock of {step.domain} would explain {what}: {_set(step)}"
-    if len(step.also) > 1:  # the evidence has each of them whole
-        return f"{told}; or one of that of {listed([other.domain for other in step.also])}"
-    return "; or one ".join([told, *(f"of that of {s.domain}: {_set(s)}" for s in step.also)])
+    what = what if step.grade == "all" else "the starts"
+    return f"step of the clock of {step.domain}, {_size(step)}, would explain {what}"
 
 
-def _set(step: Step) -> str:
-    """By how much, and when."""
+def when(step: Step) -> str:
+    """Between which instants, and whose step would do as well; the evidence has each whole."""
     least, most = moment(step.least_ns), moment(step.most_ns)
-    told = f"set {apart(step.size_ns, 'forward', 'back')}"
+    told = f"That would be between {least} and {most} by the clock of {step.beside}."
     if step.beside == step.domain:
-        return f"{told}, from {least} or later to {most} or earlier"
-    return f"{told}, between {least} and {most} by the clock of {step.beside}"
+        told = f"It would have shown {least} or later, and then {most} or earlier."
+    if len(step.also) == 1:
+        return f"{told} A step of {step.also[0].domain}, {_size(step.also[0])}, fits as well."
+    others = either([other.domain for other in step.also])
+    return f"{told} A step of {others} fits as well." if others else told
+
+
+def _size(step: Step) -> str:
+    return apart(step.size_ns, "forward", "back")

@@ -101,6 +101,8 @@ def _finding(labels: Labels, stream: Stream, code: str, places: tuple[int, ...],
         "points": told,
         "times": n,
     }
+    if code == _SILENT_RESET:
+        evidence["source"] = labels.source(stream.batch, row)
     return Finding.of(CODES, code, f"{name}: {_sentence(code, told)}{more}", (), evidence)
 
 

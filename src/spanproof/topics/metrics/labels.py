@@ -7,7 +7,7 @@ from typing import Any, Final
 from spanproof.arrays import Int64
 from spanproof.table.metrics import POINTS, Metrics
 from spanproof.table.values import python_value
-from spanproof.vocabulary.attributes import SERVICE_NAME
+from spanproof.vocabulary.attributes import SERVICE_NAME, SOURCE
 
 _VALUES: Final = ("str", "int", "double", "bool", "bytes")
 
@@ -50,6 +50,11 @@ class Labels:
         begin, end = self._edges[name][row : row + 2].tolist()
         rows = getattr(self._metrics, name).slice(begin, end - begin).to_pylist()
         return named | {row["key"]: _value(row) for row in rows}
+
+    def source(self, batch: str, row: int) -> dict[str, str]:
+        """The names of the container, service and host that a point is of."""
+        names = {key: self.value(batch, row, key) for key in SOURCE}
+        return {key: name for key, name in names.items() if isinstance(name, str)}
 
     def _resource(self, batch: str, row: int) -> int:
         return int(self._resource_of[self._metric_of[batch][row]])

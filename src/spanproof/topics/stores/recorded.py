@@ -13,13 +13,15 @@ from functools import cached_property
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import LimitError, UsageError
 from spanproof.findings import Verdict
 from spanproof.history import History, Transactions
 from spanproof.history.recorded import Recorded
-from spanproof.order.clocks import clock_domains
-from spanproof.order.skew import Skew, solve
+from spanproof.order.clocks import Clocks as Domains
+from spanproof.order.clocks import clocks_of
+from spanproof.order.skew.reconciling import Reconciled
+from spanproof.order.skew.system import system_of
 from spanproof.recording import Recording
 from spanproof.topics.stores.decision import Answer, Budget, unknown
 from spanproof.topics.stores.levels import decide
@@ -37,12 +39,14 @@ class Timing:
     def clocks(self, recorded: Recorded) -> Clocks:
         """Those of a history's operations, as far as its mapping trusts them."""
         history = recorded.history
-        domain, names = self._domains
+        domain, names = self._domains.of, self._domains.names
         late_ns = self._coarse_ns[history.row] - 1 if history.row.size else 0
         of = domain[history.row] if history.row.size else np.zeros(len(history), np.int32)
+        if recorded.clock != "trust" and (shared := self._shared(of)).any():
+            return self._by_session(recorded, of, shared, late_ns)
         if recorded.clock == "trust" or np.unique(of).size < 2:
             return Clocks(of=np.zeros_like(of), widen_ns=recorded.widen_ns, late_ns=late_ns)
-        skew = self._skew if recorded.clock == "order" else None
+        skew = self._reconciled.skew if self._reconciled and recorded.clock == "order" else None
         if skew is None:
             return Clocks(
                 of=of,
@@ -60,19 +64,41 @@ class Timing:
             late_ns=late_ns,
         )
 
-    @cached_property
-    def _domains(self) -> tuple[Int32, list[str]]:
-        return clock_domains(self._identity, self._vouched.same_clock)
+    def _shared(self, of: Int32) -> Mask:
+        """bool: operations under a service name that is shown to be several clocks."""
+        if not of.size or not self._domains.assumed[of].any() or self._reconciled is None:
+            return np.zeros(of.size, np.bool_)
+        return self._reconciled.shared[of]
+
+    def _by_session(
+        self, recorded: Recorded, of: Int32, shared: Mask, late_ns: Int64 | int
+    ) -> Clocks:
+        """Each session of such a name has a clock of its own, and no offset is known."""
+        history, names = recorded.history, self._domains.names
+        session = history.process if isinstance(history, History) else history.session
+        who = np.where(session < 0, -1 - np.arange(of.size), session)[shared]
+        keys, number = np.unique(np.stack([of[shared], who]), axis=1, return_inverse=True)
+        of = of.copy()
+        of[shared] = len(names) + number.reshape(-1)
+        every = (*names, *(f"a machine of {names[name]}" for name in keys[0].tolist()))
+        estimate = np.zeros(len(every), np.int64)
+        return Clocks(
+            of=of, names=every, estimate=estimate, widen_ns=recorded.widen_ns, late_ns=late_ns
+        )
 
     @cached_property
-    def _skew(self) -> Skew | None:
+    def _domains(self) -> Domains:
+        return clocks_of(self._identity, self._vouched.same_clock)
+
+    @cached_property
+    def _reconciled(self) -> Reconciled | None:
         """None where there are more clocks than can be compared."""
         try:
-            return solve(
-                self._identity, same_clock=self._vouched.same_clock, trust=self._vouched.trust
-            )
+            found = Reconciled(system_of(self._identity, self._vouched, clocks=self._domains))
+            _ = found.skew
         except LimitError:
             return None
+        return found
 
 
 def decide_recorded(

@@ -1,4 +1,4 @@
-"""Codes of `structure`: the ways in which a trace is no tree of spans."""
+"""Codes of `structure`: the ways in which a trace is no tree of spans, and what was repaired."""
 
 from __future__ import annotations
 
@@ -9,41 +9,84 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "structure.self_parent": Code(
         Severity.ERROR,
-        "a span names itself as its parent",
+        "a span is its own parent",
         "The trace has no tree at this span; many tools crash or hide it.",
-        "Look at the instrumentation that sets the parent context by hand; the parent must "
-        "be taken before the new span becomes current.",
+        "Find the code that sets the parent by hand, and take the parent before the new span "
+        "becomes current.",
+        many="{} spans are their own parent",
     ),
     "structure.parent_cycle": Code(
         Severity.ERROR,
         "spans are each other's ancestors",
-        "No span of the circle, nor below it, can be reached from a root: the trace is no tree.",
-        "Look for ids generated twice or parents overwritten after the start of a span.",
+        "No span on or below the cycle can be reached from a root: the trace is not a tree.",
+        "Look for ids generated twice, or parents overwritten after a span started.",
+        many="parents form {} cycles",
     ),
     "structure.missing_parent": Code(
         Severity.WARNING,
-        "the parent of a span is not in the data",
-        "What the missing spans would have shown is unknown, and so is everything that "
-        "rests on their absence.",
-        "Check sampling, dropped batches and late spans; export the whole trace and check again.",
+        "a parent span is missing",
+        "The trace is incomplete: what is not in it may still have happened.",
+        "Check sampling, dropped batches and spans that were still open.",
+        many="{} parent spans are missing",
     ),
     "structure.duplicate_span_id": Code(
         Severity.WARNING,
-        "one span id stands for different spans",
-        "Children cannot be told apart: every edge to these spans is a guess.",
+        "different spans share one span id",
+        "Their children cannot be told apart: which span is the parent is a guess.",
         "Look for forked processes that share a random seed, or spans exported twice with changes.",
+        many="{} span ids are each shared by different spans",
     ),
     "structure.end_before_start": Code(
         Severity.WARNING,
         "a span ends before it starts",
         "Its duration is negative: a clock was set back, or the times were set by hand.",
-        "Take durations from a monotonic clock; look for the code that sets these times.",
+        "Take durations from a monotonic clock, and check the code that sets these times.",
+        many="{} spans end before they start",
     ),
     "structure.invalid_id": Code(
         Severity.WARNING,
-        "a trace or span id is zero, missing, or not of its length",
-        "Such spans may be one or many: other tools drop them, and nothing can name them as "
-        "a parent for certain.",
-        "Ids are 16 and 8 random bytes, not all zero; look at the exporter or the converter.",
+        "a trace or span id is zero, missing, or of the wrong length",
+        "Other tools drop such spans, and no child can name them as its parent for certain.",
+        "Check the exporter or converter: ids are 16 and 8 random bytes, not all zero.",
+        many="{} spans have an id that is zero, missing, or of the wrong length",
+    ),
+    "structure.exported_twice": Code(
+        Severity.WARNING,
+        "spans were exported twice",
+        "Copies double the counts, rates and storage of every tool that does not remove them.",
+        "Look for two span processors, two Collector pipelines to one backend, or export timeouts.",
+        cause=True,
+    ),
+    "structure.time_unit": Code(
+        Severity.WARNING,
+        "timestamps are not in nanoseconds",
+        "Other tools show these spans in January 1970, or drop them as too old.",
+        "Pass nanoseconds since 1970 wherever start and end times are set by hand.",
+        cause=True,
+    ),
+    "structure.cut_trace_id": Code(
+        Severity.WARNING,
+        "trace ids are cut to 64 bits",
+        "Other tools show two traces, and spans without their parent.",
+        "Switch on 128-bit trace ids there and in its caller's propagator, or use W3C traceparent.",
+        cause=True,
+    ),
+    "structure.self_link": Code(
+        Severity.NOTE,
+        "a span links to itself",
+        "The link is ignored here; tools that follow it can loop or crash.",
+        "Take the link's context before the new span becomes current.",
+    ),
+    "structure.unusable_time": Code(
+        Severity.NOTE,
+        "a span has no start time, or a time out of range",
+        "Such spans are skipped by every check of timing.",
+        "Check how the exporter or converter sets the times.",
+    ),
+    "structure.duplicate_attribute": Code(
+        Severity.NOTE,
+        "an attribute is given twice",
+        "The last value is read here; other tools may read the first.",
+        "Set each attribute key once.",
     ),
 }

@@ -10,23 +10,34 @@ from collections.abc import Iterator
 
 from spanproof.arrays import Integers
 from spanproof.findings import Finding, Judgement
+from spanproof.findings.durations import plural, unread
 from spanproof.order import Order
 from spanproof.order.names import Names, covered
 from spanproof.recording import Recording
 from spanproof.topics.causality.structure import shapes
 from spanproof.topics.causality.structure.codes import CODES
+from spanproof.topics.causality.structure.repairs import repair_findings
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `structure`; at most `limit` findings each, all of them counted.
 
-    O(spans · log spans).
+    Where input was left out, no span is called an orphan. O(spans · log spans).
     """
     order = recording.order
     names = Names(order.table)
-    findings: list[Finding] = []
-    counts: dict[str, int] = {}
+    repairs = Judgement.of(
+        "structure", repair_findings(order.identity, recording.touched, names), limit
+    )
+    findings, counts = list(repairs.findings), repairs.counts
+    lacking = "" if len(order.table) else "there are no spans"
     for code, rows, tell in _every(order, names):
+        if code == "structure.missing_parent" and rows.size and recording.left_out:
+            lacking = (
+                f"{unread(len(recording.left_out))}, and {plural(rows.size, 'parent')} may be in "
+                "what was left out"
+            )
+            continue
         if rows.size:
             counts[code] = int(rows.size)
         for row in rows[:limit].tolist():
@@ -37,7 +48,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         findings=tuple(findings),
         counts=counts,
         covered=covered(order),
-        lacking="" if len(order.table) else "there are no spans",
+        lacking=lacking,
     )
 
 

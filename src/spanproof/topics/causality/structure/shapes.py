@@ -14,9 +14,16 @@ from spanproof.order.names import Names
 from spanproof.table.facts import parent_cycles
 from spanproof.table.identity import MISSING
 from spanproof.table.views import valid
+from spanproof.vocabulary.otlp import FLAG_HAS_IS_REMOTE, FLAG_IS_REMOTE
 
 Tell = Callable[[int], tuple[str, tuple[int, ...], dict[str, object]]]
 Shape = Callable[[Order, Names], tuple[Integers, Tell]]
+
+_WHERE: Final = {
+    "process": ": it is of the same process, and never ended or was lost",
+    "elsewhere": ": another process did not send it here",
+    "unknown": "",
+}
 
 
 def self_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
@@ -49,16 +56,38 @@ def parent_cycle(order: Order, names: Names) -> tuple[Integers, Tell]:
 
 
 def missing_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
+    """One row, the first child, for each absent parent; the one with the most children first."""
     identity = order.identity
+    rows = np.flatnonzero(identity.parent == MISSING)
+    key = (
+        (identity.trace[rows].astype(np.int64) << 32) + identity.named[rows] if rows.size else rows
+    )
+    _keys, first, group, size = np.unique(
+        key, return_index=True, return_inverse=True, return_counts=True
+    )
+    by_parent, ends = rows[np.argsort(group, kind="stable")], np.cumsum(size)
+    flags = order.table.numbers("spans", "flags")
 
     def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
-        wanted = names.id_of(row, "parent_span_id")
-        elsewhere = bool(identity.elsewhere[row])
-        hint = " (its id stands in another trace)" if elsewhere else ""
-        message = f"the parent {wanted} of {names(row)} is not in the data{hint}"
-        return message, (row,), {"parent_span_id": wanted, "in_another_trace": elsewhere}
+        at = group[np.searchsorted(rows, row)]
+        children = by_parent[ends[at] - size[at] : ends[at]]
+        known = flags[children][(flags[children] & FLAG_HAS_IS_REMOTE) != 0]
+        where = "unknown"
+        if known.size:  # a local child says more: its process did send spans
+            where = "elsewhere" if (known & FLAG_IS_REMOTE).all() else "process"
+        wanted, elsewhere = names.id_of(row, "parent_span_id"), bool(identity.elsewhere[row])
+        others = f" and {plural(children.size - 1, 'other span')}" * (children.size > 1)
+        why = ": its id is in another trace" if elsewhere else _WHERE[where]
+        evidence = {
+            "parent_span_id": wanted,
+            "in_another_trace": elsewhere,
+            "children": int(children.size),
+            "where": where,
+        }
+        message = f"the parent {wanted} of {names(row)}{others} is missing{why}"
+        return message, tuple(children[:100].tolist()), evidence
 
-    return np.flatnonzero(identity.parent == MISSING), tell
+    return rows[first[np.lexsort((first, -size))]], tell
 
 
 def duplicate_span_id(order: Order, names: Names) -> tuple[Integers, Tell]:
@@ -77,7 +106,7 @@ def duplicate_span_id(order: Order, names: Names) -> tuple[Integers, Tell]:
     def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
         rows = group[row]
         told = ", ".join(names(int(r)) for r in rows[:4]) + (", …" if rows.size > 4 else "")
-        message = f"{plural(int(rows.size), 'different span')} carry one id: {told}"
+        message = f"{plural(int(rows.size), 'different span')} share one id: {told}"
         evidence = {"span_id": names.id_of(row), "spans": int(rows.size)}
         return message, tuple(int(r) for r in rows[:100]), evidence
 
@@ -93,7 +122,8 @@ def end_before_start(order: Order, names: Names) -> tuple[Integers, Tell]:
     def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
         by = int(start[row]) - int(end[row])
         message = f"{names(row)} ends {duration(by)} before it starts"
-        return message, (row,), {"start_ns": int(start[row]), "end_ns": int(end[row]), "by_ns": by}
+        times = {"start_ns": int(start[row]), "end_ns": int(end[row]), "by_ns": by}
+        return message, (row,), {**times, "clock": order.clocks.names[order.clocks.of[row]]}
 
     wrong = np.flatnonzero(order.timed & (end != 0) & (end < start))
     return wrong[np.argsort((end - start)[wrong], kind="stable")], tell

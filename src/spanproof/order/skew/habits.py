@@ -1,0 +1,76 @@
+"""Habits of servers that look like faults of clocks: ending late, and starting a little early."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int64, Integers, Mask
+from spanproof.order.relations import Relation
+from spanproof.order.skew.constraints import Constraints
+from spanproof.order.skew.steps import LATE_NS
+from spanproof.vocabulary.otlp import SpanKind
+
+_READING_NS: Final = 10**6  # two ways to read one clock differ by less
+_DRIFTS_APART: Final = 1000  # two clocks, 500 ppm each: one part in so many
+
+
+def outlasting_ns(found: Constraints, rows: Integers) -> Int64:
+    """int64[rows] of SYNC_END: by how much the server lasts longer than its call, at least.
+
+    Durations are each of one clock, so no offset changes this.
+    """
+    start = found.identity.table.numbers("spans", "start_time_unix_nano")
+    server, client = found.cause[rows], found.effect[rows]
+    lasts = found.cause_ns[rows] - start[server]
+    waits = found.effect_ns[rows] - start[client]
+    coarse = found.resolution[server] + found.resolution[client]
+    return lasts - waits - coarse - waits // _DRIFTS_APART
+
+
+def late_servers(found: Constraints, doubted: Mask) -> Integers:
+    """Rows of SYNC_END between clocks that are violated since the server ended late.
+
+    Those of a server that outlasts its call; and, between two clocks where one does and another
+    ends in time, all that are a little late. Of a trusted edge only the first kind, and only
+    where a name is `doubted`: between named clocks a cycle proves as much.
+    """
+    rows = np.flatnonzero(found.kind == Relation.SYNC_END)
+    source, target = found.source[rows], found.target[rows]
+    unnamed = doubted[source] | doubted[target]
+    rows = rows[unnamed | ((source != target) & ~found.definite[rows])]
+    proved = outlasting_ns(found, rows) > 0
+    if not proved.any() or found.definite[rows[0]]:
+        return rows[proved]
+    pair, slack = pairs_of(found, rows), found.slack_ns[rows]
+    habit = np.isin(pair, np.intersect1d(pair[proved], pair[slack >= 0]))
+    return rows[proved | (habit & (slack < 0) & (slack >= -LATE_NS))]
+
+
+def pairs_of(found: Constraints, rows: Integers) -> Int64:
+    """int64[rows]: a number for the cause's clock with the effect's."""
+    return (found.source[rows].astype(np.int64) << 32) | found.target[rows]
+
+
+def read_apart(found: Constraints) -> Integers:
+    """Rows of servers that start just before their callers on one clock, as most of theirs do."""
+    identity = found.identity
+    kind, service = identity.table.numbers("spans", "kind"), identity.service.astype(np.int64) + 1
+    early = (found.kind == Relation.PARENT_START) & (found.source == found.target)
+    rows = np.flatnonzero(early & (found.slack_ns < 0) & (found.face_ns > -_READING_NS))
+    rows = rows[kind[found.effect[rows]] == SpanKind.SERVER]
+    if rows.size < 2:
+        return rows[:0]
+
+    def keys(server: Integers) -> Int64:
+        pair = service[identity.parent[server]] * (service.max() + 1) + service[server]
+        return np.asarray(pair * (int(found.domain.max()) + 1) + found.domain[server])
+
+    servers = np.flatnonzero((kind == SpanKind.SERVER) & (identity.parent >= 0))
+    calls = np.sort(keys(servers[found.domain[servers] == found.domain[identity.parent[servers]]]))
+    groups, group, n_early = np.unique(
+        keys(found.effect[rows]), return_inverse=True, return_counts=True
+    )
+    n_calls = np.searchsorted(calls, groups, "right") - np.searchsorted(calls, groups)
+    return rows[((n_early >= 2) & (4 * n_early >= 3 * n_calls))[group]]

@@ -1,0 +1,167 @@
+"""Causes first: which findings account for which, across checks, and their order.
+
+A judge says what its findings explain where that is part of its proof. What only two checks
+know together is joined here, from the evidence of listed findings.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Any, Final, NamedTuple
+
+from spanproof.findings import Finding, Judgement, Severity
+from spanproof.findings.durations import duration, plural
+from spanproof.topics.registry import about
+from spanproof.topics.status.reasons import alike
+
+_ORIGIN: Final = "status.origin"
+_RESET: Final = "metric.silent_reset"
+_CYCLE: Final = "causality.cycle"
+_AFTER_NS: Final = 60 * 10**9  # calls that begin to fail later have another cause
+
+Join = tuple[int, list[int]]
+"""(place of a cause, places of findings of one code that it accounts for)"""
+
+
+class Folded(NamedTuple):
+    """Listed findings, causes first; and code → cause's code → findings explained, listed or
+    not."""
+
+    findings: list[Finding]
+    explained: dict[str, dict[str, int]]
+
+
+def folded(judgements: Sequence[Judgement]) -> Folded:
+    """The findings of all, each with what it explains or is explained by. O(n log n)."""
+    counts = {code: n for each in judgements for code, n in each.counts.items()}
+    findings = [finding for each in judgements for finding in each.findings]
+    explained: dict[str, Counter[str]] = {code: Counter() for code in counts}
+    for each in judgements:
+        for code in each.explains.keys() & counts.keys():
+            explained[code].update({c: n for c, n in each.explains[code].items() if c in counts})
+        if each.cause_of is not None:
+            findings = [
+                replace(f, explained_by=cause) if (cause := each.cause_of(f)) in counts else f
+                for f in findings
+            ]
+    findings = [
+        replace(f, explains={c: n for c, n in f.explains.items() if c in counts})
+        if f.explains
+        else f
+        for f in findings
+    ]
+    for place, effects in list(_joined(findings)):
+        free = [at for at in effects if not findings[at].explained_by]
+        if not free:
+            continue
+        code, why = findings[free[0]].code, findings[place]
+        if code == _RESET:
+            why = _went_away(why, [findings[at].evidence for at in free])
+        findings[place] = replace(why, explains=why.explains | {code: len(free)})
+        explained[code][why.code] += len(free)
+        for at in free:
+            findings[at] = replace(findings[at], explained_by=why.code)
+    return Folded(
+        sorted(findings, key=_rank), {code: dict(n) for code, n in explained.items() if n}
+    )
+
+
+def _rank(finding: Finding) -> tuple[bool, bool, bool, int]:
+    """Errors, then causes, then the rest by severity; what is explained comes last."""
+    cause = bool(finding.explains) or about(finding.code).cause
+    return (
+        bool(finding.explained_by),
+        finding.severity < Severity.ERROR,
+        not cause,
+        -finding.severity,
+    )
+
+
+def _joined(findings: list[Finding]) -> Iterator[Join]:
+    places: dict[str, list[int]] = {}
+    for at, finding in enumerate(findings):
+        places.setdefault(finding.code, []).append(at)
+    for join in (_cycles, _steps, _resets):
+        yield from join(findings, places)
+
+
+def _cycles(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:
+    """A cycle of parents is a cycle of causes too, and some edge of a cycle is reversed."""
+    cycles = {frozenset(findings[at].rows): at for at in places.get(_CYCLE, ())}
+    cause_of = dict(cycles)
+    for at in places.get("structure.parent_cycle", ()):
+        if (spans := frozenset(findings[at].rows)) in cycles:
+            cause_of[spans] = at
+            yield at, [cycles[spans]]
+    on = {row: at for spans, at in cause_of.items() for row in spans}
+    edges: dict[int, list[int]] = {}
+    for at in places.get("causality.reversed_edge", ()) if on else ():
+        effect, cause = findings[at].rows
+        if effect in on and on[effect] == on.get(cause):
+            edges.setdefault(on[effect], []).append(at)
+    yield from edges.items()
+
+
+def _steps(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:
+    """A span that runs while its clock is set back may end before it starts."""
+    for at in (*places.get("skew.impossible", ()), *places.get("skew.contradiction", ())):
+        step = findings[at].evidence.get("step")
+        if step is None or step["size_ns"][1] is None or step["size_ns"][1] > 0:
+            continue
+        least = step["size_ns"][0]
+        spans = (
+            (one, findings[one].evidence) for one in places.get("structure.end_before_start", ())
+        )
+        yield (
+            at,
+            [
+                one
+                for one, told in spans
+                if told["clock"] == step["clock"] and (least is None or told["by_ns"] <= -least)
+            ],
+        )
+
+
+def _resets(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:
+    """The counters of a callee fall when it stops or restarts."""
+    resets: dict[str, list[int]] = {}
+    for at in places.get(_RESET, ()):
+        for name in {alike(name) for name in findings[at].evidence.get("source", {}).values()}:
+            resets.setdefault(name, []).append(at)
+    for at in places.get(_ORIGIN, ()) if resets else ():
+        told = findings[at].evidence
+        theirs = resets.get(alike(told["callee"]), ()) if told["callee"] else ()
+        yield at, [one for one in theirs if _then(findings[one].evidence, told["first_unix_ns"])]
+
+
+def _then(reset: dict[str, Any], failing_ns: int) -> bool:
+    """Whether calls began to fail while the counter fell, or soon after."""
+    before, after = (point["time_unix_ns"] for point in reset["points"])
+    return bool(before <= failing_ns <= after + _AFTER_NS)
+
+
+def _went_away(origin: Finding, resets: list[dict[str, Any]]) -> Finding:
+    """The finding of failing calls, with what the callee's counters did."""
+    callee, since_ns = origin.evidence["callee"], origin.evidence["first_unix_ns"]
+    key, name = next(one for one in resets[0]["source"].items() if alike(one[1]) == alike(callee))
+    apart_ns = since_ns - min(reset["points"][-1]["time_unix_ns"] for reset in resets)
+    cpu = all("cpu" in reset["metric"].lower() for reset in resets)
+    zero = not any(reset["points"][-1]["value"] for reset in resets)
+    source = f"{key.split('.')[-2]} {name}"
+    detail = (
+        f"{duration(abs(apart_ns))} {'earlier' if apart_ns >= 0 else 'later'}, "
+        f"{plural(len(resets), 'CPU counter' if cpu else 'counter')} of {source} fell"
+        f"{' to 0' * zero} ({_RESET})."
+    )
+    gone = f"{callee} went away: " * origin.evidence["unreachable"]
+    return replace(
+        origin,
+        message=gone
+        + origin.message.replace(f" to {callee} ", " to it " if gone else f" to {callee} ", 1),
+        details=(*origin.details, detail),
+        advice=f"find out why {source} stopped or restarted",
+        evidence=origin.evidence
+        | {"counters_fell": [reset["metric"] for reset in resets], "source": {key: name}},
+    )

@@ -1,0 +1,134 @@
+"""Findings that were settled once: ignored by code and service, or known from a baseline.
+
+A fault is known by its code and by the names of what it concerns, never by ids or times: the
+same fault in a later build has the same fingerprint.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from spanproof.drawing.json_text import written
+from spanproof.errors import UsageError
+from spanproof.report.model import NamedFinding
+from spanproof.topics.registry import chosen
+
+SCHEMA: Final = "spanproof.baseline/1"
+_BYTES_MAX: Final = 2**26
+_WRITE: Final = "write one with spanproof check --write-baseline FILE"
+# Evidence that names what a finding concerns.
+_NAMING: Final = (
+    "location", "lock", "locks", "channel", "actor", "supervisor", "child", "history", "level",
+    "metric", "program", "monitor",
+)  # fmt: skip
+_VARYING: Final = re.compile(
+    r"(?<![^\W_])(?:(?=[a-f-]{0,36}\d)[\da-f-]{8,}|\d+)(?![^\W_])", re.IGNORECASE
+)
+_AMOUNT: Final = re.compile(r"#(?:[.,]#)*(?: (?:[nµm]?s|min|h|d)\b)?")
+
+
+def subject(told: NamedFinding) -> str:
+    """What a finding concerns, without the numbers and ids that differ from run to run."""
+    if told.subject:
+        return told.subject
+    spans = {f"{span.service} · {_VARYING.sub('#', span.name[:200])}" for span in told.spans}
+    named = [
+        _VARYING.sub("#", str(value)[:200])
+        for key in _NAMING
+        if key in told.evidence
+        for value in _each(told.evidence[key])
+    ]
+    if "metric" in told.evidence:
+        named += services(told)
+    return ", ".join([*sorted(spans), *sorted(set(named))]) or _AMOUNT.sub(
+        "#", _VARYING.sub("#", told.message[:1000])
+    )
+
+
+def _each(value: Any) -> list[Any]:
+    """The names in a value of the evidence, however they are nested in lists."""
+    return [one for part in value for one in _each(part)] if isinstance(value, list) else [value]
+
+
+def fingerprint(told: NamedFinding) -> str:
+    """The same for the same fault in another run."""
+    text = f"{told.code}\0{subject(told)}".encode("utf-8", "surrogatepass")
+    return hashlib.sha256(text).hexdigest()[:16]
+
+
+def services(told: NamedFinding) -> list[str]:
+    """Those of its spans, or of its metric's series."""
+    series = told.evidence.get("series")
+    named = (
+        [series["service.name"]] if isinstance(series, dict) and "service.name" in series else []
+    )
+    return [*dict.fromkeys([*(span.service for span in told.spans), *map(str, named)])]
+
+
+class Known(NamedTuple):
+    """`codes` are ignored everywhere, `of` (code → services) there; `baseline`: fingerprint →
+    code."""
+
+    codes: frozenset[str]
+    of: dict[str, set[str]]
+    baseline: dict[str, str]
+
+    @property
+    def one_by_one(self) -> set[str]:
+        """Codes of which each finding has to be looked at."""
+        return {*self.of, *self.baseline.values()} - self.codes
+
+    def ignores(self, told: NamedFinding) -> bool:
+        """A finding that sums up several services is ignored only if each of them is."""
+        if told.code in self.codes:
+            return True
+        ignored = self.of.get(told.code, set())
+        if "services" in told.evidence:
+            return ignored.issuperset(told.evidence["services"])
+        return not ignored.isdisjoint(services(told))
+
+    def knows(self, told: NamedFinding) -> bool:
+        return bool(self.baseline) and fingerprint(told) in self.baseline
+
+
+def known(ignore: Iterable[str], baseline: str | os.PathLike[str] | None = None) -> Known:
+    """Of "CODE", "CHECK" and "CODE:service". Raises UsageError, also for a file that is no
+    baseline."""
+    everywhere: set[str] = set()
+    of: dict[str, set[str]] = {}
+    for entry in ignore:
+        name, colon, service = entry.partition(":")
+        if not name.strip() or (colon and not service.strip()):
+            raise UsageError(f"cannot ignore {entry!r}", "write CODE or CODE:service")
+        for code in chosen([name])[1]:
+            if colon:
+                of.setdefault(code, set()).add(service.strip())
+            else:
+                everywhere.add(code)
+    return Known(frozenset(everywhere), of, {} if baseline is None else _read(Path(baseline)))
+
+
+def _read(path: Path) -> dict[str, str]:
+    try:
+        with path.open("rb") as file:
+            content = json.loads(file.read(_BYTES_MAX))
+        if content["schema"] == SCHEMA:
+            return {str(one["fingerprint"]): str(one["code"]) for one in content["findings"]}
+    except OSError as error:
+        raise UsageError(f"{path}: {error.strerror or error}", _WRITE) from None
+    except (ValueError, TypeError, KeyError, RecursionError):
+        pass
+    raise UsageError(f"{path}: not a baseline of spanproof", _WRITE)
+
+
+def baseline_of(findings: Iterable[NamedFinding]) -> tuple[str, int]:
+    """(the file's text, how many faults it has). Sorted, so that it changes only with them."""
+    entries = sorted({(told.code, subject(told), fingerprint(told)) for told in findings})
+    listed = [dict(zip(("code", "subject", "fingerprint"), one, strict=True)) for one in entries]
+    return written({"schema": SCHEMA, "findings": listed}), len(listed)

@@ -1,0 +1,109 @@
+"""`[check]` of `spanproof.toml`: what a project has settled, unless a caller says otherwise."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from spanproof.errors import UsageError, suggestion
+from spanproof.findings import Severity
+from spanproof.recording.assumptions import assumptions, listed, vouched_for
+from spanproof.recording.settings import settings
+from spanproof.report.known import known
+from spanproof.topics.registry import chosen
+
+_TABLE: Final = "check"
+
+
+class Settled(NamedTuple):
+    """What the table says."""
+
+    trust: list[str]
+    distrust: list[str]
+    same_clock: tuple[tuple[str, ...], ...]
+    ignore: list[str]
+    only: list[str]
+    fail_on: Severity
+    baseline: Path | None
+
+
+def settled(path: str | None, *, wanted: bool = True) -> Settled:
+    """Of the file, or of `spanproof.toml` if it is there. Raises UsageError with file and line."""
+    found = settings(path) if wanted else None
+    values: dict[str, Any] = {}
+    for key, value in found.told.get(_TABLE, {}).items() if found else ():
+        assert found is not None
+        try:
+            if key not in _KEYS:
+                hint = suggestion(key, _KEYS, f"choose from {', '.join(_KEYS)}")
+                raise UsageError(f"unknown setting {key!r}", hint)  # noqa: TRY301 - its place is added below
+            values[key] = _KEYS[key](value)
+            vouched_for(values.get("trust", ()), (), distrust=values.get("distrust", ()))
+        except UsageError as error:
+            raise UsageError(f"{found.at(_TABLE, key)}: {error.message}", error.hint) from None
+    baseline = values.get("baseline")
+    return Settled(
+        trust=values.get("trust", []),
+        distrust=values.get("distrust", []),
+        same_clock=values.get("same-clock", ()),
+        ignore=values.get("ignore", []),
+        only=values.get("only", []),
+        fail_on=values.get("fail-on", Severity.ERROR),
+        baseline=Path(found.path).parent / baseline if found and baseline else None,
+    )
+
+
+def _names(value: Any) -> list[str]:
+    if isinstance(value, str) or (
+        isinstance(value, list) and all(isinstance(v, str) for v in value)
+    ):
+        return listed(value)
+    raise UsageError(f"{value!r} is not a list of names", 'write ["one", "another"]')
+
+
+def _checked(check: Callable[[list[str]], object]) -> Callable[[Any], list[str]]:
+    def read(value: Any) -> list[str]:
+        check(names := _names(value))
+        return names
+
+    return read
+
+
+def _groups(value: Any) -> tuple[tuple[str, ...], ...]:
+    """Lists of names; one list of names is one group."""
+    if (
+        isinstance(value, list)
+        and value
+        and all(isinstance(v, str) and "," not in v for v in value)
+    ):
+        value = [value]
+    if not isinstance(value, list):
+        raise UsageError(f"{value!r} is not a list of groups", 'write [["web", "db"]]')
+    for group in value:
+        _names(group)
+    return vouched_for((), value).same_clock
+
+
+def _severity(value: Any) -> Severity:
+    labels = {severity.label: severity for severity in reversed(Severity)}
+    if not isinstance(value, str) or value not in labels:
+        raise UsageError(f"unknown severity {value!r}", f"choose from {', '.join(labels)}")
+    return labels[value]
+
+
+def _path(value: Any) -> str:
+    if not isinstance(value, str) or not value:
+        raise UsageError(f"{value!r} is not the name of a file", 'write baseline = "baseline.json"')
+    return value
+
+
+_KEYS: Final[dict[str, Callable[[Any], Any]]] = {
+    "trust": _checked(assumptions),
+    "distrust": _checked(assumptions),
+    "same-clock": _groups,
+    "ignore": _checked(known),
+    "fail-on": _severity,
+    "only": _checked(chosen),
+    "baseline": _path,
+}

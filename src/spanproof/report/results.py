@@ -1,0 +1,77 @@
+"""A judgement → its check's verdict, with the reason."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from spanproof.findings import Judgement, Severity, Verdict
+from spanproof.findings.durations import plural, unread
+from spanproof.report.model import CheckResult
+from spanproof.topics.registry import about, check_of
+
+
+def verdict_of(
+    judgement: Judgement,
+    fail_on: Severity = Severity.ERROR,
+    at_most: Mapping[str, Severity] | None = None,
+) -> Verdict:
+    """Violated by a finding of at least that severity; else unknown if anything was lacking.
+
+    Codes that are explained whole weigh `at_most` as much as their causes.
+    """
+    for code in judgement.counts:
+        if min(severity_of(judgement, code), (at_most or {}).get(code, Severity.ERROR)) >= fail_on:
+            return Verdict.VIOLATED
+    partial = judgement.lacking or judgement.covered.get("left_out")
+    return Verdict.UNKNOWN if partial else Verdict.HOLDS
+
+
+def severity_of(judgement: Judgement, code: str) -> Severity:
+    """The worst of the code's findings; where not all are listed, what the code says."""
+    listed = [finding.severity for finding in judgement.findings if finding.code == code]
+    return max(listed) if len(listed) == judgement.counts[code] else about(code).severity
+
+
+def result_of(
+    judgement: Judgement, fail_on: Severity, at_most: Mapping[str, Severity]
+) -> CheckResult:
+    verdict = verdict_of(judgement, fail_on, at_most)
+    told = [counted(code, n) for code, n in sorted(judgement.counts.items())]
+    match verdict:
+        case Verdict.VIOLATED:
+            reason = "; ".join(filter(None, [*told, judgement.lacking]))
+        case Verdict.UNKNOWN:
+            reason = judgement.lacking or unread(judgement.covered["left_out"])
+        case Verdict.HOLDS if told:
+            reason = f"no errors in {_amount(judgement.covered)}; {'; '.join(told)}"
+        case Verdict.HOLDS:
+            reason = f"no findings in {_amount(judgement.covered)}"
+    row = check_of(judgement.check)
+    assert row is not None, judgement.check
+    one = row.codes.get(judgement.check)  # a property
+    return CheckResult(
+        check=judgement.check,
+        question=f"Fails if {one.title}." if one else row.question,
+        verdict=verdict,
+        sound=row.sound,
+        complete=row.complete,
+        covered=judgement.covered,
+        reason=reason,
+        missing=judgement.missing if verdict is Verdict.UNKNOWN else (),
+    )
+
+
+def counted(code: str, n: int) -> str:
+    """A code's title for so many findings."""
+    row = about(code)
+    if n == 1:
+        return row.title
+    return row.many.format(f"{n:,}") if row.many else f"{n:,} findings: {row.title}"
+
+
+def _amount(covered: dict[str, Any]) -> str:
+    """How much a check saw: spans, log records, metric points, or the events of threads."""
+    nouns = ("log_record", "span", "event", "point", "line")
+    noun = next((noun for noun in nouns if covered.get(noun + "s")), "span")
+    return plural(int(covered.get(noun + "s", 0)), noun.replace("_", " "))

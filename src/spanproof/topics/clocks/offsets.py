@@ -1,0 +1,177 @@
+"""Findings about times that clocks explain: offsets, rounding, and another tool's moving."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import numpy as np
+
+from spanproof.arrays import Integers, distinct
+from spanproof.findings import Finding
+from spanproof.findings.durations import compared, duration, plural
+from spanproof.order.resolution import from_script
+from spanproof.order.skew import Interval
+from spanproof.order.skew.grades import Grade
+from spanproof.topics.clocks import sentences
+from spanproof.topics.clocks.adjusted import JAEGER, Moved
+from spanproof.topics.clocks.codes import CODES
+from spanproof.topics.clocks.evidence import interval_data
+from spanproof.topics.clocks.scene import Scene
+
+EXPLAINED: Final = "skew.explained"
+_HOUR_NS: Final = 3600 * 10**9
+_ZONE_NS: Final = _HOUR_NS // 4  # zones are whole quarters of an hour apart,
+_ZONES_NS: Final = range(2 * _ZONE_NS, 26 * _HOUR_NS + 1)  # and so far
+_ALSO_OFF_NS: Final = 10 * 10**9  # a clock in the wrong zone may be off by so much as well
+_UNITS: Final = {10**3: "microsecond", 10**6: "millisecond", 10**9: "second"}
+_NAMED_MAX: Final = 4
+
+
+def off(scene: Scene, grade: Grade, clock: int, rows: Integers) -> Finding:
+    """One clock's offset, against the clock at the other end of its worst violation."""
+    found, row = scene.found, scene.worst(rows)
+    edge = scene.edge(row)
+    interval = grade.offsets.between(int(found.source[row]), int(found.target[row]))
+    own, other = (
+        (edge.effect, edge.cause) if found.target[row] == clock else (edge.cause, edge.effect)
+    )
+    evidence: dict[str, Any] = {
+        "clock": scene.clocks.names[clock],
+        "violations": scene.by_kind(rows),
+        "offset_ns": interval_data(interval),
+    }
+    message, advice = f"the clocks of {scene.clock(own)} and {scene.clock(other)} drift apart", ""
+    if interval is not None:
+        low, high = interval
+        mine = interval if own == edge.effect else (high and -high, low and -low)
+        message = (
+            f"the clock of {scene.clock(own)} is {compared(mine)} that of {scene.clock(other)}"
+        )
+        if zone := _zone_ns(mine):
+            message += ": that looks like a time zone"
+            evidence["time_zone_ns"] = zone
+            advice = f"check whether {scene.service(own)} takes local time for UTC"
+    sure = rows[found.slack_ns[rows] < 0]
+    if not found.definite[sure].any():
+        evidence["assumes"] = [kind.replace("_", "-") for kind in scene.by_kind(sure)]
+        message += f", unless {sentences.unless(evidence['assumes'])}"
+    return scene.single(
+        EXPLAINED,
+        row,
+        message,
+        evidence,
+        details=(_explains(scene, rows, row),),
+        advice=advice,
+        subject=scene.service(own),
+    )
+
+
+def _explains(scene: Scene, rows: Integers, row: int) -> str:
+    if rows.size == 1:
+        return f"That explains why {scene.early(row)}."
+    return f"That explains {scene.effects(rows)}, such as: {scene.early(row)}."
+
+
+def _zone_ns(interval: Interval) -> int:
+    """The difference of time zones that its bound nearest to 0 is close to, or 0."""
+    bound = min((end for end in interval if end is not None), key=abs, default=0)
+    zone = (bound + _ZONE_NS // 2) // _ZONE_NS * _ZONE_NS
+    return zone if abs(zone) in _ZONES_NS and abs(bound - zone) <= _ALSO_OFF_NS else 0
+
+
+def visitors(scene: Scene, rows: Integers) -> Finding:
+    """The devices of one service whose clocks are off."""
+    found, device = scene.found, scene.clocks.device
+    spans = np.where(device[found.source[rows]], found.cause[rows], found.effect[rows])
+    n, row = distinct(found.domain[spans]).size, scene.worst(rows)
+    service, most_ns = scene.service(int(spans[0])), -int(found.face_ns[rows].min())
+    if n == 1:
+        message = f"the clock of 1 visitor of {service} is off, by {duration(most_ns)} or more"
+    else:
+        message = (
+            f"the clocks of {n:,} visitors of {service} are off, one by {duration(most_ns)} or more"
+        )
+    return scene.single(
+        EXPLAINED,
+        row,
+        message,
+        {"devices": n, "violations": scene.by_kind(rows)},
+        details=(_explains(scene, rows, row),),
+        advice="expect this of browsers and phones; spanproof convert --correct-skew corrects "
+        "each by its own clock",
+        subject=f"visitors of {service}",
+    )
+
+
+def read_apart(scene: Scene, rows: Integers) -> Finding:
+    """Servers that start just before their callers, on one host."""
+    row = scene.worst(rows)
+    edge = scene.edge(row)
+    call = f"{scene.service(edge.cause)} → {scene.service(edge.effect)}"
+    return scene.single(
+        EXPLAINED,
+        row,
+        f"in {rows.size:,} calls {call} the server starts up to {duration(scene.early_ns(row))} "
+        "early: caller and server read the clock in different ways",
+        {"violations": scene.by_kind(rows)},
+        details=(
+            (
+                f"Both run on {scene.clocks.names[scene.found.source[row]]}, and at least three in "
+                "four of these calls are early. An eBPF agent, or an SDK that counts on from one "
+                "reading of the clock, can do that."
+            ),
+        ),
+        advice="ignore differences of this size between the two, or instrument both alike",
+        subject=call,
+    )
+
+
+def rounded(scene: Scene, rows: Integers) -> Finding:
+    """Spans of one service that start early by less than their resolution."""
+    found = scene.found
+    row = int(rows[found.face_ns[rows].argmin()])
+    span, n = int(found.effect[row]), rows.size
+    service, unit_ns = scene.service(span), int(found.resolution[span])
+    who = f"{service}'s SDK" if from_script(found.identity)[span] else service
+    what = "seems to start before its parent" if n == 1 else "seem to start before their parent"
+    return scene.single(
+        "skew.rounded",
+        row,
+        f"{who} rounds start times down to the {_UNITS[unit_ns]}",
+        {"service": service, "resolution_ns": unit_ns, "violations": scene.by_kind(rows)},
+        details=(
+            (
+                f"That alone can explain {plural(n, 'span')} that {what}, by "
+                f"{'up to ' * (n > 1)}{duration(scene.early_ns(row))}."
+            ),
+        ),
+        advice=f"ignore differences below {duration(unit_ns)}",
+        subject=service,
+    )
+
+
+def adjusted(scene: Scene, moved: Moved) -> Finding:
+    """The spans that one tool moved."""
+    rows, by = moved.rows, np.abs(moved.by_ns)
+    _services, first = np.unique(scene.found.identity.service[rows], return_index=True)
+    services = sorted(scene.service(int(row)) for row in rows[first])
+    shown = [*services[:_NAMED_MAX], "others"] if len(services) > _NAMED_MAX else services
+    n, n_unknown = distinct(rows).size, int(np.count_nonzero(by == 0))
+    message = f"{moved.tool} moved {plural(n, 'span')} of {sentences.listed(shown)}"
+    if by.any():
+        message += f", by {'up to ' * (n > 1)}{duration(int(by.max()))}"
+    detail = "The clocks are judged by the times as they were before."
+    if n_unknown:
+        detail = f"For {plural(n_unknown, 'span')} it does not say how far: those are skipped."
+    return Finding.of(
+        CODES,
+        "skew.adjusted",
+        message,
+        (int(rows[by.argmax()]),),
+        {"tool": moved.tool, "spans": n, "services": services, "most_ns": int(by.max())},
+        details=(detail,),
+        advice="fetch the trace from Jaeger with ?raw=true to get the times as recorded"
+        if moved.tool == JAEGER
+        else "check the original file instead",
+        subject=moved.tool,
+    )

@@ -1,0 +1,1 @@
+"""Status: the errors that spans report, by where they began."""

@@ -1,0 +1,179 @@
+"""Where errors began: spans that report one while no span below them does, grouped."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from spanproof.arrays import Int32, Integers, Mask
+from spanproof.order import recorded
+from spanproof.order.names import Names
+from spanproof.table import Table, views
+from spanproof.table.identity import Identity
+from spanproof.topics.status.reasons import callee_in, is_address, reason_of, without_particulars
+from spanproof.vocabulary.attributes import CALLEE, CALLEE_PORT, ERROR_CODE, ERROR_TEXT
+from spanproof.vocabulary.otlp import SpanKind, StatusCode
+
+_FEW: Final = 64  # spans that are followed upwards one by one
+_SAMPLE: Final = 20_000  # answered calls that say which service is at which address
+
+
+class Origin(NamedTuple):
+    """Errors of one operation that are alike. `reason`: why the callee was not reached, or ""."""
+
+    service: str
+    operation: str
+    callee: str
+    message: str
+    reason: str
+    rows: Integers
+
+
+def deepest(identity: Identity) -> Int32:
+    """Rows in error without an error below them. O(spans)."""
+    failed = identity.table.numbers("spans", "status_code") == StatusCode.ERROR
+    parent, above = _callers(identity), np.zeros(failed.size, np.bool_)
+    front = np.flatnonzero(failed & (parent != np.arange(parent.size)))
+    while front.size > _FEW:
+        up = parent[front]
+        front = np.unique(up[(up >= 0) & ~above[up.clip(0)]])
+        above[front] = True
+    for start in front.tolist():
+        row = start
+        while (row := int(parent[row])) >= 0 and not above[row]:
+            above[row] = True
+    return np.flatnonzero(failed & ~above).astype(np.int32)
+
+
+def _callers(identity: Identity) -> Int32:
+    """The parents; for a root that starts within a span of its service and links to it, that span.
+
+    Servers begin a new trace so where they do not trust the caller's.
+    """
+    table, target = identity.table, identity.target
+    root = table.numbers("links", "parent_id")[target >= 0]
+    if not root.size:
+        return identity.parent
+    target = target[target >= 0]
+    start, end = (table.numbers("spans", f"{side}_time_unix_nano") for side in ("start", "end"))
+    within = (start[target] <= start[root]) & (start[root] <= end[target]) & (root != target)
+    within &= (identity.parent[root] < 0) & (identity.service[root] == identity.service[target])
+    parent = identity.parent.copy()
+    parent[root[within]] = target[within]
+    return parent
+
+
+def origins(identity: Identity, rows: Int32) -> Iterator[Origin]:
+    """Those rows by service, operation, callee and message; messages lose their numbers and ids."""
+    chosen = np.zeros(len(identity.table), np.bool_)
+    chosen[rows] = True
+    table = identity.table.keep(chosen)
+    kind = table.numbers("spans", "kind")
+    calls: Mask = (kind == SpanKind.CLIENT) | (kind == SpanKind.PRODUCER)
+    columns = [
+        _Texts(*table.codes("spans", "name")),
+        _named(identity, _callees(table, calls)),
+        _message(table),
+    ]
+    shapes = columns[2].mapped(without_particulars)
+    reasons = columns[2].mapped(reason_of)
+    key = np.stack(
+        [identity.service[rows], columns[0].codes, columns[1].codes, shapes.codes, reasons.codes]
+    )
+    order, names = np.lexsort(key[::-1]), Names(identity.table)
+    heads = np.flatnonzero(np.diff(key[:, order], prepend=-2).any(axis=0))
+    for part in np.split(order, heads[1:]) if rows.size else ():
+        at = int(part[0])
+        operation, callee, message = (column.at(at) for column in columns)
+        reason = reasons.at(at) if calls[at] else ""
+        yield Origin(names.service(int(rows[at])), operation, callee, message, reason, rows[part])
+
+
+class _Texts:
+    """A text for each span, as codes; −1: none."""
+
+    def __init__(self, codes: Int32, texts: Sequence[str] | pa.Array) -> None:
+        if isinstance(texts, pa.Array):  # a dictionary of the whole table: those in use
+            used, number = np.unique(codes[codes >= 0], return_inverse=True)
+            codes = codes.copy()
+            codes[codes >= 0] = number
+            texts = views.taken(texts, used).to_pylist()
+        self.texts = list(texts)
+        self.codes = np.where(np.array([*map(bool, self.texts), False])[codes], codes, -1)
+
+    def at(self, row: int) -> str:
+        return self.texts[self.codes[row]] if self.codes[row] >= 0 else ""
+
+    def mapped(self, change: Callable[[str], str]) -> _Texts:
+        new: dict[str, int] = {}
+        codes = [new.setdefault(change(text), len(new)) for text in self.texts]
+        return _Texts(np.array([*codes, -1], np.int32)[self.codes], list(new))
+
+
+def _first(columns: list[_Texts], among: Mask) -> _Texts:
+    """Of each span the first of these texts that it has."""
+    codes, texts = np.full(among.size, -1, np.int32), list[str]()
+    for column in columns:
+        mine = among & (codes < 0) & (column.codes >= 0)
+        if mine.any():
+            codes[mine] = column.codes[mine] + len(texts)
+            texts += column.texts
+    return _Texts(codes, texts)
+
+
+def _callees(table: Table, calls: Mask) -> _Texts:
+    """Whom each call went to; a bare address with its port."""
+    found = _first([_Texts(*recorded.texts(table, key)) for key in CALLEE], calls).mapped(callee_in)
+    bare = np.array(
+        [
+            *(is_address(name) and not name.rpartition(":")[2].isdecimal() for name in found.texts),
+            False,
+        ]
+    )
+    port = _first([_Texts(*recorded.codes(table, key)) for key in CALLEE_PORT], bare[found.codes])
+    rows = np.flatnonzero(port.codes >= 0)
+    pairs, number = np.unique([found.codes[rows], port.codes[rows]], axis=1, return_inverse=True)
+    found.codes[rows] = len(found.texts) + number.reshape(-1)
+    found.texts += [f"{found.texts[host]}:{port.texts[at]}" for host, at in pairs.T.tolist()]
+    return found
+
+
+def _named(identity: Identity, callees: _Texts) -> _Texts:
+    """With the service in place of an address at which it, and no other, answered calls."""
+    if not any(map(is_address, callees.texts)):
+        return callees
+    table, parent = identity.table, identity.parent
+    servers = np.flatnonzero((table.numbers("spans", "kind") == SpanKind.SERVER) & (parent >= 0))
+    servers = servers[:: servers.size // _SAMPLE + 1]
+    asked = np.zeros(parent.size, np.bool_)
+    asked[parent[servers]] = True
+    addresses = _callees(table.keep(asked), np.ones(int(asked.sum()), np.bool_))
+    address = addresses.codes[(np.cumsum(asked) - 1)[parent[servers]]]
+    _pairs, first = np.unique([address, identity.service[servers]], axis=1, return_index=True)
+    names, at = Names(table), dict[str, set[str]]()
+    for code, server in zip(address[first].tolist(), servers[first].tolist(), strict=True):
+        if code >= 0 and is_address(addresses.texts[code]):
+            at.setdefault(addresses.texts[code], set()).add(names.service(server))
+    return callees.mapped(lambda name: min(at[name]) if len(at.get(name, ())) == 1 else name)
+
+
+def _message(table: Table) -> _Texts:
+    """The status message, else what an attribute or an exception says, else a status code."""
+    columns = [_Texts(*table.codes("spans", "status_message"))]
+    owner = table.numbers("events", "parent_id")
+    for key in ERROR_TEXT:
+        columns.append(_Texts(*recorded.texts(table, key)))
+        said = table.attribute("events", key)
+        events = [at for at, text in enumerate(said) if isinstance(text, str)]
+        texts: dict[str, int] = {}
+        codes = np.full(len(table), -1, np.int32)
+        codes[owner[events]] = [texts.setdefault(said[at], len(texts)) for at in events]
+        columns.append(_Texts(codes, list(texts)))
+    for key in ERROR_CODE:
+        codes, values = recorded.codes(table, key)
+        word = "gRPC status " if "grpc" in key else "HTTP " * ("http" in key)
+        columns.append(_Texts(codes, [word + value for value in values]))
+    return _first(columns, np.ones(len(table), np.bool_))

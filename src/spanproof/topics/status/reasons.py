@@ -1,0 +1,70 @@
+"""What error messages and addresses have in common, whichever library wrote them."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+_READ_MAX: Final = 1000  # characters of a message
+# Why a callee was not reached, in the words of the C library, Go, Node, Python, Java and gRPC.
+_REASONS: Final = {
+    "name not resolved": (
+        "no such host", "nameresolution", "name resolution", "failed to resolve", "enotfound",
+        "eai_again", "unknownhost", "name or service not known", "server misbehaving",
+        "dns resolution",
+    ),
+    "connection refused": ("connection refused", "econnrefused", "connectionrefused"),
+    "connection lost": (
+        "connection reset", "econnreset", "connectionreset", "broken pipe", "socket hang up",
+        "remote end closed", "remotedisconnected",
+    ),
+    "no route": ("no route to host", "ehostunreach", "network is unreachable"),
+    "unavailable": ("no connection established", "no healthy upstream", "grpc status 14"),
+}  # fmt: skip
+_PARTICULAR: Final = re.compile(r"[\d/]")
+_HOST: Final = re.compile(
+    r"(?:[a-z][a-z\d+.-]{0,15}://)?(?:[^/@]*@)?(\[[^\]/]*\]|[^/:?#]*)(:\d+)?", re.IGNORECASE
+)
+_ADDRESS: Final = re.compile(r"(?:localhost|[\d.]+|\[.*\])(?::\d+)?")
+_INSIDE: Final = frozenset({"svc", "local", "internal", "consul"})
+_STATUS: Final = re.compile(r"[1-5]\d\d|\d\d?")
+
+
+def reason_of(message: str) -> str:
+    """Why a call did not reach its callee, or "" where the message does not say that."""
+    text = message[:_READ_MAX].lower()
+    return next((why for why, signs in _REASONS.items() if any(s in text for s in signs)), "")
+
+
+def without_particulars(message: str) -> str:
+    """Without the ids, times and paths in which messages of one cause differ; status codes stay."""
+    words = message[:_READ_MAX].split()
+    coded = len(words) < 4
+    return " ".join(
+        word if _PARTICULAR.search(word) is None or (coded and _STATUS.fullmatch(word)) else "#"
+        for word in words
+    )
+
+
+def callee_in(place: str) -> str:
+    """The host of a URL or of `host:port`, an address with its port; any other name as it is."""
+    found = _HOST.match(place[:_READ_MAX])
+    assert found is not None  # it matches the empty text
+    return found[1] + (found[2] or "") if is_address(found[1]) else found[1]
+
+
+def is_address(name: str) -> bool:
+    """Whether it names no service: `localhost`, or an IP address."""
+    return _ADDRESS.fullmatch(name) is not None
+
+
+def alike(name: str) -> str:
+    """One spelling for `cartservice`, `cart-service.shop.svc` and `shop.CartService`."""
+    if is_address(name):
+        return name
+    parts = name.split(".")
+    if parts[-1][:1].isupper():
+        name = parts[-1]
+    elif _INSIDE.intersection(parts[1:]):  # not api.example.com, which is no other `api`
+        name = parts[0]
+    return re.sub(r"[-_ ]", "", name).lower()
