@@ -19,7 +19,7 @@ from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire, block, key_value
 from spanproof.formats.readers import read_file
 from spanproof.order import EDGE_KINDS, Order, Relation, build
-from spanproof.order.clocks import clock_domains
+from spanproof.order.clocks import clocks_of
 from spanproof.order.event_order import build_events
 from spanproof.order.order import CAUSAL, EVERY
 from spanproof.order.pairs import reversed_pairs
@@ -426,7 +426,7 @@ def domains(*resources: dict[str, str]) -> tuple[list[int], list[str]]:
         )
         for resource in resources
     ]
-    rows, names = clock_domains(build(decode(Wire.of(spans))).identity)
+    rows, names = clocks_of(build(decode(Wire.of(spans))).identity)[:2]
     return rows.tolist(), names
 
 

@@ -18,7 +18,7 @@ from tests.transcript import ROOT
 import spanproof
 from spanproof import Mixed, Recording, UsageError
 from spanproof.findings import Judgement
-from spanproof.report.run import verdict_of
+from spanproof.report.results import verdict_of
 from spanproof.runtime import Recorder
 from spanproof.topics.registry import CHECKS, Key
 

@@ -28,7 +28,7 @@ from spanproof.formats.otlp.wire import Wire, block, fixed64, key_value, text
 from spanproof.formats.readers import read_file
 from spanproof.kernels import hulls
 from spanproof.kernels import skew as kernels
-from spanproof.order.clocks import clock_domains
+from spanproof.order.clocks import clocks_of
 from spanproof.order.points import points_of
 from spanproof.order.relations import Relation
 from spanproof.order.resolution import resolution_ns
@@ -228,7 +228,7 @@ def test_a_stepped_clock_is_named():
     assert high is not None
     assert low <= 2 * SECOND <= high
     start = given.numbers("spans", "start_time_unix_nano")
-    hosts, names = clock_domains(identify(given))
+    hosts, names = clocks_of(identify(given))[:2]
     seen = np.sort(start[hosts == names.index("host-0")])
     assert seen[0] < step.least_ns < step.most_ns < seen[-1]
 
@@ -788,7 +788,7 @@ def test_a_step_is_not_claimed_where_none_helps():
 def test_five_seconds_on_one_host_of_a_recorded_trace(file, ref):
     given = table(file)
     identity = identify(given)
-    hosts, names = clock_domains(identity)
+    hosts, names = clocks_of(identity)[:2]
     before = intervals(solve(given, reference=ref))
     for place, name in enumerate(names):
         if name == ref:
@@ -868,7 +868,7 @@ def test_names_are_bare_where_that_is_clear():
     wire += resource("s", [span(3, 1, 2)], host_name="m") + resource(
         "s", [span(4, 1, 2)], host_name=""
     )
-    names = clock_domains(identify(decode(Wire.of([wire]))))[1]
+    names = clocks_of(identify(decode(Wire.of([wire])))).names
     assert names == ["service.name=n", "host.name=n", "m", "s"]
 
 

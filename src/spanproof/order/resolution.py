@@ -129,12 +129,9 @@ def _from_skywalking(table: Table) -> Mask:
     return marked
 
 
-def coarse_starts(identity: Identity) -> Mask:
-    """bool[n]: spans whose start was cut to the millisecond, as the JavaScript SDK does.
-
-    Such a start may be up to a millisecond early.
-    """
+def coarse_starts(identity: Identity, rows: Integers) -> Mask:
+    """bool[n]: of these rows, spans whose start was cut to the millisecond."""
     whole = identity.table.numbers("spans", "start_time_unix_nano") % MILLISECOND_NS == 0
-    if not whole.any():
+    if not whole[rows].any():
         return whole
     return whole & (suspected_ns(identity, resolution_ns(identity)) == MILLISECOND_NS)

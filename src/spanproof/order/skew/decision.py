@@ -91,8 +91,7 @@ class Judged:
         if step is None:
             return None
         low, high = step.size_ns
-        missing = [-cycle.weight_ns for cycle in self.cycles()]
-        worst = max([*missing, -int(self.constraints.face_ns.min(initial=0))])
+        worst = max((-cycle.weight_ns for cycle in self.cycles()), default=0)
         return step if max(low or 0, -(high or 0)) <= _STEP_TIMES * worst else None
 
     def lacking(self) -> str:

@@ -30,27 +30,21 @@ def outlasting_ns(found: Constraints, rows: Integers) -> Int64:
 
 
 def late_servers(found: Constraints, doubted: Mask) -> Integers:
-    """Rows of SYNC_END between clocks that are violated since the server ended late.
+    """Rows of SYNC_END that are violated since the server ended late.
 
-    Those of a server that outlasts its call; and, between two clocks where one does and another
-    ends in time, all that are a little late. Of a trusted edge only the first kind, and only
-    where a name is `doubted`: between named clocks a cycle proves as much.
+    Those of a server that outlasts its call; and, on a clock where one does and another ends in
+    time, all that are a little late. Of a trusted edge only the first kind, and only where a name
+    is `doubted`: between named clocks a cycle proves as much.
     """
     rows = np.flatnonzero(found.kind == Relation.SYNC_END)
-    source, target = found.source[rows], found.target[rows]
-    unnamed = doubted[source] | doubted[target]
-    rows = rows[unnamed | ((source != target) & ~found.definite[rows])]
+    server, caller, slack = found.source[rows], found.target[rows], found.slack_ns[rows]
     proved = outlasting_ns(found, rows) > 0
+    unnamed = doubted[server] | doubted[caller]
     if not proved.any() or found.definite[rows[0]]:
-        return rows[proved]
-    pair, slack = pairs_of(found, rows), found.slack_ns[rows]
-    habit = np.isin(pair, np.intersect1d(pair[proved], pair[slack >= 0]))
-    return rows[proved | (habit & (slack < 0) & (slack >= -LATE_NS))]
-
-
-def pairs_of(found: Constraints, rows: Integers) -> Int64:
-    """int64[rows]: a number for the cause's clock with the effect's."""
-    return (found.source[rows].astype(np.int64) << 32) | found.target[rows]
+        return rows[proved & unnamed]
+    habit = np.isin(server, np.intersect1d(server[proved], server[slack >= 0]))
+    late = proved | (habit & (slack < 0) & (slack >= -LATE_NS))
+    return rows[late & (unnamed | (server != caller))]
 
 
 def read_apart(found: Constraints) -> Integers:

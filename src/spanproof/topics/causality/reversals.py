@@ -45,15 +45,22 @@ def reversal_findings(
     found = np.stack([np.concatenate(c) for c in (kinds, causes, effects)], axis=1)
     if not found.size and not order.vouched.same_clock:  # whose names are checked below
         return [], 0
-    found = distinct(found, axis=0)
+    links = found[:, 0] == Relation.LINK  # a span has one parent, but may repeat a link
+    found = np.concatenate([found[~links], distinct(found[links], axis=0)])
     early = start[found[:, 1]] - start[found[:, 2]]
+    n = int(early.size)
+    if limit is not None and 0 < limit < n:
+        among = early >= np.partition(early, n - limit)[n - limit]
+        found, early = found[among], early[among]
     worst = np.lexsort((found[:, 0], found[:, 1], found[:, 2], -early))[:limit]
-    clocks = Clocks(order.clocks.of, order.clocks.names, coarse_starts(order.identity))
+    clocks = Clocks(
+        order.clocks.of, order.clocks.names, coarse_starts(order.identity, found[worst, 2])
+    )
     component = order.components
     return [
         _finding(order, names, Relation(kind), cause, effect, clocks, component)
         for kind, cause, effect in found[worst].tolist()
-    ], int(found.shape[0])
+    ], n
 
 
 def _allowed(order: Order, relation: Relation, cause: Int32, effect: Int32) -> Mask:

@@ -18,6 +18,7 @@ from spanproof.arrays import Int64, Integers, Mask
 from spanproof.findings import Finding
 from spanproof.order.relations import Relation
 from spanproof.order.skew.reconciling import Conflict, Reconciled, Why
+from spanproof.table.schema import TIME_MAX
 from spanproof.topics.clocks import conflicts, offsets
 from spanproof.topics.clocks.adjusted import Moved
 from spanproof.topics.clocks.blame import off_first
@@ -61,9 +62,16 @@ class Causes:
         self._reversed = starts & (
             start[found.effect] < start[found.cause] if moved else self._wrong
         )
-        causes = [*self._conflicts(), *self._off(), *self._visitors(), *self._rounded()]
-        causes.sort(key=lambda cause: cause.code == "skew.shared_name")  # it proves the least
-        self._causes = [*self._adjusted(moved), *causes]
+        causes = sorted([*self._conflicts(), *self._off()], key=self._rank)
+        self._causes = [*self._adjusted(moved), *causes, *self._visitors(), *self._rounded()]
+
+    def _rank(self, cause: Cause) -> tuple[bool, int]:
+        """Of warnings the largest first; shared names last, since they prove the least."""
+        if cause.code == conflicts.IMPOSSIBLE:
+            return False, -TIME_MAX
+        return cause.code == "skew.shared_name", int(
+            self._found.slack_ns[cause.rows].min(initial=0)
+        )
 
     # -- what there is to tell
 
@@ -160,7 +168,10 @@ class Causes:
                 case Why.LATE:
                     self._open[rows] = False
                     assumed.append(rows)
-        for part in self._by_services(np.concatenate([np.zeros(0, np.int64), *assumed])):
+        rows = np.concatenate([np.zeros(0, np.int64), *assumed])
+        ends = found.kind[rows] == Relation.SYNC_END
+        whose = found.identity.service[np.where(ends, found.cause[rows], found.effect[rows])]
+        for part in self._parts(rows, 2 * whose + ends):
             code = conflicts.IMPOSSIBLE if found.definite[part[0]] else conflicts.CONTRADICTION
             yield Cause(code, part, partial(conflicts.assumed, scene, part))
 
@@ -230,14 +241,11 @@ class Causes:
             yield Cause("skew.adjusted", np.flatnonzero(mine), tell)
 
     def _by_services(self, rows: Integers) -> list[Integers]:
-        """By kind of edge and the services at its ends."""
-        found, service = self._found, self._found.identity.service
-        pair = _edge(
-            service[found.effect[rows]].astype(np.int64) + 1,
-            service[found.cause[rows]] + 1,
-            link=False,
+        """By the services at both ends."""
+        found, service = self._found, self._found.identity.service.astype(np.int64) + 1
+        return self._parts(
+            rows, _edge(service[found.effect[rows]], service[found.cause[rows]], link=False)
         )
-        return self._parts(rows, pair + (found.kind[rows] == Relation.SYNC_END))
 
     def _parts(self, rows: Integers, key: Integers) -> list[Integers]:
         """The rows of each key, the part with the worst violation first."""

@@ -77,6 +77,9 @@ def cycle(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
         evidence["assumes"] = kinds + [sentences.NO_DRIFT] * drifts
         message += f", unless {sentences.unless(evidence['assumes'])}"
         advice = sentences.settle(kinds, drifts=drifts)
+        ends = [scene.clocks.of[edge.cause] for edge in proof.constraints]
+        if bare := [scene.clocks.names[end] for end in ends if scene.clocks.assumed[end]]:
+            details.append(f"Or {sentences.either(bare)} runs on several machines: it names none.")
     if step is not None:
         evidence["step"] = step_data(step)
         message += f"; one {sentences.stepped(step, scene.effects(rows))}"
@@ -93,7 +96,7 @@ def cycle(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
 
 
 def assumed(scene: Scene, rows: Integers) -> Finding:
-    """Servers of one service that end late for one caller, or links that point forward."""
+    """Servers of one service that end late, or links that point forward."""
     found = scene.found
     if found.kind[rows[0]] == Relation.LINK_START:
         return _linked_later(scene, rows)
@@ -138,7 +141,7 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
         evidence,
         details=(f"{call}. No clock offset changes how long they last." if trusted else question,),
         advice="" if trusted else sentences.settle([Relation.SYNC_END.label]),
-        subject=f"{scene.service(edge.effect)} → {server}",
+        subject=f"{server} ends late",
     )
 
 
@@ -174,7 +177,7 @@ def _linked_later(scene: Scene, rows: Integers) -> Finding:
             ),
         ),
         advice=sentences.settle([label]),
-        subject=f"{service} links to {scene.service(edge.cause)}",
+        subject=f"{service} links late",
     )
 
 
