@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from dataclasses import replace
 from pathlib import Path
+from textwrap import dedent
 from typing import Any
 
 import numpy as np
@@ -455,15 +456,22 @@ def test_redis_commands_are_read_where_answers_were_recorded() -> None:
         assert (ops(doubted), len(doubted.lacking)) == ([], 1), odd
 
 
-def test_messages_are_a_queue() -> None:
+def test_messages_are_a_queue_only_by_the_mapping_that_the_error_offers(tmp_path: Path) -> None:
     def message(start: int, what: str, id_: str, kind: SpanKind) -> Span:
         more = {"messaging.destination.name": "jobs", "messaging.operation.type": what}
         return Span(start, start + 1, {**more, "messaging.message.id": id_}, kind=kind)
 
     sent = message(0, "send", "m1", SpanKind.PRODUCER)
-    (told,) = histories(identify(traced([sent, message(2, "receive", "m1", SpanKind.CONSUMER)])))
-    assert ops(told) == ["enq m1 0-1", "deq m1 2-3"]
-    (late,) = histories(identify(traced([sent, message(2, "process", "m1", SpanKind.CONSUMER)])))
+    two_groups = [sent, *(message(at, "receive", "m1", SpanKind.CONSUMER) for at in (2, 4))]
+    assert histories(identify(traced(two_groups))) == []
+    with pytest.raises(UsageError, match="consumer groups") as refused:
+        list(histories_in(traced(two_groups)))
+    offered = dedent(refused.value.hint.partition("\n")[2])
+    assert offered in (ROOT / "docs/reference/mappings.md").read_text("utf-8")
+    (tmp_path / "queue.toml").write_text(offered, "utf-8")
+    (queue,) = read_mappings(str(tmp_path / "queue.toml"))
+    assert ops(recorded(queue, *two_groups)) == ["enq m1 0-1", "deq m1 2-3", "deq m1 4-5"]
+    late = recorded(queue, sent, message(2, "process", "m1", SpanKind.CONSUMER))
     assert (ops(late), len(late.lacking)) == ([], 1)
 
 

@@ -1,11 +1,12 @@
 """Mappings for traces that come without one: spans that say themselves what they are, and those
-of databases, RPCs and brokers as far as OpenTelemetry's conventions go.
+of databases and RPCs as far as OpenTelemetry's conventions go.
 
 Decides what may be taken for granted, which is little: the conventions have no answers, so that
 nothing is read without `spanproof.history.result`, and a command that is not known here may have
-changed whatever it names.
+changed whatever it names. Messaging spans are no queue unless a mapping says so: consumer groups,
+partitions, redelivery and batches are all correct, and none of them is first in, first out.
 
-Source: OpenTelemetry semantic conventions 1.44, database, RPC, messaging; Redis, commands.
+Source: OpenTelemetry semantic conventions 1.44, database, RPC; Redis, commands.
 """
 
 from __future__ import annotations
@@ -85,18 +86,6 @@ CONVENTIONS: Final = (
     ),
     _redis("db.system.name", "db.query.text"),
     _redis("db.system", "db.statement"),
-    Mapping(
-        name="messages",
-        object="queue",
-        select=(_is("messaging.destination.name", "*"),),
-        f=tuple(source(f"attr:messaging.operation{more}") for more in (".type", "", ".name")),
-        names={"send": "enq", "publish": "enq", "receive": "deq", "settle": "", "ack": ""}
-        | {"create": ""},
-        strict="object",  # "process" among them: the message was taken out at some time before
-        key=(source("attr:messaging.destination.name"),),
-        arg={"": (source("attr:messaging.message.id"),)},
-        ret={"": source("attr:messaging.message.id")},
-    ),
 )
 """In this order; the first that has operations is taken."""
 

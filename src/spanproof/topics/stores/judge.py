@@ -101,7 +101,7 @@ def _nothing(found: Sequence[Recorded], n_spans: int) -> list[str]:
     if not n_spans:
         return ["there are no spans"]
     if not found:
-        return ["no span says what was asked of what; a mapping could"]
+        return ["no span describes a store operation; a mapping can name such spans"]
     empty = [recorded for recorded in found if not len(recorded.history)]
     return [
         f"{recorded.name}: " + ("; ".join(recorded.lacking) or "no span is an operation")

@@ -29,9 +29,25 @@ from spanproof.recording.history_mappings import read_mappings
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.real_time import aligned
 from spanproof.topics.stores.recorded import Timing, decide_read, decide_recorded
+from spanproof.vocabulary.concurrency import MESSAGING_DESTINATION
 
 Decide = Callable[[Collection[str], Budget | None], dict[str, Answer]]
-_HINT = "--mapping FILE says which spans are operations; see docs/reference/mappings.md"
+_HINT = "name the spans that are operations with --mapping FILE; see docs/reference/mappings.md"
+_NO_QUEUE = (
+    "messaging spans are not checked as a queue by default: with consumer groups, partitions, "
+    "redelivery or batches, messages rightly arrive twice or in another order"
+)
+_QUEUE_HINT = """if each message must arrive once and in order, pass this as --mapping FILE:
+    [history.messages]
+    object = "queue"
+    select = { "messaging.destination.name" = "*" }
+    key = "attr:messaging.destination.name"
+    arg = "attr:messaging.message.id"
+    ret = "attr:messaging.message.id"
+    [history.messages.f]
+    from = ["attr:messaging.operation.type", "attr:messaging.operation"]
+    map = { send = "enq", publish = "enq", receive = "deq", create = "", settle = "" }
+    strict = "object\""""
 
 
 class Found(NamedTuple):
@@ -173,7 +189,9 @@ def _recorded(
     timing, names = Timing(recording), Names(identity.table)
     found = histories(identity, mappings, initial=initial, coarse_ns=recording.resolution_ns)
     if not found:
-        raise UsageError(f"{path}: no span says what was asked of what", _HINT)
+        if recording.mentions(MESSAGING_DESTINATION):
+            raise UsageError(f"{path}: {_NO_QUEUE}", _QUEUE_HINT)
+        raise UsageError(f"{path}: no span describes a store operation", _HINT)
     for recorded in found:
         history = known.of(recorded.history)
         if unread:
