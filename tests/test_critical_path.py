@@ -33,7 +33,8 @@ from spanproof.topics.speed.critical import (
     totals_of,
     work_span,
 )
-from spanproof.topics.speed.critical import report as wording
+from spanproof.topics.speed.critical import report as values
+from spanproof.topics.speed.critical import text as wording
 from spanproof.topics.speed.critical.activities import WIDTH_MAX
 from spanproof.topics.speed.critical.answer import critical_path
 
@@ -494,7 +495,7 @@ TWO = "t/a@web 1-101; t/b@db 21-61 <a; t/c@db 41-71 <a; u/a@web 1-11"
 
 
 def test_json_says_what_the_issue_asks_for_worst_first():
-    said = json.loads(wording.json(report_of(TWO)))
+    said = json.loads(values.json(report_of(TWO)))
     assert said["schema"] == "spanproof.critical-path/1"
     assert [(t["critical_path_ns"], t["work_ns"], t["parallelism"]) for t in said["traces"]] == [
         (100, 120, 1.2),
@@ -512,12 +513,12 @@ def test_json_says_what_the_issue_asks_for_worst_first():
     assert [o["traces"] for o in said["by_operation"]] == [2, 1]
     assert (said["by_operation"][0]["p50_ns"], said["by_operation"][0]["p99_ns"]) == (10, 70)
     assert "path" not in said
-    assert wording.json(report_of(TWO)) == wording.json(report_of(TWO))
+    assert values.json(report_of(TWO)) == values.json(report_of(TWO))
 
 
 def test_a_single_trace_is_told_segment_by_segment():
     report = report_of(TWO.partition("; u/")[0])
-    said = wording.content(report)
+    said = values.content(report)
     assert [(p["operation"], p["end_ns"] - p["start_ns"], p["drag_ns"]) for p in said["path"]] == [
         ("a", 40, 60), ("c", 30, 10), ("a", 30, 60),
     ]  # fmt: skip
@@ -526,16 +527,18 @@ def test_a_single_trace_is_told_segment_by_segment():
         ("a", 0, True), ("c", 0, True), ("b", 10, False),
     ]  # fmt: skip
     text = wording.text(report)
-    assert "beside it, what may end how much later\n  slack  own time  span\n  10 ns" in text
+    assert (
+        "off the path: how much later each span could end\n  slack  own time  span\n  10 ns" in text
+    )
 
 
 def test_what_if_names_an_operation_and_the_gain():
     report = report_of(TWO, what_if=["db · c=100%", "a=50%"])
     assert [(w.gain_ns, w.traces) for w in report.what_if] == [(10, 1), (40, 2)]
     assert "what if db · c=100%: 10 ns less (9.1 %), in 1 trace\n" in wording.text(report)
-    assert json.loads(wording.json(report))["traces"][1]["gain_ns"] == 5
+    assert json.loads(values.json(report))["traces"][1]["gain_ns"] == 5
     for asked in ("db · c", "c=101%", "=5%", "c=-1%"):
-        with pytest.raises(UsageError, match="no what-if"):
+        with pytest.raises(UsageError, match="not a what-if"):
             report_of(TWO, what_if=asked)
     with pytest.raises(UsageError, match="did you mean"):
         report_of(TWO, what_if="db · cc=5%")
@@ -546,8 +549,8 @@ def test_what_if_names_an_operation_and_the_gain():
 def test_without_any_path_the_answer_is_unknown():
     report = report_of("a@x 1-")
     assert report.exit_status == 3
-    assert "no span of a trace has a start and an end" in wording.text(report)
-    assert wording.content(report)["excluded"] == {"without_end": 1}
+    assert "no span has a trace id, a start and an end" in wording.text(report)
+    assert values.content(report)["excluded"] == {"without_end": 1}
     assert ET.fromstring(flame.svg(report)) is not None
     assert critical_path(Table.empty()).exit_status == 3
 
@@ -610,7 +613,7 @@ def test_no_name_breaks_the_text_or_the_picture():
         assert not set(said) & {"\x1b", "\x00", "\u202e"}
     assert "\ufffe" not in svg  # which XML cannot hold
     assert [row.operation[1] for row in report.by_operation] != []
-    assert json.loads(wording.json(report))["by_context"]
+    assert json.loads(values.json(report))["by_context"]
 
 
 def test_a_flame_graph_has_a_limit_and_says_what_it_leaves_out(monkeypatch):
@@ -662,7 +665,7 @@ def test_what_comes_after_the_root_and_what_could_not_be_read_is_said():
     report = critical_path(torn, keep_going=True)
     assert report.left_out > 0
     assert "of the input could not be read" in wording.text(report)
-    assert json.loads(wording.json(report))["left_out"] == report.left_out
+    assert json.loads(values.json(report))["left_out"] == report.left_out
 
 
 def test_late_clocks_are_told_and_can_be_corrected():
@@ -671,7 +674,7 @@ def test_late_clocks_are_told_and_can_be_corrected():
     table = table_of(trace)
     told = critical_path(table)
     assert told.skewed == 1
-    assert "to judge by 1 edge: --correct-skew" in wording.text(told)
+    assert "1 ordering conflict from clock offsets: --correct-skew" in wording.text(told)
     assert ("db", "c") not in {row.operation for row in told.by_operation if row.exclusive_ns}
     mended = critical_path(table, correct_skew=True)
     assert (mended.skewed, mended.asynchronous) == (0, 0)

@@ -1,4 +1,4 @@
-"""`spanproof critical-path PATH…`: what the ends of traces waited for."""
+"""`spanproof critical-path PATH…`: the operations that make requests slow."""
 
 from __future__ import annotations
 
@@ -16,10 +16,12 @@ FORMATS: Final = ("text", "json", "svg")
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "critical-path",
-        "Find the critical path of every trace and add the paths up: which operations did the\n"
-        "ends of the traces wait for? Of a single trace, the path segment by segment.",
-        "An operation's exclusive time is the time on the paths in which it waited for no\n"
-        "call. That a span waited for the calls that ended before it went on is assumed.\n\n"
+        "Find the operations that make requests slow: add up the critical paths of all traces.\n"
+        "For a single trace, also show its path segment by segment.",
+        "An operation's exclusive time is its time on the paths, less the time in its calls.\n"
+        "spanproof assumes that a span waited for the calls that ended before it continued.\n"
+        "It leaves out, and lists, spans that only wait: for the client or for a message,\n"
+        "heartbeats, open streams.\n\n"
         "try:\n"
         "  spanproof critical-path traces.json\n"
         "  spanproof critical-path --by context --top 40 'exports/*.jsonl.gz'\n"
@@ -27,8 +29,8 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof critical-path traces.json -o flame.svg\n"
         "  spanproof critical-path traces.json --what-if 'cart · GET /items=50%'\n\n"
         + options.FORMATS_READ
-        + "\nexit status: 0 paths were found, 2 usage or unreadable input, 3 unknown: no span of\n"
-        "a trace has a start and an end",
+        + "\nexit status: 0 paths were found, 2 usage or unreadable input, 3 unknown: no span\n"
+        "has a trace id, a start and an end",
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
     options.add_trace(parser)
@@ -37,7 +39,7 @@ def parser() -> argparse.ArgumentParser:
         "--by",
         choices=("operation", "context", "trace"),
         default="operation",
-        help="the rows of the text's table (default: operation)",
+        help="what each row of the table is (default: operation)",
     )
     parser.add_argument(
         "--until",
@@ -56,7 +58,7 @@ def parser() -> argparse.ArgumentParser:
         type=options.rows,
         default=20,
         metavar="N",
-        help="rows of a table of text (default: 20)",
+        help="rows to show in each table (default: 20)",
     )
     parser.add_argument(
         "--what-if",
@@ -69,7 +71,12 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--correct-skew",
         action="store_true",
-        help="take the offset of each clock off its times first, as `convert --correct-skew` does",
+        help="remove clock offsets first, as `convert --correct-skew` does",
+    )
+    parser.add_argument(
+        "--keep-waits",
+        action="store_true",
+        help="also count spans that only wait, such as polls of a queue",
     )
     options.add_reading(parser)
     return parser
@@ -87,6 +94,7 @@ def run(args: argparse.Namespace) -> int:
             across=args.across,
             what_if=args.what_if,
             correct_skew=args.correct_skew,
+            keep_waits=args.keep_waits,
             **how,
         )
     options.write(args, _rendered(report, form, args))
@@ -98,8 +106,9 @@ def _rendered(report: CriticalPathReport, form: str, args: argparse.Namespace) -
         from spanproof.topics.speed.critical.flame import svg
 
         return svg(report)
-    from spanproof.topics.speed.critical import report as critical_path
+    from spanproof.topics.speed.critical.report import json
+    from spanproof.topics.speed.critical.text import text
 
     if form == "json":
-        return critical_path.json(report)
-    return critical_path.text(report, by=args.by, top=args.top)
+        return json(report)
+    return text(report, by=args.by, top=args.top)

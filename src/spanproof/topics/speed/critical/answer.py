@@ -29,9 +29,11 @@ from spanproof.topics.speed.critical.report import (
     PathStretch,
     SpanSlack,
     TracePath,
+    Wait,
     WhatIf,
 )
 from spanproof.topics.speed.critical.totals import Operation, Totals, totals_of, whole_numbers
+from spanproof.topics.speed.critical.waits import REASONS, Waits, waits_of
 from spanproof.topics.speed.critical.work_span import WHOLE, WorkSpan, work_span
 
 SPANS_MAX: Final = 100_000  # of one trace, whose segments and slacks are listed one by one
@@ -46,6 +48,7 @@ def critical_path(
     across: bool = False,
     what_if: str | Iterable[str] = (),
     correct_skew: bool = False,
+    keep_waits: bool = False,
     **options: Unpack[Options],
 ) -> CriticalPathReport:
     """The critical paths of files, directories and globs, or of a table.
@@ -57,16 +60,18 @@ def critical_path(
     `what_if` asks how much sooner the roots would have ended: "SERVICE · OPERATION=50%" (or
     "OPERATION=50%") takes half of that operation's own time away. `correct_skew` takes the
     offsets of the clocks off first, as `convert` does; without it, the report counts the effects
-    that late clocks show before their causes. Files are normalised as `check` does it.
+    that late clocks show before their causes. Spans that only wait (for the client, for a message,
+    heartbeats, open streams) are left out and listed in `waits`, unless `keep_waits` is set or
+    nothing else took time. Files are normalised as `check` does it.
     Raises UsageError and TraceError as `check`, UsageError for an operation that does not occur.
     """
     recording = Recording.of(source, **options).in_spans
     recording.how.progress(f"finding the critical paths of {len(recording.spans):,} spans")
     asked = (what_if,) if isinstance(what_if, str) else tuple(what_if)
     if asked and until != "root":
-        raise UsageError("what-if is about the root's end", "ask without --until last")
+        raise UsageError("--what-if is about the root's end", "remove --until last")
     if trace and across:
-        raise UsageError("links lead to other traces: one alone has none", "leave --trace out")
+        raise UsageError("--across needs the other traces too", "remove --trace")
     identity = recording.identity
     corrected: list[str] = []
     if correct_skew:  # by all traces together: they share their clocks
@@ -76,10 +81,19 @@ def critical_path(
     if trace:
         identity = alone(identity, trace)
     calls = calls_of(identity)
-    paths = critical_paths(calls, until=until, across=across)
-    report = _report(paths, totals_of(paths), work_span(calls, until=until), asked)
+    waits = Waits.none(calls) if keep_waits else waits_of(calls)
+    whole = critical_paths(waits.calls, until=until, across=across)
+    paths = whole.without(waits.idle)
+    if whole.row.size and not paths.row.size:  # whoever asks about waits alone wants to see them
+        waits = Waits.none(calls)
+        paths = whole = critical_paths(calls, until=until, across=across)
     return replace(
-        report, left_out=len(recording.left_out), skewed=skewed, corrected=tuple(corrected)
+        _report(paths, waits, asked),
+        asynchronous=calls.n_asynchronous,
+        waiting_traces=whole.traces.size - paths.traces.size,
+        left_out=len(recording.left_out),
+        skewed=skewed,
+        corrected=tuple(corrected),
     )
 
 
@@ -91,13 +105,13 @@ def _skewed(identity: Identity) -> int:
         return 0
 
 
-def _report(
-    paths: Paths, totals: Totals, work: WorkSpan, asked: Sequence[str]
-) -> CriticalPathReport:
+def _report(paths: Paths, waits: Waits, asked: Sequence[str]) -> CriticalPathReport:
+    totals, work = totals_of(paths), work_span(paths.calls, until=paths.until)
+    work = replace(work, own_ns=np.where(waits.idle, 0, work.own_ns))
     calls, names = paths.calls, Names(paths.calls.identity.table)
     contexts, left_out = totals.by_context()
     caller, called, own = totals.tree()
-    gains, answers = _what_ifs(asked, totals, work)
+    gains, answers = _what_ifs(asked, totals, work, waits.idle)
     traces = _traces(paths, totals, work, names, gains)
     alone = paths.traces.size == 1
     return CriticalPathReport(
@@ -121,10 +135,10 @@ def _report(
         contexts_left_out=left_out,
         total_ns=totals.total_ns,
         excluded=calls.excluded,
-        asynchronous=calls.n_asynchronous,
+        waits=_waits(waits, totals),
         what_if=answers,
         path=_path(paths, totals, work, names) if alone else (),
-        near=_slacks(paths, totals, work, names) if alone and paths.until == "root" else (),
+        near=_slacks(paths, totals, work, names, waits.idle) if alone else (),
         frames=Frames(
             caller=caller.tolist(),
             operation=[_name(totals.operations[k]) for k in called.tolist()],
@@ -137,6 +151,24 @@ def _name(operation: Operation) -> Name:
     return operation.service, operation.name
 
 
+def _waits(waits: Waits, totals: Totals) -> tuple[Wait, ...]:
+    rows = np.flatnonzero(waits.reason >= 0)
+    both = totals.label[rows].astype(np.int64) * len(REASONS) + waits.reason[rows]
+    kinds, group, spans = np.unique(both, return_inverse=True, return_counts=True)
+    length = waits.calls.end[rows] - waits.calls.start[rows]
+    sums = _sums(group.astype(np.int32), length, kinds.size)
+    found = (
+        Wait(
+            operation=_name(totals.operations[kind // len(REASONS)]),
+            reason=REASONS[kind % len(REASONS)],
+            spans=n,
+            duration_ns=ns,
+        )
+        for kind, n, ns in zip(kinds.tolist(), spans.tolist(), sums, strict=True)
+    )
+    return tuple(sorted(found, key=lambda w: (-w.duration_ns, w.operation, w.reason)))
+
+
 def _traces(
     paths: Paths, totals: Totals, work: WorkSpan, names: Names, gains: Nanoseconds
 ) -> list[TracePath]:
@@ -144,13 +176,13 @@ def _traces(
     n = calls.n_traces
     reached = work.order
     trace = calls.identity.trace
-    own = _by_trace(trace[reached], work.own_ns[reached], n)
+    own = _sums(trace[reached], work.own_ns[reached], n)
     usable = np.flatnonzero(calls.usable).astype(np.int32)
-    whole = _by_trace(trace[usable], (calls.end - calls.start)[usable], n)
+    whole = _sums(trace[usable], (calls.end - calls.start)[usable], n)
     size = np.bincount(trace[trace >= 0], minlength=n)
     number = np.repeat(np.arange(n, dtype=np.int32), np.diff(paths.bounds))
     waits = paths.waits != 0
-    in_flight = _by_trace(number[waits], (paths.high - paths.low)[waits], n)
+    in_flight = _sums(number[waits], (paths.high - paths.low)[waits], n)
     found = [
         TracePath(
             id=names.id_of(int(paths.begin[t]), "trace_id"),
@@ -169,12 +201,12 @@ def _traces(
     return sorted(found, key=lambda t: (-t.critical_path_ns, t.id))
 
 
-def _by_trace(trace: Int32, amount: Nanoseconds, n: int) -> list[int]:
+def _sums(group: Int32, amount: Nanoseconds, n: int) -> list[int]:
     from spanproof.kernels.critical_path import sums
 
     high, low = np.zeros(n, np.int64), np.zeros(n, np.int64)
     zero = np.zeros(amount.size, np.int64)
-    sums(np.ascontiguousarray(trace, np.int32), zero, np.ascontiguousarray(amount), high, low)
+    sums(np.ascontiguousarray(group, np.int32), zero, np.ascontiguousarray(amount), high, low)
     return whole_numbers(high, low)
 
 
@@ -199,9 +231,11 @@ def _path(paths: Paths, totals: Totals, work: WorkSpan, names: Names) -> tuple[P
     )
 
 
-def _slacks(paths: Paths, totals: Totals, work: WorkSpan, names: Names) -> tuple[SpanSlack, ...]:
+def _slacks(
+    paths: Paths, totals: Totals, work: WorkSpan, names: Names, idle: Mask
+) -> tuple[SpanSlack, ...]:
     """Every span that the only root may have waited for; none where there are too many."""
-    if work.order.size > SPANS_MAX:
+    if paths.until != "root" or work.order.size > SPANS_MAX:
         return ()
     slack, drag, on = work.slack_ns, work.drag_ns, paths.on_path
     rows = work.order[np.lexsort((work.order, slack[work.order], -drag[work.order]))]
@@ -214,18 +248,19 @@ def _slacks(paths: Paths, totals: Totals, work: WorkSpan, names: Names) -> tuple
             drag_ns=int(drag[row]),
             on_path=bool(on[row]),
         )
-        for row in rows.tolist()
+        for row in rows[~idle[rows]].tolist()
     )
 
 
 def _what_ifs(
-    asked: Sequence[str], totals: Totals, work: WorkSpan
+    asked: Sequence[str], totals: Totals, work: WorkSpan, idle: Mask
 ) -> tuple[Nanoseconds, tuple[WhatIf, ...]]:
     """(gain of each trace if all that was asked came true; the gain of each question)."""
     n = work.low.size
     together, answers = np.full(n, WHOLE, np.int64), []
     for text in asked:
         mask, stays = _asked(text, totals)
+        mask &= ~idle
         alone = np.full(n, WHOLE, np.int64)
         alone[mask] = stays
         together[mask] = np.minimum(together[mask], stays)
@@ -243,8 +278,8 @@ def _asked(text: str, totals: Totals) -> tuple[Mask, int]:
     match = _ASKED.fullmatch(text.strip())
     if match is None or float(match["percent"]) > 100:
         raise UsageError(
-            f"{text!r} is no what-if",
-            "write 'SERVICE · OPERATION=50%': so much less own time, 100% at most",
+            f"{text!r} is not a what-if",
+            "write 'SERVICE · OPERATION=50%' for 50% less own time; 100% at most",
         )
     wanted = match["name"].strip()
     spelt = {
@@ -259,7 +294,7 @@ def _asked(text: str, totals: Totals) -> tuple[Mask, int]:
             suggestion(
                 wanted,
                 [*spelt, *(o.name for o in totals.operations)],
-                "the table names those on the paths",
+                "run without --what-if to list the operations",
                 quoted=True,
             ),
         )

@@ -14,7 +14,8 @@ from rich.cells import cell_len, set_cell_size
 from spanproof.drawing.svg import document
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import escaped, printable
-from spanproof.topics.speed.critical.report import CriticalPathReport, Name, name, share
+from spanproof.topics.speed.critical.report import CriticalPathReport, Name
+from spanproof.topics.speed.critical.text import name, share
 
 WIDTH_PX: Final = 1200
 ROW_PX: Final = 22

@@ -9,7 +9,7 @@ its calls is assumed. O(spans · log spans).
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final, Literal, NamedTuple, get_args
 
@@ -76,6 +76,17 @@ class Paths:
         mask = np.zeros(self.calls.parent.size, np.bool_)
         mask[self.row[self.waits == 0]] = True
         return mask
+
+    def without(self, idle: Mask) -> Paths:
+        """Without the own time of these rows; a path that is nothing else is none. O(segments)."""
+        keep = ~idle[self.row] | (self.waits != 0)
+        bounds = np.concatenate([[0], np.cumsum(keep)])[self.bounds].astype(np.int32)
+        emptied = (np.diff(bounds) == 0) & (np.diff(self.bounds) > 0)
+        return replace(
+            self, row=self.row[keep], low=self.low[keep], high=self.high[keep],
+            waits=self.waits[keep], bounds=bounds,
+            begin=np.where(emptied, -1, self.begin).astype(np.int32),
+        )  # fmt: skip
 
     def of(self, trace: int) -> list[Segment]:
         """The segments of one trace by number, in the order of time. O(segments)."""

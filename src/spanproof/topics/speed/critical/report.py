@@ -1,25 +1,19 @@
-"""What critical paths add up to, as plain values, as text and as JSON.
+"""What critical paths add up to, as plain values and as JSON.
 
-Decides words, columns and spelling. Refuses to know tables and orders. The same report gives
-the same bytes.
+Decides the fields. Refuses to know tables and orders. The same report gives the same bytes.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
 from spanproof.drawing.json_text import written
-from spanproof.drawing.tables import more, table
-from spanproof.findings.durations import duration, moment, plural, unread
-from spanproof.findings.printable import label, printable
 
 SCHEMA: Final = "spanproof.critical-path/1"
 Name = tuple[str, str]
 """(service, operation)"""
-_NEAR_MAX: Final = 5  # spans beside the path that are shown, those of least slack first
-_UNTIL: Final = {"root": "until the root's end", "last": "until the last end"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -92,6 +86,16 @@ class WhatIf:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Wait:
+    """The spans of one operation that were left out because they only wait."""
+
+    operation: Name
+    reason: str  # one of waits.REASONS
+    spans: int
+    duration_ns: int  # of those spans together
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Frames:
     """Calling contexts as a tree: callers have lower numbers than what they call."""
 
@@ -121,11 +125,13 @@ class CriticalPathReport:
     left_out: int = 0  # parts of the input that could not be read
     skewed: int = 0  # effects that late clocks show before their causes, in all traces
     corrected: tuple[str, ...] = ()  # what was done to which clocks first, a sentence each
+    waits: tuple[Wait, ...] = ()  # the longest first
+    waiting_traces: int = 0  # traces that are nothing but waits, and so not among `traces`
 
     @property
     def without_path(self) -> int:
         """Traces none of whose spans has a start and an end."""
-        return self.n_traces - len(self.traces)
+        return self.n_traces - len(self.traces) - self.waiting_traces
 
     @property
     def in_flight_ns(self) -> int:
@@ -159,6 +165,8 @@ def content(report: CriticalPathReport) -> dict[str, Any]:
         "corrected": list(report.corrected),
         "excluded": report.excluded,
         "asynchronous": report.asynchronous,
+        "waits": [_wait(wait) for wait in report.waits],
+        "waiting_traces": report.waiting_traces,
         "traces": [_trace(trace, told=bool(report.what_if)) for trace in report.traces],
         "by_operation": [_operation(row, report.total_ns) for row in report.by_operation],
         "by_context": [_context(row, report.total_ns) for row in report.by_context],
@@ -203,6 +211,16 @@ def _operation(row: OperationShare, total_ns: int) -> dict[str, Any]:
     }
 
 
+def _wait(wait: Wait) -> dict[str, Any]:
+    return {
+        "service": wait.operation[0],
+        "operation": wait.operation[1],
+        "reason": wait.reason,
+        "spans": wait.spans,
+        "duration_ns": wait.duration_ns,
+    }
+
+
 def _context(row: ContextShare, total_ns: int) -> dict[str, Any]:
     return {
         "context": [list(name) for name in row.context],
@@ -239,149 +257,3 @@ def _slack(span: SpanSlack) -> dict[str, Any]:
 
 def _share(part: int, whole: int) -> float:
     return round(part / whole, 6) if whole else 0.0
-
-
-# -- text
-
-
-def text(report: CriticalPathReport, *, by: str = "operation", top: int = 20) -> str:
-    """The report as lines: totals, then a table by operation, context or trace."""
-    lines = [*_head(report), ""]
-    if not report.traces:
-        lines.append("nothing to find a path in: no span of a trace has a start and an end")
-    else:
-        rows = {"operation": _operations, "context": _contexts, "trace": _traces}[by](report)
-        lines += [*table(rows[: top + 1]), *more(len(rows) - 1 - top, by)]
-    if report.path:
-        lines += ["", *_path(report, top)]
-    if report.what_if:
-        lines += ["", *_what_ifs(report)]
-    return "\n".join(lines) + "\n"
-
-
-def _head(report: CriticalPathReport) -> Iterator[str]:
-    traces, spans = plural(len(report.traces), "trace"), plural(report.spans, "span")
-    yield f"critical path of {traces}, {spans}, {_UNTIL[report.until]}: {duration(report.total_ns)}"
-    if report.in_flight_ns:
-        in_flight = duration(report.in_flight_ns)
-        yield f"  in flight, between the starts of a cause and of what it set off: {in_flight}"
-    if report.traces and report.until == "root":  # more than what led there goes on until the last
-        work = sum(trace.work_ns for trace in report.traces)
-        parallelism = work / report.total_ns if report.total_ns else 1.0
-        yield f"  work: {duration(work)}, average parallelism {parallelism:.2f}"
-    if len(report.traces) == 1 and report.traces[0].roots > 1:
-        trace = report.traces[0]
-        yield f"  {trace.roots:,} spans have no parent here; the path begins with {name(trace.top)}"
-    elif several := sum(trace.roots > 1 for trace in report.traces):
-        yield f"  {plural(several, 'trace')} with several roots: one path for each all the same"
-    if len(report.traces) == 1 and report.traces[0].later_ns:
-        later = duration(report.traces[0].later_ns)
-        yield f"  the trace goes on for {later} after that end: --until last asks what led there"
-    if report.asynchronous:
-        yield f"  {plural(report.asynchronous, 'span')} set off and not waited for"
-    for why, n in report.excluded.items():
-        yield f"  {plural(n, 'span')} left out: {label(why)}"
-    if report.left_out:
-        yield f"  {unread(report.left_out)}"
-    for sentence in report.corrected:
-        yield f"  {sentence}"
-    if report.skewed:
-        seen = f"the clocks differ, to judge by {plural(report.skewed, 'edge')}"
-        yield f"  {seen}: --correct-skew takes their offsets off first"
-    if report.without_path and report.n_traces:
-        yield f"  {plural(report.without_path, 'trace')} without a path"
-
-
-def name(operation: Name) -> str:
-    """ "service · operation", safe to show."""
-    service, what = operation
-    return f"{printable(service) or '(no service)'} · {printable(what) or '(no name)'}"
-
-
-def share(part: int, whole: int) -> str:
-    """ "12.3 %"; what is not 0 does not read as 0."""
-    if not whole:
-        return "0 %"
-    percent = 100 * part / whole
-    return "< 0.1 %" if 0 < percent < 0.05 else f"{percent:.1f} %"
-
-
-def _operations(report: CriticalPathReport) -> list[tuple[str, ...]]:
-    waits = any(row.in_flight_ns for row in report.by_operation)
-    head = ("share", "exclusive", *(["in flight"] if waits else []), "traces", "median", "99 %")
-    rows: list[tuple[str, ...]] = [(*head, "operation")]
-    for row in report.by_operation:
-        waited = [duration(row.in_flight_ns)] if waits else []
-        times = (share(row.exclusive_ns, report.total_ns), duration(row.exclusive_ns), *waited)
-        quantiles = (duration(row.quantiles_ns[0]), duration(row.quantiles_ns[-1]))
-        rows.append((*times, f"{row.traces:,}", *quantiles, name(row.operation)))
-    return rows
-
-
-def _contexts(report: CriticalPathReport) -> list[tuple[str, ...]]:
-    rows: list[tuple[str, ...]] = [("share", "exclusive", "traces", "context")]
-    for row in report.by_context:
-        shown = row.context if len(row.context) <= 6 else row.context[-5:]
-        told = " → ".join(name(operation) for operation in shown)
-        cut = len(row.context) - len(shown)
-        rows.append(
-            (
-                share(row.exclusive_ns, report.total_ns),
-                duration(row.exclusive_ns),
-                f"{row.traces:,}",
-                (f"({cut:,} more) → " if cut else "") + told,
-            )
-        )
-    return rows
-
-
-def _traces(report: CriticalPathReport) -> list[tuple[str, ...]]:
-    rows: list[tuple[str, ...]] = [("path", "work", "parallelism", "spans", "trace")]
-    rows += [
-        (
-            duration(trace.critical_path_ns),
-            duration(trace.work_ns),
-            f"{trace.parallelism:.2f}",
-            f"{trace.spans:,}",
-            f"{printable(trace.id) or '(no id)'}  {name(trace.top)}",
-        )
-        for trace in report.traces
-    ]
-    return rows
-
-
-def _path(report: CriticalPathReport, top: int) -> Iterator[str]:
-    first = report.path[0].start_ns
-    yield f"the path, from {moment(first)}"
-    rows: list[tuple[str, ...]] = [("at", "length", "drag", "span")]
-    rows += [
-        (
-            duration(stretch.start_ns - first),
-            duration(stretch.end_ns - stretch.start_ns),
-            "" if stretch.drag_ns is None or stretch.in_flight else duration(stretch.drag_ns),
-            name(stretch.operation)
-            + (" (waits to be begun)" if stretch.in_flight else "")
-            + f"  {printable(stretch.span_id)}",
-        )
-        for stretch in report.path
-    ]
-    yield from table(rows[: top + 1])
-    yield from more(len(report.path) - top, "segment")
-    near = sorted((s for s in report.near if not s.on_path), key=lambda s: s.slack_ns)
-    if near:
-        yield ""
-        yield "beside it, what may end how much later"
-        beside: list[tuple[str, ...]] = [("slack", "own time", "span")]
-        beside += [
-            (duration(s.slack_ns), duration(s.own_ns), f"{name(s.operation)}  {s.span_id}")
-            for s in near[:_NEAR_MAX]
-        ]
-        yield from table(beside)
-        if len(near) > _NEAR_MAX:
-            yield f"… {plural(len(near) - _NEAR_MAX, 'more span')}: --format json names them"
-
-
-def _what_ifs(report: CriticalPathReport) -> Iterator[str]:
-    for asked in report.what_if:
-        gained = f"{duration(asked.gain_ns)} less ({share(asked.gain_ns, report.total_ns)})"
-        yield f"what if {printable(asked.asked)}: {gained}, in {plural(asked.traces, 'trace')}"

@@ -1,0 +1,191 @@
+"""Which spans only wait, so that they make no request slow.
+
+A trace does not say so. It is inferred from semantic conventions where there are any, else from
+a span's name together with its place; never from a name alone inside a request. A wait beside
+other calls gives its place on the path to them; the time of any other wait is not counted.
+The rules in full: docs/explanation/critical-path.md. Refuses to know paths and wording.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, replace
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from spanproof.arrays import Int32, Mask
+from spanproof.order.recorded import texts
+from spanproof.table import Table
+from spanproof.topics.speed.critical.calls import TRUE_ROOT, Calls
+from spanproof.vocabulary.concurrency import (
+    MESSAGING_OPERATION,
+    MESSAGING_OPERATION_OLD,
+    MESSAGING_SYSTEM,
+)
+from spanproof.vocabulary.otlp import SpanKind
+
+REASONS: Final = ("client", "queue", "heartbeat", "stream", "sibling")
+"""What a span waits for, or what it is; of several, the first counts."""
+STREAM_NS_MIN: Final = 10 * 10**9  # a shorter stream may well be an answer that is slow
+_WORD: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
+_BLOCKING: Final = (  # Redis; SQS, Pub/Sub and Kafka, where they are traced as calls
+    *("BLPOP", "BRPOP", "BLMOVE", "BLMPOP", "BRPOPLPUSH", "BZPOPMIN", "BZPOPMAX", "BZMPOP"),
+    *("XREAD", "XREADGROUP", "ReceiveMessage", "StreamingPull"),
+)
+_OPERATIONS: Final = (MESSAGING_OPERATION, MESSAGING_OPERATION_OLD)
+_POLLS: Final = "poll|receive|recv"
+_BEATS: Final = "heartbeats?|heart beat|keepalive|keep alive"
+_WATCHES: Final = "watch|subscribe|listen|long poll|longpoll|sse|websocket|event stream"
+_WAITS: Final = f"{_POLLS}|{_WATCHES}|wait|await|waiting|idle|disconnect"
+
+
+@dataclass(frozen=True)
+class Waits:
+    """The waits among the spans of a table; made by `waits_of`.
+
+    calls   the calls, without the waits that ran beside their parent's work
+    reason  int8[n]  place in REASONS; −1: the span is no wait
+    idle    bool[n]  waits that are calls still, or roots: their own time is not counted
+    """
+
+    calls: Calls
+    reason: npt.NDArray[np.int8]
+    idle: Mask
+
+    @classmethod
+    def none(cls, calls: Calls) -> Waits:
+        """Every span counts."""
+        n = calls.parent.size
+        return cls(calls, np.full(n, -1, np.int8), np.zeros(n, np.bool_))
+
+
+def waits_of(calls: Calls) -> Waits:
+    """The spans that only wait. O(spans · log depth), and the distinct names."""
+    table, parent = calls.identity.table, calls.parent
+    kind, named = table.numbers("spans", "kind"), _Names(table)
+    asgi = ("asgi.event.type", "type")  # the second until 2024
+    hangs_up = _has(table, asgi, "http.disconnect", "websocket.disconnect")
+    client = hangs_up | _has(table, asgi, "websocket.receive")
+    queue = _queues(table, kind, named)
+    beat, stream = named.match(_BEATS), _streams(calls, named)
+    known = (client | queue | beat | stream) & calls.usable
+    inner = (kind == SpanKind.INTERNAL) | (kind == SpanKind.UNSPECIFIED)
+    leaf = np.diff(calls.children[0]) == 0
+    beside = _beside(calls, known | (inner & leaf & named.match(_WAITS)))
+    beside |= hangs_up & (parent >= 0)
+
+    serves = ((kind == SpanKind.SERVER) | (kind == SpanKind.CONSUMER)) & ~known
+    idle = known & ~beside & (client | ~_below(parent, serves))  # else a request waits for it
+    reason = np.select([client, queue, beat, stream], [0, 1, 2, 3], 4).astype(np.int8)
+    # What carries a poll to the broker is part of it; what handles the message is not.
+    handles = (kind == SpanKind.CONSUMER) | _has(table, _OPERATIONS, "process")
+    polls = idle & queue & (kind == SpanKind.CLIENT)
+    carries = _below(np.where(handles | (inner & ~leaf), -1, parent), polls) & ~inner & ~known
+    reason[carries] = REASONS.index("queue")
+    idle |= carries
+    reason[~(idle | beside)] = -1
+    if beside.any():
+        calls = replace(calls, parent=np.where(beside, -1, parent).astype(np.int32))
+    return Waits(_rerooted(calls, idle, reason < 0), reason, idle)
+
+
+def _rerooted(calls: Calls, idle: Mask, works: Mask) -> Calls:
+    """Where a root only waited, and handlers began after it, the longest of them is the root."""
+    roots = calls.roots[calls.roots >= 0]
+    waited = np.zeros(idle.size, np.bool_)
+    waited[roots] = idle[roots]
+    waited[calls.parent[works & (calls.parent >= 0)]] = False
+    after = works & calls.usable & (calls.above >= 0) & waited[calls.above]
+    if not after.any():
+        return calls
+    handlers = calls.least(after, calls.start - calls.end, calls.start)
+    handlers = handlers[handlers >= 0]
+    rank = calls.rank.copy()
+    rank[handlers], rank[calls.above[handlers]] = TRUE_ROOT, -1
+    return replace(calls, rank=rank)
+
+
+class _Names:
+    """The names of spans as words: "v1.Flags/EventStream" has "event stream"."""
+
+    def __init__(self, table: Table) -> None:
+        self._code, names = table.codes("spans", "name")
+        self._words = [" ".join(_WORD.findall(name or "")).lower() for name in names.to_pylist()]
+
+    def match(self, words: str) -> Mask:
+        """bool[n]: spans whose name has one of these words, given as "a|b"."""
+        search = re.compile(rf"\b(?:{words})\b").search
+        return np.array([*(bool(search(name)) for name in self._words), False])[self._code]
+
+
+def _has(table: Table, keys: tuple[str, ...], *values: str) -> Mask:
+    """bool[n]: spans with one of these texts under one of the keys; without values, with any."""
+    found = np.zeros(len(table), np.bool_)
+    for key in keys:
+        code, known = texts(table, key)
+        if known:
+            found |= np.array([*(not values or text in values for text in known), False])[code]
+    return found
+
+
+def _queues(table: Table, kind: npt.NDArray[np.integer], named: _Names) -> Mask:
+    """bool[n]: spans that ask a broker for messages."""
+    commands = ("db.operation.name", "db.operation", "rpc.method")
+    asks = _has(table, _OPERATIONS, "receive") | _has(table, commands, *_BLOCKING)
+    asks |= (kind == SpanKind.CLIENT) & named.match("|".join(_BLOCKING).lower())
+    consumes = kind == SpanKind.CONSUMER
+    of_broker = _has(table, (MESSAGING_SYSTEM,)) & ~consumes & (kind != SpanKind.PRODUCER)
+    # A consumer that is only called "receive" is a handler as often as not.
+    guessed = (consumes & named.match("poll")) | (of_broker & named.match(_POLLS))
+    return asks | (guessed & ~_has(table, _OPERATIONS))
+
+
+def _streams(calls: Calls, named: _Names) -> Mask:
+    """bool[n]: long spans that hold a connection open for what may come."""
+    table = calls.identity.table
+    long = calls.usable & (calls.end - calls.start >= STREAM_NS_MIN)
+    if not long.any():
+        return long
+    found = named.match(f"{_WATCHES}|poll")
+    found |= _has(table, ("rpc.system", "rpc.system.name")) & named.match("stream|streaming")
+    for key in ("http.response.status_code", "http.status_code"):  # 101: a WebSocket
+        found |= np.array([code in (101, "101") for code in table.attribute("spans", key)])
+    return long & found
+
+
+def _beside(calls: Calls, suspect: Mask) -> Mask:
+    """bool[n]: suspects that ran at the same time as other calls of their parent.
+
+    They overlap its longest other call by more than half of the shorter of the two, and the
+    other calls together last at least half as long as they do.
+    """
+    parent, start, end = calls.parent, calls.start, calls.end
+    found = np.zeros(parent.size, np.bool_)
+    rows = np.flatnonzero(suspect & (parent >= 0))
+    others = np.flatnonzero(~suspect & (parent >= 0) & np.isin(parent, parent[rows]))
+    if not others.size:
+        return found
+    length = end - start
+    others = others[np.argsort(-length[others], kind="stable")]
+    parents, first = np.unique(parent[others], return_index=True)
+    rows = rows[np.isin(parent[rows], parents)]
+    longest = others[first][np.searchsorted(parents, parent[rows])]
+    overlap = np.minimum(end[rows], end[longest]) - np.maximum(start[rows], start[longest])
+    together = np.bincount(parent[others], length[others], parent.size)[parent[rows]]
+    shorter = np.minimum(length[rows], length[longest])
+    found[rows] = (overlap > shorter // 2) & (together >= length[rows] / 2)
+    return found
+
+
+def _below(parent: Int32, marked: Mask) -> Mask:
+    """bool[n]: rows with a marked ancestor in a forest, by doubling."""
+    above = parent.copy()
+    found = (above >= 0) & marked[above]
+    rows = np.flatnonzero(above >= 0)
+    while rows.size:
+        found[rows] |= found[above[rows]]
+        above[rows] = above[above[rows]]
+        rows = rows[above[rows] >= 0]
+    return found
