@@ -10,6 +10,7 @@ import sys
 from importlib import import_module
 from typing import Final, NoReturn, TextIO
 
+from spanproof.cli.terminal import fitting
 from spanproof.errors import suggestion
 
 COMMANDS: Final = {  # name: what it does; its code is the module of that name here, - as _
@@ -121,8 +122,8 @@ def main(argv: list[str] | None = None) -> int:
     command, *rest = arguments or ["--help"]
     if command in ("-h", "--help", "help") and not (command == "help" and rest):
         listed = COMMANDS | _RETIRED
-        rows = (f"  {name:<{max(map(len, COMMANDS))}} {what}" for name, what in listed.items())
-        sys.stdout.write(_HELP.format(commands="\n".join(rows)))
+        rows = (f"  {name:<{max(map(len, COMMANDS))}}  {what}" for name, what in listed.items())
+        sys.stdout.write(fitting(_HELP.format(commands="\n".join(rows))))
         return 0
     if command in ("-V", "--version") or arguments == ["--verbose", "--version"]:
         from spanproof import __version__

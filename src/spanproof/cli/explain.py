@@ -6,6 +6,7 @@ import argparse
 import sys
 
 from spanproof.cli import options
+from spanproof.cli.terminal import fitting
 
 
 def parser() -> argparse.ArgumentParser:
@@ -20,14 +21,11 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.report.pages import page
     from spanproof.topics.registry import CODES
 
-    if args.code is None:
-        for code, row in CODES.items():
-            sys.stdout.write(f"{code:<30} {row.severity.label:<8} {row.title}\n")
-        return 0
-    named = [code for code in CODES if args.code in (code, *code.split("."))]
-    if len(named) > 1:  # a check's name: its codes
-        for code in named:
-            sys.stdout.write(f"{code:<30} {CODES[code].severity.label:<8} {CODES[code].title}\n")
+    named = [code for code in CODES if args.code in (None, code, *code.split("."))]
+    if len(named) > 1:  # all codes, or those of a check
+        width = max(map(len, named))
+        rows = (f"{x:<{width}}  {CODES[x].severity.label:<7}  {CODES[x].title}\n" for x in named)
+        sys.stdout.write(fitting("".join(rows)))
         return 0
     text = page(named[0] if named else args.code)
     if sys.stdout.isatty():

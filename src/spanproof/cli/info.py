@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 
 from spanproof.cli import options
+from spanproof.cli.terminal import fitting
 
 
 def parser() -> argparse.ArgumentParser:
@@ -31,7 +32,7 @@ def run(args: argparse.Namespace) -> int:
     else:
         from spanproof.report import text
 
-        said = text.inputs(read)
+        said = fitting(text.inputs(read))
     with written("-") as file:
         file.write(said.encode())
     return 0

@@ -28,7 +28,7 @@ _FAULTS: Final = ("partition", "kill", "pause")
 _NODES_MAX, _CLIENTS_MAX, _KEYS_MAX = 99, 1000, 10_000
 _EPILOG: Final = (
     "workloads:\n"
-    + "".join(f"  {name:<16} {what}\n" for name, what in WORKLOADS.items())
+    + "".join(f"  {name:<15}  {what}\n" for name, what in WORKLOADS.items())
     + """
 A node reads a JSON message a line, prints its own, and logs to standard error. It may call the
 services lin-kv, seq-kv, lww-kv and lin-tso. One that was killed gets `init` again; the directory

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from spanproof.cli.progress import doing
+from spanproof.cli.terminal import fitting
 
 if TYPE_CHECKING:
     from spanproof.recording import Options
@@ -39,6 +40,9 @@ class Parser(argparse.ArgumentParser):
 
     def error(self, message: str) -> NoReturn:
         self.exit(2, f"spanproof: {message}\n  help: {self.prog} --help\n")
+
+    def format_help(self) -> str:
+        return fitting(super().format_help())
 
 
 def parser(command: str, description: str, epilog: str = "") -> Parser:
@@ -98,10 +102,16 @@ def output_form(
     return form
 
 
+def encoded(args: argparse.Namespace, said: str) -> bytes:
+    """The answer as it is written: text for a terminal is folded to its width."""
+    is_text = args.output == "-" and getattr(args, "format", "") in (None, "text")
+    return (fitting(said) if is_text else said).encode()
+
+
 def write(args: argparse.Namespace, said: str, verdict: str = "") -> None:
     """The answer to its file or to standard output; of a file, standard error hears."""
     if args.output == "-":
-        sys.stdout.buffer.write(said.encode())
+        sys.stdout.buffer.write(encoded(args, said))
         sys.stdout.buffer.flush()
         return
     from spanproof.recording.output import written

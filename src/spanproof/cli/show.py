@@ -34,6 +34,7 @@ def parser() -> argparse.ArgumentParser:
 
 
 def _list(args: argparse.Namespace) -> int:
+    from spanproof.cli.terminal import fitting
     from spanproof.findings.durations import duration, plural
     from spanproof.findings.printable import printable
     from spanproof.recording.output import written
@@ -48,7 +49,7 @@ def _list(args: argparse.Namespace) -> int:
             line = (
                 f"{printable(trace.trace_id) or '(no id)'}  {facts}  {printable(trace.name)}{codes}"
             )
-            file.write(f"{line}\n".encode())
+            file.write(fitting(f"{line}\n").encode())
     return 0
 
 

@@ -23,6 +23,17 @@ def console() -> Console:
     return _Console(file=sys.stdout)
 
 
+def fitting(text: str) -> str:
+    """Text for standard output: folded to its width if that is a terminal, else unchanged."""
+    if not sys.stdout.isatty():
+        return text
+    from shutil import get_terminal_size
+
+    from spanproof.drawing.tables import folded
+
+    return folded(text, get_terminal_size().columns)
+
+
 def is_plain() -> bool:
     """Whether the console would surely write plain text, so that it need not be loaded."""
     return not (sys.stdout.isatty() or {"FORCE_COLOR", "TTY_COMPATIBLE"} & os.environ.keys())

@@ -7,12 +7,14 @@ drawn.
 from __future__ import annotations
 
 import io
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from rich.cells import cell_len, set_cell_size
 from rich.console import Console
 from rich.text import Text
+
+from spanproof.drawing.tables import folded
 
 WIDTH_PIPED: Final = 100
 # In the order of first appearance; none is red, which means a violation.
@@ -52,10 +54,20 @@ def captured(tell: Callable[[Console], None], *, width: int, colour: bool) -> st
 
 
 def write(lines: Iterable[Text], console: Console) -> None:
-    """Each as one line, whatever the console's width; nothing in it is markup."""
+    """Each as one line, but for a terminal, where it breaks between words; nothing is markup."""
     for line in lines:
         line.rstrip()
-        console.print(line, soft_wrap=True, markup=False, highlight=False, emoji=False)
+        for part in _folded(line, console.width) if console.is_terminal else (line,):
+            console.print(part, soft_wrap=True, markup=False, highlight=False, emoji=False)
+
+
+def _folded(line: Text, width: int) -> Iterator[Text]:
+    """The lines that `folded` makes of it, with their styles."""
+    at = 0
+    for part in folded(line.plain, width).split("\n"):
+        words = part.lstrip(" ")
+        at = line.plain.index(words, at) + len(words)
+        yield Text(" " * (len(part) - len(words))) + line[at - len(words) : at]
 
 
 def width_of(console: Console) -> int:

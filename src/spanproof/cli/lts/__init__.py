@@ -29,7 +29,7 @@ def parser() -> argparse.ArgumentParser:
         "lts",
         "Ask about a CCS, CSP or π process, or a labelled transition system (LTS).",
         "actions:\n"
-        + "".join(f"  {name:<12} {what}\n" for name, what in ACTIONS.items())
+        + "".join(f"  {name:<11}  {what}\n" for name, what in ACTIONS.items())
         + "\ntry:\n  spanproof lts compare --language ccs 'a.(b.0 + c.0)' 'a.b.0 + a.c.0'\n"
         + "\n`spanproof lts ACTION --help` says what an action takes.",
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 
 from spanproof.cli import options
+from spanproof.cli.terminal import fitting
 from spanproof.errors import UsageError, suggestion
 
 
@@ -31,5 +32,6 @@ def run(args: argparse.Namespace) -> int:
     rows = (
         f"{name:<{width}}  {text.splitlines()[0].lstrip('-*# ')}\n" for name, text in texts.items()
     )
-    options.write(args, texts.get(args.name) or "".join(rows))
+    listed = fitting("".join(rows)) if args.output == "-" else "".join(rows)
+    options.write(args, texts.get(args.name) or listed)
     return 0

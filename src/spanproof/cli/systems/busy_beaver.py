@@ -60,5 +60,5 @@ def run(args: argparse.Namespace) -> int:
     n_states, n_symbols = args.size
     census = take(n_states, n_symbols, args.max_steps, doing)
     with written(args.output) as file:
-        file.write((report.text if form == "text" else report.json)(census).encode())
+        file.write(options.encoded(args, (report.text if form == "text" else report.json)(census)))
     return 3 if census.undecided else 0

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import options, protocols
 from spanproof.cli.progress import doing
+from spanproof.cli.terminal import fitting
 
 if TYPE_CHECKING:
     from spanproof.experiments.mutants import Hunt
@@ -77,7 +78,7 @@ def run(args: argparse.Namespace) -> int:
         as_json = (
             json.dumps([dict(zip(heads, row, strict=True)) for row in listed], indent=2) + "\n"
         )
-        sys.stdout.write(as_json if args.format == "json" else table([heads, *listed]))
+        sys.stdout.write(as_json if args.format == "json" else fitting(table([heads, *listed])))
         return 0
     Path(args.save).mkdir(parents=True, exist_ok=True)
     rows = []
@@ -89,7 +90,7 @@ def run(args: argparse.Namespace) -> int:
     sys.stdout.write(
         json.dumps({"schema": SCHEMA, "mutants": rows}, indent=2) + "\n"
         if args.format == "json"
-        else _text(rows)
+        else fitting(_text(rows))
     )
     return int(any(row["false_alarms"] or not row["caught_by"] for row in rows))
 

@@ -23,7 +23,7 @@ PROGRAMS: Final = {  # name: (the strictest model it is made for, what it does)
 
 _EPILOG: Final = (
     "programs, each with the strictest model that allows it:\n"
-    + "".join(f"  {name:<20} {model:<14} {what}\n" for name, (model, what) in PROGRAMS.items())
+    + "".join(f"  {name:<19}  {model:<14}  {what}\n" for name, (model, what) in PROGRAMS.items())
     + """
 A step is all reads, then all writes. steps: T; work: steps of all processors together; alone: the
 steps of one processor that solves the same problem as well as it can. Speed-up is alone / steps,

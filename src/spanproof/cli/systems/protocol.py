@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import options, protocols
 from spanproof.cli.progress import doing
+from spanproof.cli.terminal import fitting
 
 if TYPE_CHECKING:
     from spanproof.experiments.report import Result
@@ -143,7 +144,7 @@ def run(args: argparse.Namespace) -> int:
             )
     with owned(args.protocol), owned(args.strategy or ""):
         said, status = _replay(args) if args.replay else _search(args)
-    sys.stdout.write(said)
+    sys.stdout.write(said if args.format == "json" or args.cases else fitting(said))
     return status
 
 

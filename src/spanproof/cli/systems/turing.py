@@ -129,7 +129,7 @@ def _accelerated(args: argparse.Namespace) -> int:
                 word = machine.read(args.input)
                 found = accelerate(machine, word, args.max_steps or 10**100)
                 undecided |= found.result == "timeout"
-                file.write(report.accelerated(name, found, form).encode())
+                file.write(options.encoded(args, report.accelerated(name, found, form)))
     return 3 if undecided else 0
 
 
@@ -166,7 +166,7 @@ def run(args: argparse.Namespace) -> int:
             if args.traces:
                 traces.append(traced(answer, max_steps=args.max_steps, every=args.every))
             said = report.story if one else report.row if form == "text" else report.line
-            file.write(said(answer).encode())
+            file.write(options.encoded(args, said(answer)))
     for draw in pictures:
         draw(first)
     if args.traces:

@@ -79,7 +79,7 @@ def run(args: argparse.Namespace) -> int:
             elif answer.simulation.result is Result.TIMEOUT:
                 status = status or 3
             said = report.story if one else report.row if form == "text" else report.line
-            file.write(said(answer).encode())
+            file.write(options.encoded(args, said(answer)))
             if args.traces:
                 traces.append(traced(answer, args.input, every=args.every))
     if args.traces:

@@ -131,7 +131,7 @@ def _table(heading: str, rows: Sequence[Summary], width: int, top: int) -> Itera
     told = [[row.get(column, "–") for column in head] for row in cells]
     widths = [max(map(len, column)) for column in zip(head, *told, strict=True)]
     course = max(len(summary.course) for summary in shown)
-    room = max(width - sum(widths) - 2 * len(widths) - course - 2, _NAME_MIN)
+    room = max(width - sum(widths) - 2 * len(widths) - course - 2, _NAME_MIN, len(heading))
     named = min(room, max(cell_len(text) for text in [heading, *map(_name, shown)]))
     yield _row(heading, named, head, widths, "course")
     for summary, row in zip(shown, told, strict=True):
