@@ -154,8 +154,8 @@ def test_a_supervisor_that_breaks_its_rules_is_found(monkeypatch, mistake, strat
 @pytest.mark.parametrize(
     ("restart", "told"),
     [
-        ("permanent", "a must run again, and does not"),
-        ("temporary", "a need not run again, and was to"),
+        ("permanent", "a should restart, but did not"),
+        ("temporary", "a needs no restart, but its supervisor tried one"),
     ],
 )
 def test_a_missed_and_a_needless_restart_are_found(monkeypatch, restart, told):
@@ -286,7 +286,7 @@ def crash(system: ActorSystem, clock: Clock, every_ms: float, times: int):
 @pytest.mark.parametrize(
     ("intensity", "every_ms", "times", "why"),
     [
-        (3, 10, 4, "more than it may, and so it gave up"),
+        (3, 10, 4, "over its limit, so it gave up"),
         (50, 10, 12, "12 of them in one period of 5 s"),
         (1, 4000, 6, ""),
     ],
@@ -500,7 +500,7 @@ def test_a_message_to_nobody_is_a_dead_letter():
     assert judged(program(stops_first=False))[0].counts == {}
     judgement, table = judged(program(stops_first=True))
     finding = one(judgement, "actor.dead_letter")
-    assert finding.message == "3 messages (str) for echo found no actor there"
+    assert finding.message == "3 messages (str) for echo reached no running actor"
     assert judgement.figures == {"actor.dead_letters": 3}
     assert table.numbers("spans", "status_code")[list(finding.rows)].tolist() == [2, 2, 2]
 

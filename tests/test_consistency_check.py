@@ -67,11 +67,11 @@ def test_what_a_single_client_notices_is_a_warning_without_a_promise() -> None:
 def test_a_promise_that_nobody_can_check_is_unknown() -> None:
     blind = Span(0, 1, {"f": "write", "k": "x"})
     told = judged(traced([blind]), mappings=[replace(REGISTER, level="linearizable")])
-    assert told.lacking == "test: 1 operation does not say what was written"
+    assert told.lacking == "test: 1 operation does not record the value written"
     half = judged(
         traced([blind, write(2, 3, key="y")]), mappings=[replace(REGISTER, level="linearizable")]
     )
-    assert half.lacking.startswith("test: nobody can tell whether it is linearizable: 1 operation")
+    assert half.lacking.startswith("test: cannot decide whether it is linearizable: 1 operation")
 
 
 def test_a_trace_cannot_name_a_module_to_import() -> None:

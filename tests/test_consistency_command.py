@@ -104,7 +104,9 @@ def test_sessions_of_a_file_that_do_two_things_at_once_are_reported_and_not_judg
     path.write_text(text, encoding="utf-8")
     (judged,) = spanproof.consistency(str(path))
     assert judged.answers[level].verdict is verdict
-    assert judged.notes == ("once a session did two things at once: it is none, and is not judged",)
+    assert judged.notes == (
+        "once a session ran two operations at once, so it is not checked as a session",
+    )
 
 
 def test_a_search_without_budget_ends_in_unknown(capsys, tmp_path):
@@ -117,7 +119,7 @@ def test_a_search_without_budget_ends_in_unknown(capsys, tmp_path):
     asked = (str(path), "--levels", "linearizable")
     status, out, _err = told(capsys, *asked, "--budget", "steps=1")
     assert status == 3
-    assert out.startswith("unknown: nobody can tell whether linearizable\n")
+    assert out.startswith("unknown: unknown whether linearizable\n")
     assert told(capsys, *asked)[0] == 0
 
 
@@ -169,7 +171,7 @@ def test_of_several_histories_each_has_a_line_and_one_can_be_asked_for(capsys):
     _status, out, _err = told(capsys, *asked)
     first, blank, *lines = out.splitlines()
     assert first.startswith("violated: 40 histories: ")
-    assert (blank, lines[-1]) == ("", "--id NAME tells of one of them in full")
+    assert (blank, lines[-1]) == ("", "help: show one in full with --id NAME")
     assert sum(line.startswith(("✓ ", "✗ ")) for line in lines) == 40
     name = lines[0].split()[1]
     assert f"\n{name}: " in told(capsys, *asked, "--id", name)[1]
@@ -205,12 +207,12 @@ def test_the_ending_of_the_file_says_in_which_form(capsys, tmp_path, form):
         (["--levels", "linearizable"], "says nothing about transactions\n  help: levels: strict-"),
         (["--levels", "seralizable"], "help: did you mean serializable?"),
         (["--object", "regster"], "'regster' is no object\n  help: did you mean register?"),
-        (["--why", "cm"], "--why cm: nothing was asked about it"),
+        (["--why", "cm"], "--why cm: that level was not checked"),
         (
             ["--id", "two-buyer"],
             "there is no history 'two-buyer'\n  help: did you mean two-buyers?",
         ),
-        (["--format", "json", "-o", UPDATE], "is the input as well"),
+        (["--format", "json", "-o", UPDATE], "is also an input"),
         (["--mapping", str(ROOT / "pyproject.toml")], "pyproject.toml"),
     ],
 )

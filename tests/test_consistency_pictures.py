@@ -53,7 +53,7 @@ def stale():
         history,
         violated("linearizable", "cluster rule", reason, (2, 0), anomaly="stale read"),
         holds("sequential", "search", np.array([2, 0, 1])),
-        unknown("eventual", "times", "nobody read after the last write"),
+        unknown("eventual", "times", "no read follows the last write"),
     )
 
 
@@ -211,7 +211,7 @@ def test_the_text_says_what_holds_then_what_does_not_then_what_is_lacking():
         "",
         "told: 4 operations of 3 processes on a register",
         "",
-        "holds sequential: one order of all operations, in which each session's stands",
+        "holds sequential: one order of all operations that keeps each session's order",
         f"  and so {AND_SO}",
         "",
         "violated linearizable: each operation takes effect at a moment while it runs",
@@ -221,8 +221,8 @@ def test_the_text_says_what_holds_then_what_does_not_then_what_is_lacking():
         "  db                    ┣━read → 0 ✗━┫",
         "  web  ┣━write(1)━┫ ├╌write(2) → ?╌╌╌╌╌▶",
         "",
-        "unknown eventual: once writing has stopped, all read the same",
-        "  nobody read after the last write",
+        "unknown eventual: once writes stop, all clients read the same value",
+        "  no read follows the last write",
     ]
 
 

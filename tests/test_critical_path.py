@@ -584,7 +584,7 @@ def test_the_flame_graph_is_as_wide_as_the_time_and_stands_below_its_callers():
     assert [round(b - a) for a, b in edges] == [420, 240, 180]  # the widest first
     assert all(one[1] == pytest.approx(two[0]) for one, two in itertools.pairwise(edges))
     waits = boxes(flame.svg(report_of("a[producer]@x 1-4; b[consumer]@y 3-9 <a", until="last")))
-    assert waits["in flight, between the starts of a cause and of what it set off"][
+    assert waits["in flight, from the start of a sender to the start of its receiver"][
         2
     ] == pytest.approx(flame.WIDTH_PX / 4)
 

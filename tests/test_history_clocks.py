@@ -202,7 +202,7 @@ def test_nothing_holds_by_what_was_not_told() -> None:
     (told,) = histories(identity, [REGISTER])
     answer = decide_recorded(told, Timing(Recording(build(identity))), [LIN])[LIN]
     assert answer.verdict is Verdict.UNKNOWN
-    assert answer.reason == "1 operation does not say what was written"
+    assert answer.reason == "1 operation does not record the value written"
 
 
 # -- clocks that tick in milliseconds: JavaScript's cut the start, and the end moves with it

@@ -172,11 +172,11 @@ def test_servers_and_other_functions_are_no_operations() -> None:
     )
     assert ops(told) == ["write 1 0-9"]
     assert left_out(told) == {
-        "not of who asked (server, internal)": 1,
+        "not on the client side (server, internal)": 1,
         "without a function of the object": 1,
         "without the name of an object": 1,
     }
-    assert told.notes == {"'ping' is no function that the mapping names": 1}
+    assert told.notes == {"'ping' is not a function in the mapping": 1}
     assert told.lacking == ("1 operation does not name its object",)
     assert not told.history.complete
 
@@ -185,7 +185,7 @@ def test_an_answer_that_was_not_recorded_is_no_answer_of_nil() -> None:
     silent = Span(0, 1, {"f": "read", "k": "x"})
     told = recorded(REGISTER, silent, write(2, 3))
     assert (ops(told), left_out(told)) == (["write 1 2-3"], {"observations without an answer": 1})
-    assert told.lacking == ("no span says what was answered",)
+    assert told.lacking == ("no span records an answer",)
     assert not recorded(REGISTER, silent, write(2, 3), reads(4, 5)).lacking
     nil = recorded(replace(REGISTER, missing="null"), silent, write(2, 3))
     assert ops(nil) == ["read 0-1", "write 1 2-3"]
@@ -196,7 +196,7 @@ def test_an_object_that_was_changed_in_an_unknown_way_cannot_be_judged() -> None
     told = recorded(REGISTER, silent, reads(2, 3), write(4, 5, key="y"))
     assert ops(told) == ["write 1 4-5"]
     assert left_out(told) == {"of objects that were changed in an unknown way": 2}
-    assert told.lacking == ("1 operation does not say what was written",)
+    assert told.lacking == ("1 operation does not record the value written",)
 
 
 def test_what_is_removed_without_an_answer_may_have_been_anything() -> None:
@@ -303,7 +303,7 @@ def test_a_mapping_s_own_rules_come_first(tmp_path: Path) -> None:
 def test_the_outermost_span_of_a_call_is_the_operation() -> None:
     told = recorded(REGISTER, write(0, 9), write(1, 12, parent=1), reads(2, 3, parent=1))
     assert ops(told) == ["write 1 0-12", "read 1 2-3"]
-    assert left_out(told) == {"parts of a call that another span tells": 1}
+    assert left_out(told) == {"parts of a call that another span records": 1}
     every = recorded(replace(REGISTER, call="self"), write(0, 9), write(1, 8, parent=1))
     assert ops(every) == ["write 1 0-9", "write 1 1-8"]
 
@@ -314,7 +314,7 @@ def test_of_two_libraries_that_tell_of_one_call_one_may_know_more() -> None:
     around = recorded(REGISTER, Span(0, 9, {"f": "write"}), write(1, 8, parent=1))
     assert (ops(inside), ops(around)) == (["write 1 0-9"], ["write 1 1-8"])
     for told in (inside, around):
-        assert left_out(told) == {"parts of a call that another span tells": 1}
+        assert left_out(told) == {"parts of a call that another span records": 1}
         assert not told.lacking
 
 
@@ -421,7 +421,7 @@ def test_what_stands_between_begin_and_commit_is_one_transaction() -> None:
         (20, 25, "fail", [("w", "x", 3)]),
         (30, None, "info", [("w", "x", 4)]),
     ]
-    assert set(left_out(told)) == {"not of who asked (server, internal)"}
+    assert set(left_out(told)) == {"not on the client side (server, internal)"}
 
 
 def test_an_id_makes_a_transaction_wherever_its_spans_are() -> None:
@@ -552,7 +552,7 @@ MISTAKES = {
     "[history.test.time]\nwiden_ns = -1": "7: history.test.time.widen_ns: -1 is no number",
     '[history.test.outcome]\nfail = ["x"]': "7: history.test.outcome.fail: 'x' says no value",
     "[history.test.transaction]\n": "6: history.test.transaction: it does not say what belongs",
-    "[history.other]\n": "6: history.other: it does not say what was asked",
+    "[history.other]\n": "6: history.other: it does not name the function",
 }
 
 

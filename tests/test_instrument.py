@@ -327,9 +327,9 @@ def test_a_module_runs_as_python_runs_it(tmp_path: Path) -> None:
         (["absent.py"], "absent.py: No such file or directory"),
         (["-m", "absent"], "there is no module 'absent' that can be run"),
         (["-m", "json.tool.x"], "there is no module 'json.tool.x' that can be run"),
-        (["-o", "program.py", "program.py"], "no format is named so"),
+        (["-o", "program.py", "program.py"], "unknown file extension"),
         (["-o", "absent/x.jsonl", "program.py"], "absent/x.jsonl: No such file or directory"),
-        (["--deadlock-after", "0", "program.py"], "is no number of seconds to wait"),
+        (["--deadlock-after", "0", "program.py"], "is not a valid number of seconds"),
     ],
 )
 def test_what_cannot_be_run_is_said(tmp_path: Path, arguments: list[str], said: str) -> None:

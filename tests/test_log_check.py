@@ -133,8 +133,8 @@ def test_a_batch_is_one_finding_with_its_first_records():
     found = judged([], [Record(9), *[Record(n) for n in range(1, 9)]])
     (finding,) = found.findings
     assert finding.message == (
-        "8 records of a service without a name, in a batch of 9: timed before earlier ones, "
-        "by up to 8 ms"
+        "8 records of a service without a name, in a batch of 9: older than earlier records, by up "
+        "to 8 ms"
     )
     assert len(finding.evidence["records"]) == 5
 

@@ -101,7 +101,7 @@ for line in sys.stdin:
     ("flaw", "status", "reason"),
     [
         ("r['echo'] += '!'", 1, "not same-answer"),
-        ("print('got it')", 1, "printed 'got it', which is no message"),
+        ("print('got it')", 1, "printed 'got it', which is not a message"),
         ("sys.exit('out of tea')", 1, "ended with status 1: out of tea"),
         ("del r['echo']", 1, "it has no 'echo'"),
         ("del r['in_reply_to']", 1, "without a number in_reply_to"),

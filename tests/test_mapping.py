@@ -69,8 +69,8 @@ def test_the_working_directory_is_looked_into(
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        ("[map]\na = 1", "2: 'a' is mapped to 1, which is no name"),
-        ('[map]\na = ""', "2: 'a' is mapped to '', which is no name"),
+        ("[map]\na = 1", "2: 'a' is mapped to 1, which is not a name"),
+        ('[map]\na = ""', "2: 'a' is mapped to '', which is not a name"),
         ('[map]\n\nb.c = "d"', "3: 'b' holds a table"),
         ('[map]\na = "b"\n[maps]', "3: 'maps' is not known here"),
         ('map = "a"', "1: 'map' is not known here"),

@@ -237,7 +237,7 @@ def test_a_picture_takes_any_name_and_number(tmp_path):
     metrics = [{"name": '<script>"&\x1b[31m', "unit": "<b>", "gauge": {"dataPoints": points}}]
     document = {"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]}
     report = metric_report(shop(tmp_path, [json.dumps(document)], "a.json"), steps_max=120)
-    assert report.findings[0].message.endswith("-inf and 1.7e+308 are both told of one moment")
+    assert report.findings[0].message.endswith("-inf and 1.7e+308 are both reported for one moment")
     assert any('<script>"&' in text for text in parsed(report))
     assert "<script" not in svg(report)
 

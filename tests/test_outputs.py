@@ -67,7 +67,7 @@ def test_an_input_is_not_overwritten(tmp_path, capsys, command):
     path = tmp_path / "trace.json"
     path.write_bytes(Path(SKEW).read_bytes())
     assert cli.main(command.replace("{}", str(path)).split()) == 2
-    assert "is the input as well" in capsys.readouterr().err
+    assert "is also an input" in capsys.readouterr().err
     assert path.read_bytes() == Path(SKEW).read_bytes()
 
 

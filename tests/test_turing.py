@@ -101,7 +101,7 @@ def test_a_tape_grows_on_either_side():
 def test_steps_and_inputs_have_to_be_some():
     with pytest.raises(UsageError, match="-1 steps"):
         run(EVEN, "11", -1)
-    with pytest.raises(TraceError, match=r"input, symbol 2: '2' is no input symbol"):
+    with pytest.raises(TraceError, match=r"input, symbol 2: '2' is not an input symbol"):
         run(EVEN, "12")
     assert [run(EVEN, "1" * n).result for n in range(3)] == ["accept", "reject", "accept"]
 
@@ -109,7 +109,7 @@ def test_steps_and_inputs_have_to_be_some():
 @pytest.mark.parametrize(
     ("wrong", "told"),
     [
-        ({"states": ("even", "odd", "yes", "no", "odd")}, "states: 'odd' stands there twice"),
+        ({"states": ("even", "odd", "yes", "no", "odd")}, "states: 'odd' appears twice"),
         ({"states": ("even", "odd", "yes", "no", "")}, "states: a name is empty"),
         ({"start": "q0"}, "start: 'q0' is not in states"),
         ({"start": "yes"}, "start: 'yes' halts already"),
@@ -121,7 +121,7 @@ def test_steps_and_inputs_have_to_be_some():
         ({"delta": {("even", "0"): ("odd", "1", "R")}}, "delta.even.0: '0' is not in tape"),
         ({"delta": {("evil", "1"): ("odd", "1", "R")}}, "delta.evil.1: 'evil' is not in states"),
         ({"delta": {("even", "1"): ("add", "1", "R")}}, "delta.even.1: 'add' is not in states"),
-        ({"delta": {("even", "1"): ("odd", "1", "S")}}, "delta.even.1: 'S' is no direction"),
+        ({"delta": {("even", "1"): ("odd", "1", "S")}}, "delta.even.1: 'S' is not a direction"),
         ({"delta": {("yes", "1"): ("odd", "1", "R")}}, "delta.yes.1: 'yes' halts"),
         ({"tape_alphabet": ("_", *map(str, range(128)))}, "tape_alphabet: 129 symbols"),
     ],
@@ -137,9 +137,9 @@ def test_what_is_wrong_is_named(wrong, told):
     [
         ("", "character 1: '' is no row"),
         ("1RB1LB_1LA", "character 8: '1LA' has 3 characters, the first row 6"),
-        ("1RB1LB_1LA1XZ", "character 12: 'X' is no direction"),
-        ("1RB1LB_2LA1RZ", "character 8: '2' is no symbol"),
-        ("1RB1LB_1La1RZ", "character 10: 'a' is no state"),
+        ("1RB1LB_1LA1XZ", "character 12: 'X' is not a direction"),
+        ("1RB1LB_2LA1RZ", "character 8: '2' is not a symbol"),
+        ("1RB1LB_1La1RZ", "character 10: 'a' is not a state"),
         ("_".join(["1RA"] * 26), "character 1: 26 states"),
     ],
 )
@@ -222,12 +222,12 @@ def test_a_printed_table_is_the_same_machine(states, symbols):
         ("[1, _]", "1", "line 4: tape_alphabet is no list"),
         ("[odd, 1, R]", "[odd, 1]", "line 9: delta.even.1 has 2 parts"),
         ("odd: {1", "odd: {_", "line 10: '_' stands in delta.odd twice"),
-        ("[no, _, L]", "[no, _, S]", "delta.odd._: 'S' is no direction"),
+        ("[no, _, L]", "[no, _, S]", "delta.odd._: 'S' is not a direction"),
         ("[no, _, L]", "[no, _, L", "line 10: no YAML: "),
         ("[no, _, L]", "\0", "no YAML: "),
         ("[1, _]", "[" * 99, "line 4: no machine has such a structure"),
         (TABLE, "# nothing", "there is nothing in it"),
-        (TABLE, "- a", "line 1: the table is a list and no mapping"),
+        (TABLE, "- a", "line 1: the table is a list, not a mapping"),
         (TABLE, "&a [*a]", "line 1: no machine has such a structure"),
         (TABLE, " " * 2**22, "a table of 4,194,304 characters"),
     ],

@@ -95,7 +95,7 @@ def test_a_picture_is_of_one_machine_and_has_a_known_ending(tmp_path):
     one = ran("1RB1LB_1LA1RZ", parse("1RB1LB_1LA1RZ"))
     with pytest.raises(UsageError, match="one machine"):
         picture(str(tmp_path / "a.png"))([one, one])
-    with pytest.raises(UsageError, match="no picture goes by that ending"):
+    with pytest.raises(UsageError, match="unknown file extension"):
         diagram(str(tmp_path / "a.png"))
     diagram(str(tmp_path / "a.dot"))([one])
     assert (tmp_path / "a.dot").read_text("utf-8") == (

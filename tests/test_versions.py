@@ -221,7 +221,7 @@ CASES = "y= x+1 | y=1,2 x= | y+1 y+2 | y= x+3"
 def test_appends_that_nobody_read_have_some_order() -> None:
     found = judged(sketch(CASES))["snapshot-isolation"]
     assert found.verdict is VIOLATED
-    assert found.reason.startswith("nobody read which append came first")
+    assert found.reason.startswith("no read shows which append came first")
 
 
 @pytest.mark.parametrize("seed", range(10))

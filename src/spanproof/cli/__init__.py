@@ -14,26 +14,26 @@ from spanproof.cli.terminal import fitting
 from spanproof.errors import suggestion
 
 COMMANDS: Final = {  # name: what it does; its code is the module of that name here, - as _
-    "check": "judge traces: causality, clocks, threads, channels, actors, consensus",
-    "info": "say what a file of traces holds",
+    "check": "check traces: causality, clocks, threads, channels, actors, consensus",
+    "info": "count spans, services, missing parents and more",
     "show": "draw a trace in the terminal, violations marked",
     "draw": "draw a trace as a space-time diagram, in the terminal or as SVG",
-    "order": "say what happened before what, and what may have happened at once",
-    "history": "show the operations on stores that traces tell of",
-    "consistency": "say what a history of operations allows its clients to rely on",
-    "critical-path": "find what the ends of traces waited for, by operation",
-    "scaling": "say how work gets faster with workers, and what holds it up",
+    "order": "show which spans are ordered, and which may have run at the same time",
+    "history": "list the store operations in traces",
+    "consistency": "find the consistency levels that a store's answers satisfy",
+    "critical-path": "find the operations that make requests slow",
+    "scaling": "measure speed-up with more workers, and its limits",
     "metrics": "add up counters, gauges and histograms, by metric or series",
-    "diff": "compare the orders of two traces: what moved, appeared, vanished, reordered",
-    "skew": "find by how much clocks differ, or why no offsets fit",
+    "diff": "compare two traces: spans that moved, appeared, vanished or changed order",
+    "skew": "find clock offsets, or why none fit",
     "record": "run a Python program and record what its threads do with locks",
     "convert": "translate traces into another format",
-    "run": "play a system on virtual time: Raft, Paxos, Turing machines, supervisors",
+    "run": "simulate a system in virtual time: Raft, Paxos, Turing machines, supervisors",
     "explore": "check every interleaving of a few nodes of a protocol",
     "node": "run one node of a replicated key-value store, over TCP or for Maelstrom",
     "kv": "read or write a key of that store",
     "maelstrom": "test your own nodes with Maelstrom's workloads and faults",
-    "workload": "let clients ask a store, and judge it from their traces",
+    "workload": "run test clients against a store and check its answers",
     "conform": "check recorded traces against a CSP, CCS or π specification",
     "collector": "find where an OpenTelemetry Collector configuration can lose data",
     "refine": "check the assertions of a CSPm script",
@@ -53,13 +53,13 @@ commands:
 {commands}
 
 try:
-  spanproof check traces.json            a verdict on a file, recognised by its content
+  spanproof check traces.json            check a file; its format is detected
   spanproof check --format html -o report.html 'exports/*.jsonl.gz'
-  spanproof show traces.json             the worst trace, drawn
-  spanproof COMMAND --help               what a command takes
-  spanproof --version --verbose          what is installed, for a report of a bug
+  spanproof show traces.json             draw the worst trace
+  spanproof COMMAND --help               show a command's options
+  spanproof --version --verbose          list versions, for a bug report
 
-exit status: 0 holds, 1 violated, 2 usage or unreadable input, 3 unknown
+exit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown
 """
 
 
@@ -81,7 +81,7 @@ def command() -> NoReturn:
         import traceback
 
         traceback.print_exc()
-        sys.stderr.write("spanproof: this is a mistake in spanproof, not in your traces\n")
+        sys.stderr.write("spanproof: this is a bug in spanproof, not in your traces\n")
         status = 70
     for stream in (sys.stdout, sys.stderr):
         try:

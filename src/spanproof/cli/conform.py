@@ -105,18 +105,18 @@ def run(args: argparse.Namespace) -> int:
             elif form == "ndjson":
                 file.write(_line(judged.data()))
             elif args.stream and new and text.remarkable(judged):
-                file.write(text.finding(Group(judged), args.question).encode())
+                file.write(options.encoded(args, text.finding(Group(judged), args.question)))
             if args.stream:
                 file.flush()
         if form == "json":
             file.write(_line(summary.data() | {"traces": traces}))
         elif form == "text":
-            file.write(text.report(summary, 0 if args.stream else args.top).encode())
+            file.write(options.encoded(args, text.report(summary, 0 if args.stream else args.top)))
         elif summary.n_unread or not summary.n_traces:
             sys.stderr.write(text.report(summary, 0))
         file.flush()
     if args.output != "-":
-        sys.stderr.write(f"{text.WORDS[summary.verdict]}; wrote {args.output}\n")
+        sys.stderr.write(f"{summary.verdict.word}; wrote {args.output}\n")
     if args.emit_trace:
         found = [group.first for group in summary.groups if group.first.refused]
         models.emit_trace(args, list(map(text.run_of, found)))

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 FORMATS: Final = ("text", "json", "ndjson", "svg", "html")
 _UNITS: Final = {"k": 10**3, "m": 10**6, "g": 10**9}
 _EPILOG: Final = """\
-A history says who asked for what, when, and what the answer was. Each level is a promise to
+A history lists each client's requests, their times and answers. Each level is a promise to
 clients; a stronger one implies the weaker ones. A level holds with an order that explains every
 answer, it is violated by a few operations that contradict each other, or it is unknown, with what
 was lacking.
@@ -49,41 +49,43 @@ sequential, or serializable
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "consistency",
-        "Say what a history of operations allows its clients to rely on: from linearizable down\n"
+        "Find the consistency levels that a store's answers satisfy: from linearizable down\n"
         "to eventual consistency, from strict serializability down to read committed.",
         _EPILOG.format(
             objects=_wrapped(OBJECTS),
             **{lattice: _wrapped(levels) for lattice, levels in LEVELS.items()},
         ),
     )
-    parser.add_argument("paths", nargs="+", metavar="FILE", help="a file of histories, or -")
+    parser.add_argument("paths", nargs="+", metavar="FILE", help="a history file, or -")
     options.add_output(parser, FORMATS)
     parser.add_argument(
         "--levels",
         metavar="LEVEL,…",
         default="",
-        help="decide these alone; the exit status is about them (default: all of them, and the "
-        "status is about the strongest that the data can answer)",
+        help="check only these; they decide the exit status (default: all, and the strongest that "
+        "the data can answer decides it)",
     )
     _add_history(parser)
     add_telling(parser).add_argument(
-        "--id", metavar="NAME,…", default="", help="these histories of the file alone"
+        "--id", metavar="NAME,…", default="", help="check only these histories"
     )
     parser.add_argument(
         "--budget",
         type=_budget,
         metavar="steps=N,…",
-        help="where a search for one level ends without an answer: steps=200M,bytes=1G,seconds=60 "
+        help="limits of the search for each level: steps=200M,bytes=1G,seconds=60 "
         "(default: 200M steps, 1 GiB, no limit of time)",
     )
     return parser
 
 
 def _add_history(parser: argparse.ArgumentParser) -> None:
-    group = parser.add_argument_group("what the file does not say")
-    group.add_argument("--object", metavar="KIND", help="what the operations are about")
+    group = parser.add_argument_group("facts that are not in the file")
     group.add_argument(
-        "--initial", metavar="VALUE", help="what each object holds at first: nil, or JSON"
+        "--object", metavar="KIND", help="the type of object, such as register or queue"
+    )
+    group.add_argument(
+        "--initial", metavar="VALUE", help="each object's initial value: nil, or JSON"
     )
     group.add_argument(
         "--mapping",
@@ -100,8 +102,8 @@ def _add_history(parser: argparse.ArgumentParser) -> None:
         "--settling",
         type=_time,
         metavar="TIME",
-        help="once nobody has written for so long, all should read the same: 500ms, or a number in "
-        "the unit of the file (default: nobody says when, and a store may still be busy)",
+        help="all reads must agree this long after the last write: 500ms, or a number in "
+        "the unit of the file (default: no limit, so the store may still be converging)",
     )
     add_input(group)
 
@@ -111,19 +113,19 @@ def add_input(parser: argparse._ActionsContainer) -> None:
     parser.add_argument(
         "--keep-going",
         action="store_true",
-        help="take the readable rest of broken traces; then nothing is said to hold",
+        help="use the readable part of broken traces; no level can then pass",
     )
     parser.add_argument(
         "--max-bytes",
         type=options.byte_count,
         metavar="N",
-        help="how much a file may unpack to, such as 500M or 4G (default: 1G)",
+        help="the largest unpacked size of a file, such as 500M or 4G (default: 1G)",
     )
 
 
 def add_telling(parser: argparse.ArgumentParser) -> argparse._ArgumentGroup:
     """Options about what is told of the answers; their group, for more of them."""
-    group = parser.add_argument_group("what is told")
+    group = parser.add_argument_group("output")
     group.add_argument(
         "--why",
         metavar="LEVEL,…",
@@ -172,7 +174,7 @@ def report(histories: tuple[Judged, ...], form: str, args: argparse.Namespace) -
     for judged in histories:
         if missing := [level for level in why if level not in judged.answers]:
             raise UsageError(
-                f"--why {missing[0]}: nothing was asked about it",
+                f"--why {missing[0]}: that level was not checked",
                 f"levels: {', '.join(judged.answers)}",
             )
     verdict = overall(histories)
@@ -185,7 +187,7 @@ def report(histories: tuple[Judged, ...], form: str, args: argparse.Namespace) -
             histories, terminal.console(), why=why, around=args.around, ascii_only=ascii_only
         )
     else:
-        in_short = f"{verdict.value}: {summary(histories)}"
+        in_short = f"{verdict.word}: {summary(histories)}"
         options.write(args, _rendered(histories, form, why, args), in_short)
     return verdict.exit_status
 
@@ -232,7 +234,7 @@ def _names(told: str) -> list[str]:
 
 def _number(text: str) -> int:
     if not text.isdecimal() or int(text) > 1000:
-        raise argparse.ArgumentTypeError(f"{text!r} is no number of operations, 0 to 1000")
+        raise argparse.ArgumentTypeError(f"{text!r} is not a number of operations, 0 to 1000")
     return int(text)
 
 
@@ -241,7 +243,7 @@ def _time(text: str) -> int:
     digits = text.rstrip("nµums")
     unit = {"": 1, "ns": 1, "µs": 10**3, "us": 10**3, "ms": 10**6, "s": 10**9}
     if not digits.isdecimal() or text[len(digits) :] not in unit:
-        raise argparse.ArgumentTypeError(f"{text!r} is no time, such as 500ms or 2s")
+        raise argparse.ArgumentTypeError(f"{text!r} is not a duration, such as 500ms or 2s")
     return int(digits) * unit[text[len(digits) :]]
 
 
@@ -272,7 +274,7 @@ def _amount(name: str, text: str) -> float:
     except ValueError:
         amount = -1
     if not 0 <= amount < 2**62:
-        raise argparse.ArgumentTypeError(f"{text!r} is no number of {name}")
+        raise argparse.ArgumentTypeError(f"{text!r} is not a number of {name}")
     return amount if name == "seconds" else int(amount)
 
 

@@ -14,7 +14,7 @@ def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "diff",
         "Compare the orders of two traces: which spans vanished, appeared or moved, and which\n"
-        "pairs of spans are ordered otherwise. Durations and attributes are not compared.",
+        "pairs of spans changed order. Durations and attributes are not compared.",
         "The same trace, recorded twice, is compared span by span; two runs of one program by\n"
         "the places of their spans in the tree. If a file holds several traces, those whose id\n"
         "is in both files are compared, or the two that --trace and --trace-b name.\n\n"
@@ -27,7 +27,7 @@ def parser() -> argparse.ArgumentParser:
         "input, 3 unknown: no difference was found, but not everything could be compared",
     )
     parser.add_argument("a", metavar="A", help="a file, directory, glob, or -")
-    parser.add_argument("b", metavar="B", help="what it is compared with")
+    parser.add_argument("b", metavar="B", help="the file to compare it with")
     parser.add_argument(
         "--trace", default="", metavar="ID", help="the trace of A: its id, or the first digits"
     )
@@ -41,14 +41,14 @@ def parser() -> argparse.ArgumentParser:
         "--match",
         choices=("auto", "id", "place"),
         default="auto",
-        help="which span is which: by span id, or by service, name, kind and place in the tree "
+        help="how to match spans: by span id, or by service, name, kind and place in the tree "
         "(default: by id where most ids are in both)",
     )
     parser.add_argument(
         "--causal",
         action="store_true",
-        help="compare what parents and links order; by default also what ended before what "
-        "began on one resource",
+        help="compare only the order from parents and links (default: also the order in time "
+        "within each resource)",
     )
     parser.add_argument("--all", action="store_true", help="list every difference, one by one")
     options.add_output(parser, FORMATS)

@@ -17,11 +17,11 @@ _ROWS: Final = {"text": 60, "svg": 500}
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "draw",
-        "Draw a trace as a space-time diagram: a line for each process, and arrows for what went\n"
-        "from one to another. Violations are red, the critical path is heavy. Without TRACE, the\n"
+        "Draw a trace as a space-time diagram: a line for each process, and arrows for calls\n"
+        "and messages. Violations are red, the critical path is heavy. Without TRACE, the\n"
         "trace with the worst findings, else the first.",
-        "In text, time goes down and a row is a point; as SVG, time goes to the right, to scale\n"
-        "but for stretches in which nothing happens.\n\n"
+        "In text, time runs down, one row for each start or end. In SVG, it runs to the right,\n"
+        "to scale except for idle stretches.\n\n"
         "try:\n"
         "  spanproof draw traces.json\n"
         "  spanproof draw traces.json 4bf92f -o trace.svg\n"
@@ -36,8 +36,8 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--axis",
         choices=("time", "logical"),
-        help="when it happened, or what came before what: logical time puts each point one "
-        "after the last of its causes (default: time, where the trace has any)",
+        help="real or logical time; logical time puts each point one step after its last "
+        "predecessor (default: time, where the trace has any)",
     )
     parser.add_argument(
         "--rows",
@@ -47,7 +47,7 @@ def parser() -> argparse.ArgumentParser:
         "60 as text, 500 as SVG)",
     )
     parser.add_argument(
-        "--no-critical-path", action="store_true", help="do not mark what the end waited for"
+        "--no-critical-path", action="store_true", help="do not mark the critical path"
     )
     parser.add_argument(
         "--until",
@@ -62,14 +62,14 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--threads",
         action="store_true",
-        help="draw threads and locks instead: deadlocks, who held what when, races (STD text is "
-        "always drawn so)",
+        help="draw threads and locks instead: deadlocks, lock holders over time, data races (STD "
+        "text is always drawn so)",
     )
     parser.add_argument(
         "--by",
         choices=("lock", "thread"),
         default="lock",
-        help="with --threads, what has a lane of its own over time (default: lock)",
+        help="with --threads, what each lane shows (default: lock)",
     )
     options.add_reading(parser)
     return parser
@@ -135,6 +135,6 @@ def _print(picture: Picture, args: argparse.Namespace) -> None:
         more.append("--rows N draws more spans, -o FILE.svg a picture that has room for them")
     if picture.n_traces > 1 and not args.trace:
         there = f"{picture.n_traces:,} traces are in {args.path}"
-        more.append(f"{there}; spanproof show FILE --list names them")
+        more.append(f"{there}; spanproof show FILE --list shows them")
     for sentence in more:
         console.print(sentence, markup=False, highlight=False, soft_wrap=True)

@@ -13,7 +13,7 @@ def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "explain", "Explain a finding's code: what it means, how sure it is, what to do."
     )
-    parser.add_argument("code", metavar="CODE", nargs="?", help="without it: every code there is")
+    parser.add_argument("code", metavar="CODE", nargs="?", help="default: list all codes")
     return parser
 
 

@@ -45,7 +45,7 @@ def parser() -> argparse.ArgumentParser:
         ),
         ("depth", "steps (default: the protocol's)"),
         ("crashes", "crashes, each with a restart (default: none)"),
-        ("stops", "crashes for good (default: none)"),
+        ("stops", "crashes without a restart (default: none)"),
         ("max-states", "states to keep in memory (default: 2000000)"),
     ):
         bounds.add_argument(f"--{option}", type=protocols.seed, metavar="N", help=what)

@@ -14,10 +14,10 @@ if TYPE_CHECKING:
 FORMATS: Final = ("text", "ndjson", "json", "edn", "plume", "otlp-jsonl")
 _OF_ONE: Final = ("json", "edn", "plume")
 _EPILOG: Final = """\
-A client span with a key, an argument and an answer is an operation. Which spans are, [history.NAME]
-in spanproof.toml says; spans that carry spanproof.history.* attributes need no mapping. Files of
-histories are read as well, so that this translates them: ndjson and json are our own lines and
-Elle's, edn is Jepsen's, plume is text for testers of transactions, otlp-jsonl spans.
+A client span with a key, an argument and an answer is an operation. [history.NAME] in
+spanproof.toml names those spans; spans with spanproof.history.* attributes need no mapping.
+This command also converts history files: ndjson is spanproof's own format, json is
+Elle's, edn is Jepsen's, plume is text for transaction checkers, otlp-jsonl is spans.
 
 try:
   spanproof history traces.jsonl --mapping spanproof.toml --explain 5
@@ -28,7 +28,7 @@ try:
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "history",
-        "Show the operations on stores that traces tell of, and how spans became operations:\n"
+        "List the store operations in traces, and how spans became operations:\n"
         "a mapping is wrong more often than a store.",
         _EPILOG,
     )
@@ -39,7 +39,9 @@ def parser() -> argparse.ArgumentParser:
         metavar="FILE",
         help="a TOML file with [history.NAME] (default: spanproof.toml, if it is there)",
     )
-    parser.add_argument("--object", metavar="KIND", help="what the operations are about")
+    parser.add_argument(
+        "--object", metavar="KIND", help="the type of object, such as register or queue"
+    )
     parser.add_argument(
         "--explain",
         type=options.rows,
@@ -47,7 +49,7 @@ def parser() -> argparse.ArgumentParser:
         default=0,
         help="as text: N operations with their spans, and N spans of each rule that left some out",
     )
-    parser.add_argument("--id", metavar="NAME", help="this history alone")
+    parser.add_argument("--id", metavar="NAME", help="only this history")
     add_input(parser)
     return parser
 

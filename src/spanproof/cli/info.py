@@ -10,7 +10,7 @@ from spanproof.cli.terminal import fitting
 
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
-        "info", "Say what files of traces hold, as they stand: nothing is repaired or judged.",
+        "info", "Count spans, services, missing parents and more. Nothing is repaired or checked.",
         options.FORMATS_READ,
     )  # fmt: skip
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")

@@ -63,7 +63,7 @@ def parser() -> argparse.ArgumentParser:
         prog="spanproof maelstrom",
         usage="%(prog)s WORKLOAD [options] -- NODE…",
         description="Run copies of a program as the nodes of a distributed system,\n"
-        "under Maelstrom's workloads and faults, and judge what their clients were told.",
+        "under Maelstrom's workloads and faults, and check the answers that their clients get.",
         epilog=_EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
         allow_abbrev=False,

@@ -16,11 +16,12 @@ def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "metrics",
         "Add up the points of metrics: totals and rates of counters, extremes and means of\n"
-        "gauges, quantiles of histograms, and their course over the time of the input. Points\n"
+        "gauges, quantiles of histograms, and their trend over the input's time range. Points\n"
         "that were delivered twice count once, and their order of arrival does not matter. Where\n"
-        "points cannot be added up (two writers, deltas that overlap), that is said.",
-        "A quantile of a histogram lies in a bucket, whose ends the JSON has. A counter's rate is\n"
-        "its growth between points. In a table, – stands where nothing can be said.\n\n"
+        "points cannot be added up (two writers, deltas that overlap), it says so.",
+        "A histogram's quantile lies within a bucket; the JSON has its bounds. A counter's rate "
+        "is\n"
+        "its growth between points. In a table, – means that there is no value.\n\n"
         "try:\n"
         "  spanproof metrics metrics.json\n"
         "  spanproof metrics --metric 'http.*' --by service.name,http.route exports/\n"
@@ -28,7 +29,8 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof metrics --series --format json metrics.pb\n\n"
         "formats: OTLP protobuf, OTLP/JSON (a document or lines, as the Collector writes it) and\n"
         "Parquet that spanproof wrote; each plain, gzip or zstd\n\n"
-        "exit status: 0; 2 usage or unreadable input. spanproof check --only metric judges.",
+        "exit status: 0; 2 usage or unreadable input. For a verdict: spanproof check --only "
+        "metric.",
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
     options.add_output(parser, FORMATS)
@@ -52,7 +54,7 @@ def parser() -> argparse.ArgumentParser:
         type=_quantiles,
         default=(0.5, 0.9, 0.99),
         metavar="Q,…",
-        help="which quantiles are told, from 0 to 1 (default: 0.5,0.9,0.99)",
+        help="quantiles to show, from 0 to 1 (default: 0.5,0.9,0.99)",
     )
     parser.add_argument(
         "--top",
@@ -65,7 +67,7 @@ def parser() -> argparse.ArgumentParser:
         "--traces",
         metavar="FILE",
         help="aggregate the numbers of each metric with and without vector instructions, and keep "
-        "a trace of it: OTLP, by the ending .jsonl or .otlp",
+        "a trace of it: OTLP, by the extension .jsonl or .otlp",
     )
     group = parser.add_argument_group("reading")
     options.add_limits(group)
@@ -106,5 +108,7 @@ def _quantiles(text: str) -> tuple[float, ...]:
     except ValueError:
         found = (-1.0,)
     if not all(0 <= quantile <= 1 for quantile in found):
-        raise argparse.ArgumentTypeError(f"{text!r} are no numbers from 0 to 1, such as 0.5,0.99")
+        raise argparse.ArgumentTypeError(
+            f"{text!r} is not a list of numbers from 0 to 1, such as 0.5,0.99"
+        )
     return found

@@ -22,7 +22,7 @@ protocols:
 
 Clients may ask any node, with `spanproof kv` or a line of JSON:
   {"type": "write", "key": "x", "value": 1}
-Whoever can reach the port can do anything: keep it on the loopback interface or a private network.
+The port has no authentication: keep it on the loopback interface or a private network.
 
 try:
   for i in 1 2 3; do spanproof node raft --id $i --peers 7101,7102,7103 --data data/$i & done

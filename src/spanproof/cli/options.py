@@ -57,7 +57,7 @@ def parser(command: str, description: str, epilog: str = "") -> Parser:
 
 def add_output(parser: argparse._ActionsContainer, formats: Sequence[str], more: str = "") -> None:
     """Where the answer goes, and in which of these formats; text unless something says more."""
-    told = "default: by the ending of -o FILE, else text"
+    told = "default: by the extension of -o FILE, else text"
     parser.add_argument("--format", choices=formats, help=f"{told}; {more}" if more else told)
     parser.add_argument(
         "-o", "--output", metavar="FILE", default="-", help="write to a file (-: stdout)"
@@ -74,8 +74,8 @@ def add_configurations(parser: argparse.ArgumentParser, title: str) -> None:
         "--every",
         type=rows,
         metavar="N",
-        help="tell every N-th configuration, the first and the last 100 (default: all, of runs "
-        "that are longer so many that there are no more than 100000)",
+        help="record every N-th configuration, and the first and last 100 (default: all, sampled "
+        "down to 100000 in longer runs)",
     )
 
 
@@ -96,7 +96,7 @@ def output_form(
     form: str = args.format or ENDINGS.get(Path(args.output).suffix.lower(), "")
     if form not in formats:
         raise UsageError(
-            f"{args.output}: no format of this command goes by that ending",
+            f"{args.output}: unknown file extension",
             "name it: --format " + "|".join(formats),
         )
     return form
@@ -127,7 +127,7 @@ def add_trace(parser: argparse.ArgumentParser) -> None:
         "--trace",
         default="",
         metavar="ID",
-        help="this trace alone, by its id or the first digits of it",
+        help="only this trace, by its id or the id's first digits",
     )
 
 
@@ -175,7 +175,7 @@ def add_limits(group: argparse._ArgumentGroup) -> None:
         "--max-bytes",
         type=byte_count,
         metavar="N",
-        help="how much a file may unpack to, such as 500M or 4G (default: 1G, and for "
+        help="the largest unpacked size of a file, such as 500M or 4G (default: 1G, and for "
         "compressed files no more than 250 times their size, at least 32M)",
     )
 
@@ -221,7 +221,7 @@ def add_model(parser: argparse.ArgumentParser) -> None:
 def rows(text: str) -> int:
     """How many are wanted, mostly rows of a table or a picture: 1 or more."""
     if not text.isdecimal() or not int(text):
-        raise argparse.ArgumentTypeError(f"{text!r} is no number from 1 on")
+        raise argparse.ArgumentTypeError(f"{text!r} is not a positive whole number")
     return int(text)
 
 
@@ -237,7 +237,7 @@ def seconds(text: str) -> float:
     except ValueError:
         seconds = 0.0
     if not 0 < seconds <= _SECONDS_MAX:
-        raise argparse.ArgumentTypeError(f"{text!r} is no number of seconds to wait")
+        raise argparse.ArgumentTypeError(f"{text!r} is not a valid number of seconds")
     return seconds
 
 

@@ -13,9 +13,9 @@ FORMATS: Final = ("text", "json", "dot")
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "order",
-        "Order the starts, ends and events of every trace by what must have come first, and say\n"
+        "Order the starts, ends and events of every trace by parents and links, and show\n"
         "how much of it is ordered: pairs, the longest chain (height), and how much may have\n"
-        "happened at once (width). Time stamps take no part.",
+        "happened at once (width). Timestamps are not used.",
         "kinds of edges: within, parent-start, sync-end, internal-end, link-start, link-end,\n"
         "sequence, thread, clock; `definite` are those that always hold, `usual` these, sync-end\n"
         "and link-start.\n\n"
@@ -39,16 +39,16 @@ def parser() -> argparse.ArgumentParser:
         "--span",
         default="",
         metavar="ID",
-        help="also say what began before this span, after it, and independently of it",
+        help="also list the spans that started before this one, after it, and independently",
     )
     parser.add_argument(
         "--why",
         nargs=2,
         metavar="ID",
-        help="say what orders these two spans, edge by edge, or that nothing does",
+        help="show the parents and links that order these two spans, if any do",
     )
     parser.add_argument(
-        "--top", type=options.rows, default=20, metavar="N", help="traces of the text (default: 20)"
+        "--top", type=options.rows, default=20, metavar="N", help="traces to show (default: 20)"
     )
     options.add_reading(parser)
     return parser

@@ -13,12 +13,12 @@ def parser() -> argparse.ArgumentParser:
         "record",
         "Run a Python program, unchanged, and write what its threads and asyncio tasks do with\n"
         "locks, and with the variables that are named, as OTLP spans.",
-        "Of a program that hangs, the file tells who waits for what.\n\n"
+        "If the program hangs, the file shows which thread waits for what.\n\n"
         "try:\n"
         "  spanproof record shop.py --port 8080\n"
         "  spanproof record -o run.jsonl --deadlock-after 5 -m shop.server\n"
         "  spanproof record --memory balance --memory Account.total shop.py\n\n"
-        "exit status: the program's; 2 where there is none",
+        "exit status: the program's; 2 if it cannot be started",
     )
     parser.add_argument(
         "-o",
@@ -31,7 +31,7 @@ def parser() -> argparse.ArgumentParser:
         "--deadlock-after",
         type=options.seconds,
         metavar="SECONDS",
-        help="when nothing has moved for so long, write what is going on, and say so",
+        help="after this long without progress, write the unfinished spans and report it",
     )
     parser.add_argument(
         "--memory",

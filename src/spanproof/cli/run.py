@@ -15,15 +15,15 @@ def parser() -> argparse.ArgumentParser:
     width = max(map(len, [*SYSTEMS, *PROTOCOLS]))
     parser = options.parser(
         "run",
-        "Play a system on virtual time, and tell what happened.",
+        "Simulate a system in virtual time, and report what happened.",
         "systems:\n"
         + "".join(f"  {name:<{width}}  {what}\n" for name, what in SYSTEMS.items())
         + "\nprotocols, in a simulated world of faults; or FILE.py:NAME for one of yours:\n"
         + "".join(f"  {name:<{width}}  {what}\n" for name, what in PROTOCOLS.items())
-        + "\n`spanproof run SYSTEM --help` says what a system takes.",
+        + "\n`spanproof run SYSTEM --help` shows a system's options.",
     )
     parser.add_argument("system", metavar="SYSTEM", type=_system, help="one of those below")
-    rest = parser.add_argument("rest", metavar="…", nargs=argparse.REMAINDER, help="what it takes")
+    rest = parser.add_argument("rest", metavar="…", nargs=argparse.REMAINDER, help="its options")
     rest.required = False
     return parser
 

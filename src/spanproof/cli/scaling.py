@@ -16,12 +16,12 @@ FORMATS: Final = ("text", "json", "svg")
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "scaling",
-        "Say how much faster work got with more workers, what kept it from getting faster still,\n"
-        "and what more workers would bring: speed-up, efficiency, what was at work over time, and\n"
+        "Measure how much faster work got with more workers, what limited the speed-up,\n"
+        "and what more workers would bring: speed-up, efficiency, active spans over time, and\n"
         "the laws of Amdahl, Gustafson and Gunther (USL) where the runs can support them.",
         "A run is a span `parallel_execution`, as `spanproof run parallel` and\n"
         "spanproof.runtime.parallel write it; where there is none, the root of each trace.\n\n"
-        "columns: serial: the part that would explain the speed-up if nobody could share it\n"
+        "columns: serial: the part that would explain the speed-up if it ran serially\n"
         "(Karp and Flatt); single: share of the time with one span at work, or none; idle:\n"
         "share of it after the first worker had nothing left to do; imbalance: the busiest worker\n"
         "above the mean; slower: the tasks' own times, against the same tasks alone\n\n"
@@ -46,7 +46,7 @@ def parser() -> argparse.ArgumentParser:
         type=options.numbers,
         default=(),
         metavar="N,…",
-        help="say what the best law expects of so many workers",
+        help="predict the result for these numbers of workers, by the best-fitting law",
     )
     options.add_trace(parser)
     add_output(parser)
@@ -62,7 +62,7 @@ def add_output(parser: argparse.ArgumentParser) -> None:
         type=options.rows,
         default=20,
         metavar="N",
-        help="groups of runs in text (default: 20)",
+        help="groups of runs to show (default: 20)",
     )
     parser.add_argument("--ascii", action="store_true", help="text with ASCII characters only")
 

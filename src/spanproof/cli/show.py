@@ -67,6 +67,6 @@ def run(args: argparse.Namespace) -> int:
         drawing, console, ascii_only=args.ascii or not terminal.speaks_unicode(), rows_max=args.rows
     )
     if n_traces > 1 and not args.trace:
-        more = f"{n_traces:,} traces are in {args.path}; spanproof show FILE --list names them"
+        more = f"{n_traces:,} traces are in {args.path}; spanproof show FILE --list shows them"
         console.print(more, markup=False, highlight=False, soft_wrap=True)
     return 0

@@ -11,7 +11,7 @@ from spanproof.cli.progress import doing
 
 STORES: Final = ("sqlite", "postgresql", "redis", "replicas")
 _EPILOG: Final = """\
-Each client is a thread with a connection of its own. What it asks and what it is told goes into
+Each client is a thread with its own connection. Its requests and their answers go into
 OTLP, as an instrumented program writes it, and the verdict comes from that file alone: keep it
 with --traces, and ask `spanproof consistency` for more.
 
@@ -34,18 +34,23 @@ reached, 3 unknown
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "workload",
-        "Let clients ask a store for random things at once, and judge what it answered.",
+        "Run concurrent test clients against a store, and check its answers.",
         _EPILOG,
     )
     parser.add_argument("store", choices=STORES, metavar="STORE", help=", ".join(STORES))
     parser.add_argument("--url", default="", help="where the store listens, or the file of SQLite")
     parser.add_argument("--replica", default="", metavar="URL", help="read from there (redis)")
-    parser.add_argument("--object", default="", metavar="KIND", help="what the clients work on")
     parser.add_argument(
-        "--isolation", default="", metavar="LEVEL", help="what transactions ask the store for"
+        "--object", default="", metavar="KIND", help="the type of object that clients use"
     )
     parser.add_argument(
-        "--level", default="", help="what it has to keep (default: what its documentation promises)"
+        "--isolation",
+        default="",
+        metavar="LEVEL",
+        help="the isolation level that transactions request",
+    )
+    parser.add_argument(
+        "--level", default="", help="the level to check (default: what its documentation promises)"
     )
     parser.add_argument(
         "--interleaved",
@@ -59,12 +64,12 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--keys", type=options.rows, default=4, metavar="N", help="objects at once (default: 4)"
     )
-    parser.add_argument("--faults", default="", metavar="NAME,…", help="harm done all the while")
     parser.add_argument(
-        "--seed", type=int, default=0, metavar="N", help="other questions (default: 0)"
+        "--faults", default="", metavar="NAME,…", help="faults to inject during the run"
     )
+    parser.add_argument("--seed", type=int, default=0, metavar="N", help="random seed (default: 0)")
     parser.add_argument(
-        "--traces", metavar="FILE", help="keep the traces: OTLP, by the ending .jsonl or .otlp"
+        "--traces", metavar="FILE", help="keep the traces: OTLP, by the extension .jsonl or .otlp"
     )
     options.add_output(parser, FORMATS)
     add_telling(parser)

@@ -58,5 +58,5 @@ def check_numbers(records: Records, make: Maker) -> None:
         raise TraceError(
             f"{records.texts[int(text[0])]} has done two things as its operation {make.seq[row]}",
             f"span {records.span[row]}",
-            "two processes recorded together? Give each a service.instance.id of its own",
+            "if two processes were recorded together, give each its own service.instance.id",
         )

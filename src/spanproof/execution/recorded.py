@@ -29,7 +29,7 @@ from spanproof.vocabulary import concurrency as names
 
 _MEANINGS: Final = (locks, handing, conditions, memory, tasks, channels, letters)
 _ASKS: Final = (Op.REQUEST, Op.REQUEST_SHARED, Op.REQUEST_JOIN, Op.AWAIT, Op.WAIT, Op.FORK)
-_HINT: Final = "were recordings put together? Each process needs a service.instance.id of its own"
+_HINT: Final = "if you merged recordings, give each process its own service.instance.id"
 _SHOWN: Final = 6
 
 
@@ -169,7 +169,7 @@ def _contradiction(steps: Steps, threads: pa.StringArray) -> str:
         )
     ]
     more = [f"{len(shown) - _SHOWN} more"] if len(shown) > _SHOWN else []
-    return "by their counts each came before the next, in a circle: " + ", ".join(
+    return "by their counts each came before the next, in a cycle: " + ", ".join(
         [*shown[:_SHOWN], *more]
     )
 

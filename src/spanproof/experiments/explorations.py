@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
-from spanproof.experiments.report import WORD, pairs, subject
+from spanproof.experiments.report import pairs, subject
 from spanproof.experiments.story import story
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
@@ -104,7 +104,7 @@ def text(found: Exploration, replay: Replay | None, command: str | None) -> str:
             f"unknown: no failure in the first {amount}; help: raise --max-states, or lower a bound"
         )
     elif unreached(found):
-        head = f"{WORD[verdict]}: no state in which {printable(unreached(found)[0])}; {amount}"
+        head = f"{verdict.word}: no state in which {printable(unreached(found)[0])}; {amount}"
     elif verdict is Verdict.UNKNOWN:
         head = f"unknown: nothing is asked of the {amount}; help: add properties to its Space"
     else:
@@ -114,9 +114,7 @@ def text(found: Exploration, replay: Replay | None, command: str | None) -> str:
     lines = [head, f"  bounds: {bounds_of(found)}; no clocks, no fsync delays{reduced}"]
     lines += [f"  settings: {settings}"] if (settings := pairs(vars(found.setup.settings))) else []
     lines.append(f"  {plural(found.n_transitions, 'transition')}, depth {found.depth}{cut}")
-    lines += [
-        f"  {WORD[each]}: {kind} {printable(name)}" for kind, name, each in _properties(found)
-    ]
+    lines += [f"  {each.word}: {kind} {printable(name)}" for kind, name, each in _properties(found)]
     if failed and replay:
         lines += ["", *story(replay.world)]
         if failed.kind == "eventually":

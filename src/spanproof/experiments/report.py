@@ -17,7 +17,6 @@ from spanproof.simulation.schedules import Replay
 from spanproof.simulation.setup import Setup
 
 SCHEMA: Final = "spanproof.run/1"
-WORD: Final = {Verdict.HOLDS: "passed", Verdict.VIOLATED: "failed", Verdict.UNKNOWN: "unknown"}
 _MESSAGE_MAX: Final = 400
 _STEPS_MAX: Final = 80
 _SEEDS_MAX: Final = 10
@@ -100,7 +99,7 @@ def _lines(result: Result, *, with_story: bool) -> Iterator[str]:
     else:
         n = len(outcome.passed)
         yield (
-            f"{WORD[outcome.verdict]}: {plural(n, 'property')} {'holds' if n == 1 else 'hold'}; "
+            f"{outcome.verdict.word}: {plural(n, 'property')} {'holds' if n == 1 else 'hold'}; "
             f"{amount}"
         )
     yield from (
@@ -188,7 +187,7 @@ class Sweep:
             f"{plural(self.n_deliveries, 'delivery')} in {duration(self.virtual_ns)} of virtual "
             "time"
         )
-        lines = [f"{WORD[self.verdict]}: {which}; {subject(self.shown.run.world.setup)}; {amount}"]
+        lines = [f"{self.verdict.word}: {which}; {subject(self.shown.run.world.setup)}; {amount}"]
         if self.verdict is not Verdict.HOLDS:
             lines += [f"  {n:,} × {code}" for code, n in self.codes.most_common()]
             lines.append(

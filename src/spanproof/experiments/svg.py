@@ -8,7 +8,7 @@ from textwrap import wrap
 from typing import Final
 
 from spanproof.drawing.svg import document
-from spanproof.experiments.report import WORD, subject
+from spanproof.experiments.report import subject
 from spanproof.experiments.story import Scene, scenes
 from spanproof.experiments.verdicts import judged
 from spanproof.findings.printable import escaped, printable
@@ -46,7 +46,7 @@ def svg(world: World) -> str:
     right = max(x.values()) + 40
     width = max(right + int(_CHARACTER * max(map(len, labels), default=0)) + 20, 820)
     cut = f"; the first {len(shown)} of {len(every):,} steps" if len(every) > len(shown) else ""
-    title = f"{WORD[outcome.verdict]}: {subject(world.setup)}{cut}"
+    title = f"{outcome.verdict.word}: {subject(world.setup)}{cut}"
     said = [f"{each.code}: {printable(each.message, 400)}" for each in outcome.violations]
     said = [line for text in said for line in wrap(text, int((width - 32) / _CHARACTER))]
     top = 74 + 16 * len(said)

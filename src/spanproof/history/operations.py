@@ -119,5 +119,5 @@ def expect_in_time(begin: Int64, end: Int64, what: str) -> None:
         row = int(early[0])
         raise UsageError(
             f"{what} {row + 1} ended at {end[row]:,}, before it began at {begin[row]:,}",
-            "one clock has to tell both; leave out the end if nobody knows it",
+            "take both times from one clock; leave out the end if it is unknown",
         )

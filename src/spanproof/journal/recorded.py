@@ -110,7 +110,7 @@ def _journal(events: list[_Event], declared: Any, answers: Any, ordered: Any) ->
         cause = rows.get((str(said.get("from")), sent), rows.get(sent, -1))
         try:
             if node is None and kind >= Kind.LEADER_TRUSTED:
-                raise ValueError("whose event it is, is not known")  # noqa: TRY301 - as the others
+                raise ValueError("the event's node is unknown")  # noqa: TRY301 - as the others
             writer.add(kind, node, said, span, time, cause)
         except ValueError:
             writer.add(Kind.EVENTS_MISSING, node, {}, span, time)

@@ -51,7 +51,7 @@ def convert(
     name = format or by_ending(out)
     vouched = vouched_for(trust, same_clock, distrust=distrust)
     if not correct_skew and (reference or vouched != NOTHING):
-        raise UsageError("clocks are only reconciled to correct them", "add --correct-skew")
+        raise UsageError("these options only apply when clocks are corrected", "add --correct-skew")
     if name not in FORMATS:
         raise UsageError(f"cannot write {name!r}", f"formats: {', '.join(FORMATS)}")
     from spanproof.recording import rules

@@ -69,11 +69,11 @@ class _Reader(KeyReader):
         table = self._table(told, KEYS)
         kind = table.get("object", "register")
         if not isinstance(kind, str) or (kind not in OBJECTS and ":" not in kind):
-            raise self._wrong(f"{kind!r} is no object", near(kind, OBJECTS), "object")
+            raise self._wrong(f"{kind!r} is not a known object", near(kind, OBJECTS), "object")
         time = self._table(table.get("time", {}), ("clock", "widen_ns", "settling_ns"), "time")
         for key, value in time.items():
             if key != "clock" and (type(value) is not int or not 0 <= value < 2**53):
-                raise self._wrong(f"{value!r} is no number of nanoseconds", "", "time", key)
+                raise self._wrong(f"{value!r} is not a number of nanoseconds", "", "time", key)
         f, names, strict = self._functions(table, kind)
         return Mapping(
             name=self._path[-1],
@@ -110,7 +110,7 @@ class _Reader(KeyReader):
     ) -> tuple[tuple[Source, ...], dict[str, str], str]:
         """(where the function stands, what its names mean, whether others change something)."""
         if "f" not in table:
-            raise self._wrong("it does not say what was asked", 'f = "attr:db.operation.name"')
+            raise self._wrong("it does not name the function", 'f = "attr:db.operation.name"')
         if not isinstance(table["f"], dict):
             return self._several(table["f"], "f"), {}, ""
         told = self._table(table["f"], ("from", "map", "strict"), "f")
@@ -180,7 +180,7 @@ class _Reader(KeyReader):
         }
         if "id" not in told and not (marks["begin"] and marks["commit"]):
             raise self._wrong(
-                "it does not say what belongs together",
+                "it does not say which spans form a transaction",
                 "name an id, or what begin and commit look like",
                 "transaction",
             )

@@ -25,7 +25,7 @@ class KeyReader:
 
     def _table(self, told: Any, known: Collection[str], *keys: str) -> dict[str, Any]:
         if not isinstance(told, dict):
-            raise self._wrong(f"{told!r} is no table", f"it has {', '.join(known)}", *keys)
+            raise self._wrong(f"{told!r} is not a table", f"it has {', '.join(known)}", *keys)
         for key in told:
             if key not in known:
                 raise self._wrong(f"{key!r} is not known here", near(key, known), *keys, key)
@@ -51,7 +51,7 @@ class KeyReader:
 
     def _predicate(self, told: Any, *keys: str) -> Predicate:
         if not isinstance(told, dict):
-            raise self._wrong(f"{told!r} is no table", '{ kind = "client" }', *keys)
+            raise self._wrong(f"{told!r} is not a table", '{ kind = "client" }', *keys)
         return tuple(self._condition(key, value, *keys) for key, value in told.items())
 
     def _condition(self, key: str, value: Any, *keys: str) -> Condition:

@@ -40,7 +40,7 @@ def read_names(path: str | None = None) -> dict[str, str]:
         if isinstance(value, dict):
             raise UsageError(f"{where} holds a table", 'put a name with dots in quotes: "a.b"')
         if not isinstance(value, str) or not value or not key:
-            raise UsageError(f"{where} is mapped to {value!r}, which is no name", _SHAPE)
+            raise UsageError(f"{where} is mapped to {value!r}, which is not a name", _SHAPE)
     return names
 
 

@@ -23,7 +23,7 @@ def refuse_inputs(out: str, paths: Paths) -> None:
         return
     for path in expand(paths):
         if Path(path).is_file() and Path(path).samefile(out):
-            raise UsageError(f"{out} is the input as well", "write to another file")
+            raise UsageError(f"{out} is also an input", "write to another file")
 
 
 @contextmanager

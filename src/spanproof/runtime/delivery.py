@@ -214,8 +214,7 @@ class CausalProcess:
         else:
             delivery = Delivery(
                 verdict=Verdict.UNKNOWN,
-                lacking="a vector clock counts events: which of them were messages, and to "
-                "whom, only a stamp tells",
+                lacking="a vector clock counts events; only a stamp shows which were messages",
             )
         self.clock = clock
         return Record(
@@ -282,5 +281,5 @@ def _name(node: str) -> str:
     """The name itself, if it can be part of a channel's. Raises UsageError."""
     VectorClock({node: 1})
     if _TO in node:
-        raise UsageError(f"{node!r} is no node's name here", f"names hold no {_TO!r}")
+        raise UsageError(f"{node!r} is not a node's name here", f"names hold no {_TO!r}")
     return node

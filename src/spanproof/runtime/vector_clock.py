@@ -166,7 +166,8 @@ class LamportClock:
     def __post_init__(self) -> None:
         if type(self.time) is not int or not 0 <= self.time <= COUNT_MAX:
             raise UsageError(
-                f"{self.time!r} is no time of a Lamport clock", "a whole number from 0 to 2^63 - 1"
+                f"{self.time!r} is not a time of a Lamport clock",
+                "a whole number from 0 to 2^63 - 1",
             )
 
     def tick(self) -> Self:

@@ -44,7 +44,7 @@ MEANINGS: Final = {
     "drift": "the largest drift of a clock, such as 0.01; rates change once a second",
     "deaf": "chance that the leader stops receiving for good",
     "crash": "crashes with a restart, per second",
-    "stop": "crashes for good, of a minority at most, per second",
+    "stop": "crashes without a restart, of a minority at most, per second",
     "partition": "halves, one node, bridge, ring or one-way, per second",
     "flap": "partitions that come and go quickly, per second",
     "omission": "a node drops what it sends, receives or both, per second",

@@ -54,9 +54,9 @@ def clock_of_json(text: str | bytes) -> dict[str, int]:
         value = json.loads(text, object_pairs_hook=_Members, parse_constant=_no_number)
     except (ValueError, RecursionError) as error:  # of the syntax, UTF-8, or 4,301 digits
         told = error.args[0].partition(":")[0] if error.args else error
-        raise TraceError(f"{_shown(text)} is no JSON ({told})", "", _EXPECTED) from None
+        raise TraceError(f"{_shown(text)} is not JSON ({told})", "", _EXPECTED) from None
     if not isinstance(value, _Members):
-        raise TraceError(f"{_shown(text)} is no JSON object", "", _EXPECTED)
+        raise TraceError(f"{_shown(text)} is not a JSON object", "", _EXPECTED)
     return checked(value)
 
 
@@ -90,7 +90,9 @@ def _check_node(node: object) -> None:
     """Raises TraceError unless it is a name: text of 1 to 1,024 characters that UTF-8 can say."""
     if type(node) is not str or not node or len(node) > NODE_CHARS_MAX:
         raise TraceError(
-            f"{_shown(node)} is no node's name", "", f"a name has 1 to {NODE_CHARS_MAX} characters"
+            f"{_shown(node)} is not a node's name",
+            "",
+            f"a name has 1 to {NODE_CHARS_MAX} characters",
         )
     try:
         node.encode()
@@ -100,7 +102,7 @@ def _check_node(node: object) -> None:
 
 def _no_count(node: str, count: object) -> TraceError:
     return TraceError(
-        f"{_shown(count)} is no count of node {_shown(node)}",
+        f"{_shown(count)} is not a count of node {_shown(node)}",
         "",
         "counts are whole numbers from 0 to 2^63 - 1",
     )
@@ -161,7 +163,9 @@ def clock_of_text(text: str) -> dict[str, int]:
     for part in text.split(";"):
         pair = _PAIR.fullmatch(part)
         if pair is None:
-            raise TraceError(f"{_shown(part)} is no entry of a clock", "", "expected node=count")
+            raise TraceError(
+                f"{_shown(part)} is not an entry of a clock", "", "expected node=count"
+            )
         members.append((_decoded(pair[1]), int(pair[2])))
     return checked(members)
 

@@ -32,7 +32,7 @@ class Edge(NamedTuple):
 LEVELS: Final[dict[str, dict[str, Level]]] = {
     OPERATIONS: {
         "linearizable": Level("LIN", "each operation takes effect at a moment while it runs"),
-        "sequential": Level("SC", "one order of all operations, in which each session's stands"),
+        "sequential": Level("SC", "one order of all operations that keeps each session's order"),
         "cm": Level("CM", "each session sees all writes in an order that respects causes"),
         "ccv": Level("CCv", "causes before effects, and concurrent writes in one order for all"),
         "cc": Level("CC", "no read misses what its own causes did"),
@@ -41,9 +41,9 @@ LEVELS: Final[dict[str, dict[str, Level]]] = {
         "monotonic-reads": Level("MR", "a session never reads an older state than before"),
         "read-your-writes": Level("RYW", "a session's reads see its own earlier writes"),
         "monotonic-writes": Level("MW", "a session's writes are seen in their order"),
-        "writes-follow-reads": Level("WFR", "who sees a reply sees what it replied to"),
-        "strong-eventual": Level("SEC", "who has received the same updates reads the same"),
-        "eventual": Level("EC", "once writing has stopped, all read the same"),
+        "writes-follow-reads": Level("WFR", "a client that sees a reply sees what it replied to"),
+        "strong-eventual": Level("SEC", "replicas with the same updates return the same value"),
+        "eventual": Level("EC", "once writes stop, all clients read the same value"),
     },
     TRANSACTIONS: {
         "strict-serializable": Level("strictSER", "one after the other, in the order of real time"),
@@ -75,7 +75,7 @@ LEVELS: Final[dict[str, dict[str, Level]]] = {
         "read-uncommitted": Level("PL-1", "writes of two transactions do not interleave"),
     },
     WORKLOADS: {
-        "total-constant": Level("total", "transfers neither make nor lose money"),
+        "total-constant": Level("total", "transfers neither create nor lose money"),
         "no-negative-balance": Level("balance", "no account is ever below zero"),
         "bounds": Level("bounds", "a counter shows what was added, no less and no more"),
         "final-sum": Level("sum", "once adding has stopped, a counter shows the sum"),

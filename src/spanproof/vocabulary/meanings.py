@@ -40,14 +40,14 @@ ATTRIBUTES: Final = {
         n.LOCK_KIND: (_S, ", ".join(n.LOCK_KINDS), "mutex"),
         n.LOCK_MODE: (_S, f"{n.EXCLUSIVE}, {n.SHARED}", n.SHARED),
         n.LOCK_PERMITS: (_I, "how many a semaphore had at first; parties of a barrier", "4"),
-        n.LOCK_SEQ: (_I, ("the how-manieth acquisition of this lock, by anybody, counted while it "
+        n.LOCK_SEQ: (_I, ("this acquisition's number at this lock, by any task, counted while it "
                      "is held; a release has that of its acquisition. Of a semaphore, releases "
                      "are counted for themselves; of an event, the `set` that freed the wait; of "
                      "a barrier, its generation"), "1234"),
         n.LOCK_COUNT: (_I, "how often its holder has it, after this", "1"),
         n.LOCK_OUTCOME: (_S, f"{n.ACQUIRED}, {n.TIMEOUT}, {n.CANCELLED}, {n.BUSY} (a try)",
                          n.ACQUIRED),
-        n.LOCK_HANDS_ON: (_B, ("whoever has it next goes on because of what was done before: what "
+        n.LOCK_HANDS_ON: (_B, ("the next holder continues because of what was done before: what "
                           "it protects is not recorded, as a future's state"), "true"),
         n.LOCK_HOLDER: (_S, "the task that had it when it was asked for", "worker#2"),
         n.WAIT_TIME_MS: (_D, "from asked to had", "0.25"),
@@ -60,7 +60,7 @@ ATTRIBUTES: Final = {
         # -- memory
         n.MEMORY_LOCATION: (_S, "one place in memory", "balance"),
         n.MEMORY_OP: (_S, "read, write, atomic", "write"),
-        n.MEMORY_SEQ: (_I, "the how-manieth access of that place, by anybody", "99"),
+        n.MEMORY_SEQ: (_I, "the number of this access of that place, by anybody", "99"),
         n.MEMORY_VALUE: (_S, ("what was read or written: a number as it is, a text by its hash, "
                          "any other object by which one it is"), "42"),
         n.LOOP_ID: (_S, "the event loop that the task runs in", "event loop of MainThread#1"),
@@ -91,8 +91,8 @@ ATTRIBUTES: Final = {
         n.SEND_TIME_US: (_D, "from offered to sent", "12.5"),
         n.WAIT_TIME_US: (_D, "from asked for, or from sent to an actor, to received", "80.0"),
         n.MESSAGE_ID: (_S, "one message", "orders#9/7"),
-        n.MESSAGE_SEQ: (_I, "the how-manieth message of the channel", "7"),
-        n.MESSAGE_SENDER_SEQ: (_I, "the how-manieth that its sender put there", "2"),
+        n.MESSAGE_SEQ: (_I, "the message's number in the channel", "7"),
+        n.MESSAGE_SENDER_SEQ: (_I, "its number among its sender's messages there", "2"),
         n.MESSAGE_CHANNELS: (_SS, "the channels that were sent in it", '["reply#10"]'),
         # -- actors
         n.ACTOR_ID: (_S, "its path", "shop/db"),

@@ -90,7 +90,7 @@ MEANINGS: Final = {  # attribute: (type, what it says, example)
     MACHINE: ("string", "the machine, as somebody called it", "1RB1LB_1LA1RZ"),
     BLANK: ("string", "the symbol on all cells but finitely many", "_"),
     INPUT_LENGTH: ("int", "how many cells the input took", "4"),
-    REACH: ("int", "how many cells of the tape are told on either side of the head", "16"),
+    REACH: ("int", "how many cells of the tape are recorded on either side of the head", "16"),
     EVERY: ("int", "every so many steps a configuration has a span", "1000"),
     ENDS: ("int", "and so many of the first and of the last ones", "100"),
     TIMES: ("string", "synthetic: a step takes a microsecond; or measured", "synthetic"),

@@ -31,7 +31,7 @@ def parser() -> argparse.ArgumentParser:
         "actions:\n"
         + "".join(f"  {name:<11}  {what}\n" for name, what in ACTIONS.items())
         + "\ntry:\n  spanproof lts compare --language ccs 'a.(b.0 + c.0)' 'a.b.0 + a.c.0'\n"
-        + "\n`spanproof lts ACTION --help` says what an action takes.",
+        + "\n`spanproof lts ACTION --help` shows an action's options.",
     )
     parser.add_argument(
         "action",
@@ -40,7 +40,7 @@ def parser() -> argparse.ArgumentParser:
         choices=ACTIONS,
         help="one of those below",
     )
-    rest = parser.add_argument("rest", metavar="…", nargs=argparse.REMAINDER, help="what it takes")
+    rest = parser.add_argument("rest", metavar="…", nargs=argparse.REMAINDER, help="its options")
     rest.required = False
     return parser
 

@@ -90,7 +90,7 @@ def _data(system: str, checked: Checked) -> dict[str, Any]:
 
 def _lines(system: str, checked: Checked) -> Iterator[str]:
     verdict, witness, reason = checked
-    yield f"{common.OUTCOMES[verdict.value]}: {system}"
+    yield f"{verdict.word}: {system}"
     if witness and not witness.is_one_run:
         size = common.size(common.counts(witness.part))
         yield f"  the proof covers {size}; --witness FILE writes them"

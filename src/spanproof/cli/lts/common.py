@@ -23,7 +23,6 @@ if TYPE_CHECKING:
 
 ANSWERS: Final = ("text", "json")
 SYSTEMS: Final = ("aut", "parquet", "svg", "dot")
-OUTCOMES: Final = {"holds": "passed", "violated": "failed", "unknown": "unknown"}
 _LINE_MAX: Final = 4000  # characters; JSON has all
 _SYSTEM: Final = (
     "FILE.ccs:P, FILE.csp:P, FILE.pi:P, FILE.aut, FILE.parquet, a Collector's FILE.yaml, "
@@ -41,7 +40,7 @@ def parser(
     group.add_argument(
         "--language",
         choices=("ccs", "cspm", "pi", "aut"),
-        help="of a term, or of a file with another ending",
+        help="of a term, or of a file with another extension",
     )
     group.add_argument(
         "--semantics",

@@ -95,7 +95,7 @@ def _title(answer: Answer) -> str:
 def _lines(args: argparse.Namespace, answer: Answer, names: list[str]) -> Iterator[str]:
     from spanproof.topics.processes.relations.evidence import sentence
 
-    yield f"{common.OUTCOMES[answer.verdict.value]}: {_title(answer)}"
+    yield f"{answer.verdict.word}: {_title(answer)}"
     yield from (f"  {said}" for said in (sentence(answer, names), answer.reason) if said)
     for row in answer.related.rows() if answer.related and args.show_relation else ():
         yield "    " + "  ~  ".join(", ".join(map(str, states)) or "none" for states in row)

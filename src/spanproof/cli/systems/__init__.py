@@ -9,10 +9,12 @@ SYSTEMS: Final = {  # name: what is played; its code is the module of that name 
     "flp": "the run in which a consensus protocol never decides, and the ways out",
     "meta-tracing": "a tracer that is traced, and what each level of that costs",
     "mutants": "known bugs of Raft, Paxos and others: which property catches each, and how soon",
-    "parallel": "tasks on more and more workers: how much faster that is, and why not more",
+    "parallel": "tasks on more and more workers: the speed-up, and what limits it",
     "pram": "parallel programs in lockstep, and what their model of memory forbids",
     "process": "a CCS, CSP or π process, step by step: at random, from a seed or by hand",
-    "self-reference": "who claims to know what will be traced, and the trace that refutes it",
+    "self-reference": (
+        "a predicate that claims to know what will be traced, and the trace that refutes it"
+    ),
     "supervisor": "scenarios of a supervisor and its children, by the rules of Erlang/OTP",
     "turing": "Turing machines: how each one ends, and what it does until then",
     "universal": "Turing machines, run by the universal one",

@@ -47,7 +47,9 @@ def size(text: str) -> tuple[int, int]:
     """`3x2`, or `3×2`: 3 states, 2 symbols."""
     found = re.fullmatch(r"([1-9])[x×]([1-9])", text)
     if not found:
-        raise argparse.ArgumentTypeError(f"{text!r} is no size: write 3x2 for 3 states, 2 symbols")
+        raise argparse.ArgumentTypeError(
+            f"{text!r} is not a size: write 3x2 for 3 states, 2 symbols"
+        )
     return int(found[1]), int(found[2])
 
 

@@ -179,7 +179,7 @@ def _replay(args: argparse.Namespace) -> int:
         stopped = said.get("stopped") in protocol.ids(said["nodes"])
         who = f"every node but {said['stopped']}" if stopped else "every node"
         told = (
-            f"accepted: nobody decides in {done.steps:,} steps of {printable(protocol.name)}\n"
+            f"accepted: no node decides in {done.steps:,} steps of {printable(protocol.name)}\n"
             f"  {who} steps in each of {done.laps:,} laps; {done.delivered:,} messages arrive, and "
             f"none waits for more than {done.longest_wait:,} steps\n"
         )

@@ -36,7 +36,7 @@ exit status: 0 it ran, 2 usage, or a task failed
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
         "run parallel",
-        "Run tasks on more and more workers, and say how much faster that is, and why not more.",
+        "Run tasks on more and more workers, and measure the speed-up, and what limits it.",
         _EPILOG,
     )
     parser.add_argument("workload", metavar="WORKLOAD", help="one of those below")
@@ -65,13 +65,17 @@ def parser() -> argparse.ArgumentParser:
         "--timeout",
         type=options.seconds,
         metavar="SECONDS",
-        help="when a run is given up (default: never)",
+        help="time limit of each run (default: never)",
     )
     parser.add_argument(
-        "--seed", type=int, default=0, metavar="N", help="another order of the runs (default: 0)"
+        "--seed",
+        type=int,
+        default=0,
+        metavar="N",
+        help="random seed for the order of the runs (default: 0)",
     )
     parser.add_argument(
-        "--traces", metavar="FILE", help="keep the traces: OTLP, by the ending .jsonl or .otlp"
+        "--traces", metavar="FILE", help="keep the traces: OTLP, by the extension .jsonl or .otlp"
     )
     add_output(parser)
     return parser

@@ -63,10 +63,10 @@ def parser() -> argparse.ArgumentParser:
         type=int,
         default=0,
         metavar="N",
-        help="other inputs, other winners on crcw-arbitrary (default: 0)",
+        help="random seed for inputs, and for winners on crcw-arbitrary (default: 0)",
     )
     parser.add_argument(
-        "--traces", metavar="FILE", help="keep the traces: OTLP or Parquet, by the file's ending"
+        "--traces", metavar="FILE", help="keep the traces: OTLP or Parquet, by the file's extension"
     )
     options.add_output(parser, FORMATS)
     return parser
@@ -86,7 +86,9 @@ def run(args: argparse.Namespace) -> int:
     program = KNOWN.get(args.program) or loaded(args.program, Program, "a program", KNOWN)
     sizes = args.size.split(",")
     if not all(size.isdecimal() and int(size) for size in sizes):
-        raise UsageError(f"{args.size!r} names no sizes", "numbers from 1 on, as in --size 4,16")
+        raise UsageError(
+            f"{args.size!r} names no sizes", "use positive whole numbers, as in --size 4,16"
+        )
     with owned(args.program):
         table, runs = played(
             program,

@@ -73,7 +73,7 @@ def parser(name: str) -> argparse.ArgumentParser:
     parser.add_argument(
         "--strategy",
         metavar="NAME",
-        help="who goes next. random: by time (default); pct:D: random priorities, for bugs of "
+        help="the scheduler. random: by time (default); pct:D: random priorities, for bugs of "
         "depth D; delay:D: in order, but for D delays; guided: many short runs towards rare "
         "states; "
         "FILE.py:NAME: your adversary",
@@ -104,7 +104,8 @@ def parser(name: str) -> argparse.ArgumentParser:
         "-o",
         "--output",
         metavar="OUT",
-        help="write the trace: OTLP or Parquet, by the ending; with --seeds, name it with {seed}",
+        help="write the trace: OTLP or Parquet, by the extension; with --seeds, name it with "
+        "{seed}",
     )
     parser.add_argument(
         "--picture",

@@ -31,10 +31,10 @@ def parser() -> argparse.ArgumentParser:
         type=options.seconds,
         default=5.0,
         metavar="SECONDS",
-        help="for each answer; without one in time there is none (default: 5)",
+        help="time limit for each answer (default: 5)",
     )
     parser.add_argument(
-        "--traces", metavar="FILE", help="keep the trace: OTLP or Parquet, by the file's ending"
+        "--traces", metavar="FILE", help="keep the trace: OTLP or Parquet, by the file's extension"
     )
     options.add_output(parser, FORMATS)
     return parser

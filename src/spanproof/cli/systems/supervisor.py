@@ -15,13 +15,13 @@ A scenario is a JSON object on one line:
    "steps": [["db", "boom"], ["web", "normal"]]}
 
 strategy: one_for_one, one_for_all, rest_for_one, simple_one_for_one. specs: name, permanent or
-transient or temporary, whether significant. steps: who ends, and why: normal, shutdown,
+transient or temporary, whether significant. steps: which child ends, and why: normal, shutdown,
 ["shutdown", …] or any other word. Optional: auto_shutdown (never, any_significant,
 all_significant), start_failures [[name, how many of its restarts fail], …], gap_ms (time before
 each step, 40).
 
 The answer to each is a line with its id and events, alive, supervisor, children (latest first)
-and shutdown_events: what stops when the supervisor is told to.
+and shutdown_events: what stops when the supervisor shuts down.
 """
 
 

@@ -26,7 +26,7 @@ A MACHINE is one line of the busy beaver community's format, or a file: such lin
     even: {1: [odd, 1, R], _: [yes, _, R]}
     odd: {1: [even, 1, R], _: [no, _, R]}
 
-The tape is infinite both ways; an input stands from cell 0 on. A time-out says that a machine does
+The tape is infinite both ways; the input starts at cell 0. A time-out says that a machine does
 not halt within so many steps; `non_termination` is a proof that it never does.
 
 try:
@@ -44,11 +44,11 @@ exit status: 0 every machine halts or is proved not to, 2 usage or no machine, 3
 
 def parser() -> argparse.ArgumentParser:
     parser = options.parser(
-        "run turing", "Run Turing machines, and tell how each one ends.", _EPILOG
+        "run turing", "Run Turing machines, and show how each one ends.", _EPILOG
     )
     parser.add_argument("machines", nargs="+", metavar="MACHINE", help="a line, a file, or -")
     parser.add_argument(
-        "--input", default="", metavar="WORD", help="what stands on the tape (default: nothing)"
+        "--input", default="", metavar="WORD", help="the input on the tape (default: nothing)"
     )
     parser.add_argument(
         "--max-steps",
@@ -87,7 +87,7 @@ def parser() -> argparse.ArgumentParser:
 def _lengths(text: str) -> range:
     first, dots, last = text.partition("..")
     if not (first.isdecimal() and (last or first).isdecimal()) or (dots and not last):
-        raise argparse.ArgumentTypeError(f"{text!r} is no range of lengths, such as 1..40")
+        raise argparse.ArgumentTypeError(f"{text!r} is not a range of lengths, such as 1..40")
     lengths = range(int(first), int(last or first) + 1)
     if not lengths:
         raise argparse.ArgumentTypeError(f"{text!r} runs backwards: write {last}..{first}")

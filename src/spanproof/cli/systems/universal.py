@@ -35,7 +35,7 @@ def parser() -> argparse.ArgumentParser:
     )
     parser.add_argument("machines", nargs="+", metavar="MACHINE", help="a line, a file, or -")
     parser.add_argument(
-        "--input", default="", metavar="WORD", help="what stands on the tape (default: nothing)"
+        "--input", default="", metavar="WORD", help="the input on the tape (default: nothing)"
     )
     parser.add_argument(
         "--max-steps",

@@ -51,7 +51,7 @@ def description(diagram: SpaceTime) -> str:
     told = [
         f"Space-time diagram of {plural(len(diagram.stays), 'span')}",
         f"A line for each of {plural(len(diagram.processes), 'process')}, time to the right",
-        f"{arrows} from cause to effect, {len(wrong):,} of them in violations",
+        f"{arrows} of calls, answers and links, {len(wrong):,} of them in violations",
         *(violation(diagram, message) for message in wrong[:20]),
         *diagram.left_out,
     ]

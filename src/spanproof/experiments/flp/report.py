@@ -78,7 +78,7 @@ def reason(proof: Proof) -> str:
         return "try a wider --window"
     if proof.endless.stopped is not None:
         return f"if node {proof.endless.stopped} stops, the others wait for ever"
-    return "no node fails, every message arrives, and nobody ever decides"
+    return "no node fails, every message arrives, and no node ever decides"
 
 
 def label(moment: Moment) -> str:

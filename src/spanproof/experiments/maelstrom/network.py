@@ -138,7 +138,7 @@ class Network:
             self._send(name, msgspec.json.decode(line, type=_Message))
         except (ValueError, RecursionError) as wrong:
             shown = line.strip()[:80].decode(errors="replace")
-            self.fail(f"{name} printed {shown!r}, which is no message ({wrong}); log to stderr")
+            self.fail(f"{name} printed {shown!r}, which is not a message ({wrong}); log to stderr")
 
     # -- messages
 

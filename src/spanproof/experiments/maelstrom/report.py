@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from spanproof.experiments.maelstrom.host import Record, Test
 from spanproof.experiments.maelstrom.workloads import WORKLOADS
-from spanproof.experiments.report import WORD, table
+from spanproof.experiments.report import table
 from spanproof.findings import Verdict
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import printable
@@ -112,7 +112,7 @@ def content(result: Result) -> dict[str, Any]:
 
 def text(result: Result) -> str:
     test, record, judged = result.test, result.record, result.judged
-    lines = [f"{WORD[result.verdict]} {test.workload}: {printable(result.reason, 400)}"]
+    lines = [f"{result.verdict.word} {test.workload}: {printable(result.reason, 400)}"]
     if judged:
         n, faults = len(record.operations), sorted(record.faults.items())
         during = "".join(f", {plural(k, kind)}" for kind, k in faults if k)

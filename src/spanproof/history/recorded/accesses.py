@@ -23,7 +23,7 @@ from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.attributes import THREAD_ID
 
 NAME: Final = "shared variables"
-NO_VALUE: Final = "accesses that do not tell a value"
+NO_VALUE: Final = "accesses without a value"
 UNKNOWN_CHANGE: Final = "accesses of variables that were changed in an unknown way"
 _READ, _WRITE = 0, 1
 

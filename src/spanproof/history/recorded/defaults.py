@@ -120,7 +120,7 @@ def told(places: Places) -> list[tuple[Mapping, Mask]]:
         object_ = "register" if objects[0][row] < 0 else str(objects[1][objects[0][row]])
         if object_ not in OBJECTS:  # never a module to import: whoever wrote the trace names it
             raise TraceError(
-                f"{names.OBJECT} is {object_!r:.60}, which is no object",
+                f"{names.OBJECT} is {object_!r:.60}, which is not a known object",
                 "",
                 "a mapping can name one of yours: object = 'module:attribute'",
             )

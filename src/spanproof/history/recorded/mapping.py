@@ -63,7 +63,7 @@ def _part(text: str, whole: str) -> Part:
         number = digits.isascii() and digits.isdigit() and len(digits) < 4
         if slash and about and rest and (of == EVENT or number):
             return Part(of, rest, about)
-    raise UsageError(f"{whole!r} names no place of a span", _HINT)
+    raise UsageError(f"{whole!r} is not a field or attribute of a span", _HINT)
 
 
 class Condition(NamedTuple):

@@ -24,11 +24,11 @@ from spanproof.history.recorded.selection import returns, selected
 from spanproof.history.recorded.values import BARE, OBSERVING, Values, pool_of, values
 from spanproof.vocabulary.consistency import OBJECTS
 
-TRIES: Final = "parts of a call that another span tells"
+TRIES: Final = "parts of a call that another span records"
 NO_KEY: Final = "without the name of an object"
 NO_ANSWER: Final = "observations without an answer"
 UNKNOWN_CHANGE: Final = "of objects that were changed in an unknown way"
-NO_ANSWERS: Final = "no span says what was answered"
+NO_ANSWERS: Final = "no span records an answer"
 VALUES: Final = "values"
 
 
@@ -127,7 +127,7 @@ def _of(functions: tuple[str, ...], wanted: frozenset[str]) -> Mask:
 def _lacking(n_blind: int, n_nameless: int) -> tuple[str, ...]:
     """Why nothing can be said to hold."""
     told = (
-        (n_blind, "does not say what was written", "do not say what was written"),
+        (n_blind, "does not record the value written", "do not record the value written"),
         (n_nameless, "does not name its object", "do not name their objects"),
     )
     return tuple(

@@ -18,7 +18,7 @@ from spanproof.vocabulary.otlp import SpanKind
 LeftOut = dict[str, Integers]
 
 NOT_SELECTED: Final = "not selected"
-OTHER_SIDE: Final = "not of who asked (server, internal)"
+OTHER_SIDE: Final = "not on the client side (server, internal)"
 NO_FUNCTION: Final = "without a function of the object"
 _ASKING: Final = (SpanKind.CLIENT, SpanKind.PRODUCER, SpanKind.CONSUMER)
 _SHOWN: Final = 10
@@ -86,7 +86,7 @@ def selected(places: Places, mapping: Mapping) -> Selected:
     strange &= ~harmless
     told = Counter(codes[strange].tolist())
     notes = {
-        f"{texts[code]!r} is no function that the mapping names": n
+        f"{texts[code]!r} is not a function in the mapping": n
         for code, n in sorted(told.items(), key=lambda item: (-item[1], item[0]))[:_SHOWN]
         if code >= 0
     }

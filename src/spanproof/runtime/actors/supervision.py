@@ -258,7 +258,9 @@ class Supervision:
 
     def _enrol(self, spec: ChildSpec) -> Record:
         if spec.id in self._records:
-            raise UsageError(f"there is a child {spec.id!r} already", "children have names apart")
+            raise UsageError(
+                f"there is a child {spec.id!r} already", "give each child its own name"
+            )
         if spec.significant and self.policy.auto_shutdown is AutoShutdown.NEVER:
             raise UsageError(
                 f"{spec.id}: significant, but its supervisor never stops for that",

@@ -95,7 +95,7 @@ class Client:
         except (ValueError, RecursionError):
             answer = None
         if not isinstance(answer, dict) or "type" not in answer:
-            raise ConnectionError(f"this is no node of spanproof: it says {line[:40]!r}")
+            raise ConnectionError(f"this is not a spanproof node: it says {line[:40]!r}")
         if "in_reply_to" not in answer:  # it has closed the connection
             self.close()
         return answer

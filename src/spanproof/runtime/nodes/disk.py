@@ -83,7 +83,7 @@ class Disk:
         rest = lines[self._n_lines :]
         if not self._n_lines or len(rest) > 1 or _holds_a_line(data[end:], self._n_lines):
             raise UsageError(
-                f"{self.path} is damaged at line {self._n_lines + 1}, or is no log of a node",
+                f"{self.path} is damaged at line {self._n_lines + 1}, or is not a node's log",
                 "restore the file; a node that starts empty has forgotten what it acknowledged",
             )
         self._head, self.n_cut = owner | {"start": self.start}, len(data) - end

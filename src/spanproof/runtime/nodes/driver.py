@@ -84,7 +84,7 @@ class Driver:
         try:
             self.node.on_recover(self, list(map(self.decoded, self.disk.records)))
         except (ValueError, TypeError, AttributeError, AssertionError) as error:
-            raise UsageError(f"{self.disk.path} holds a record that is none: {error}") from None
+            raise UsageError(f"{self.disk.path} has an invalid record: {error}") from None
         self.disk.records = []
         self.step(lambda _io: None)
 

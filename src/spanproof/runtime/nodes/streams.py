@@ -77,7 +77,7 @@ class Streams:
             try:
                 self._handle(msgspec.json.decode(line, type=_Message))
             except (ValueError, RecursionError) as wrong:
-                self._say(f"warning: passed over {line[:60]!r}: {wrong!s:.100}")
+                self._say(f"warning: skipped {line[:60]!r}: {wrong!s:.100}")
             except (UsageError, OSError) as failure:
                 self._stop(failure)
 

@@ -165,4 +165,4 @@ class Pending:
 
 def _wrong(runs: tuple[TaskRun, ...]) -> str:
     n = sum(run.outcome != names.OK for run in runs)
-    return f"{n} of {len(runs)} tasks did not end well" if n else ""
+    return f"{n} of {len(runs)} tasks failed" if n else ""

@@ -87,7 +87,7 @@ class Recorder(TracerProvider):
         elif endpoint is not None:
             self._sink = Endpoint(endpoint, headers, timeout)
         elif deadlock_after or dump_on_signal:
-            raise UsageError("nowhere to write what hangs", "give the recorder a path")
+            raise UsageError("no file for unfinished spans", "give the recorder a path")
         self._resource = _resource(resource or {})
         self._store = Store(
             spans_max,

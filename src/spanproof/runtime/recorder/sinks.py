@@ -79,7 +79,7 @@ def form_of(path: Path) -> Callable[[Table, Table], bytes]:
         return as_json_lines
     if path.suffix in PROTOBUF:
         return as_messages
-    raise UsageError(f"{path}: no format is named so", f"end it in {', '.join(JSON + PROTOBUF)}")
+    raise UsageError(f"{path}: unknown file extension", f"end it in {', '.join(JSON + PROTOBUF)}")
 
 
 class File:
@@ -127,7 +127,7 @@ class Endpoint:
 
     def __init__(self, url: str, headers: Mapping[str, str] | None, timeout_s: float) -> None:
         if not url.startswith(("http://", "https://")):
-            raise UsageError(f"{url!r} is no address", "write http://localhost:4318")
+            raise UsageError(f"{url!r} is not an address", "write http://localhost:4318")
         self._url = url.rstrip("/").removesuffix("/v1/traces")
         self._headers = {**(headers or {}), "Content-Type": "application/x-protobuf"}
         self._timeout_s = timeout_s

@@ -58,7 +58,7 @@ class Redis:
 def _driver(url: str) -> Any:
     """One connection that is never made anew by itself: a command is sent once."""
     if urlsplit(url).scheme not in {"redis", "rediss", "unix"}:
-        raise ValueError(f"{url} is no URL of a Redis server")
+        raise ValueError(f"{url} is not the URL of a Redis server")
     return redis.Redis.from_url(
         url,
         single_connection_client=True,

@@ -18,8 +18,7 @@ CODES: Final[dict[str, Code]] = {
         Severity.ERROR,
         "two nodes became leader of one term",
         "Both write entries under the same term, so that logs that look equal can differ.",
-        "Look at raft.one_vote_per_term and raft.votes_suffice: one of them usually names the "
-        "cause.",
+        "Check raft.one_vote_per_term and raft.votes_suffice for the cause.",
     ),
     "raft.votes_suffice": Code(
         Severity.ERROR,
@@ -51,8 +50,7 @@ CODES: Final[dict[str, Code]] = {
         Severity.ERROR,
         "two different entries were applied at one index",
         "The replicas now hold different states.",
-        "Look at the first finding: this is usually its consequence. Commit no further than the"
-        " entries that a request covers.",
+        "Fix the first finding, and commit no further than the entries that a request covers.",
     ),
     "raft.commit_rule": Code(
         Severity.ERROR,
@@ -69,7 +67,7 @@ CODES: Final[dict[str, Code]] = {
     "raft.commit_monotonic": Code(
         Severity.ERROR,
         "a node's commit index went back",
-        "Entries that clients were told about count as uncommitted again.",
+        "Entries that were acknowledged to clients count as uncommitted again.",
         "Take the maximum of the old commit index and the new one.",
     ),
     "raft.applied_monotonic": Code(
@@ -89,7 +87,7 @@ CODES: Final[dict[str, Code]] = {
         Severity.ERROR,
         "an assertion of the implementation failed",
         "The implementation itself found its state impossible.",
-        "Look at the findings before it: they usually name the cause.",
+        "Check the findings before this one for the cause.",
     ),
     "raft.leader_undisturbed": Code(
         Severity.ERROR,
@@ -127,8 +125,7 @@ CODES: Final[dict[str, Code]] = {
         Severity.ERROR,
         "a proposal ignores the value that its promises require",
         "A value that may be chosen already can be replaced.",
-        "Send the value of the highest-numbered accepted proposal among the promises; an own "
-        "value only if there is none.",
+        "Propose the highest-numbered accepted value among the promises, if there is one.",
     ),
     "paxos.one_value_per_proposal": Code(
         Severity.ERROR,
@@ -144,9 +141,9 @@ CODES: Final[dict[str, Code]] = {
     ),
     "paxos.chosen_value_stays": Code(
         Severity.ERROR,
-        "a higher proposal carries another value than the chosen one",
+        "a higher proposal differs from the chosen value",
         "If it is accepted, two values are chosen.",
-        "Look at paxos.value_rule and paxos.promise_kept: one of them usually names the cause.",
+        "Check paxos.value_rule and paxos.promise_kept for the cause.",
     ),
     "paxos.progress": Code(
         Severity.ERROR,
@@ -219,7 +216,7 @@ CODES: Final[dict[str, Code]] = {
     "consensus.termination": Code(
         Severity.ERROR,
         "a correct node did not decide on a calm network",
-        "Whoever waits for the decision waits for ever.",
+        "Clients that wait for the decision wait forever.",
         "Wait for no more than a majority, and send messages again until they are confirmed.",
     ),
     "detector.eventual_agreement": Code(

@@ -40,7 +40,7 @@ def metric_report(
     metrics = recording.metrics
     if not metrics.n_points:
         raise NotATraceError(
-            "there are no metric points", "", "spanproof info FILE says what a file holds"
+            "there are no metric points", "", "run spanproof info FILE to see its contents"
         )
     if traces is not None:
         from spanproof.topics.metrics.aggregations import record_aggregations

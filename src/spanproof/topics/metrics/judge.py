@@ -116,11 +116,13 @@ def _sentence(code: str, points: list[dict[str, Any]]) -> str:
         if before == after:  # in all but what the measurements were
             return f"{plural(before['value'], 'measurement')}, and as many others, of one time"
         if before["time_unix_ns"] == after["time_unix_ns"]:
-            return f"{old} and {new} are both told of one moment"
+            return f"{old} and {new} are both reported for one moment"
         return f"{new} after {old}, from another start that lies before that point"
     if code == _SILENT_RESET:
-        return f"falls from {old} to {new} without a new start"
-    return f"a histogram whose buckets do not make up its {plural(before['value'], 'measurement')}"
+        return f"drops from {old} to {new} without a new start time"
+    return (
+        f"a histogram whose buckets do not add up to its {plural(before['value'], 'measurement')}"
+    )
 
 
 def _number(value: float) -> str:

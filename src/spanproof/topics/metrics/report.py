@@ -133,7 +133,7 @@ def _table(heading: str, rows: Sequence[Summary], width: int, top: int) -> Itera
     course = max(len(summary.course) for summary in shown)
     room = max(width - sum(widths) - 2 * len(widths) - course - 2, _NAME_MIN, len(heading))
     named = min(room, max(cell_len(text) for text in [heading, *map(_name, shown)]))
-    yield _row(heading, named, head, widths, "course")
+    yield _row(heading, named, head, widths, "trend")
     for summary, row in zip(shown, told, strict=True):
         least = None if heading.startswith("gauges") else 0.0
         yield _row(_name(summary, named), named, row, widths, sparkline(summary.course, least))

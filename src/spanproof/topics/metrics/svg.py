@@ -111,7 +111,7 @@ def _panel(report: MetricsReport, panel: Panel) -> Iterator[str]:
             yield _text(x + 3, base + 12, duration(at), 12, "dim")
     yield f'<line x1="{_AXIS}" x2="{_PANEL}" y1="{base}" y2="{base}"/>'
     if not known:
-        yield _text(_AXIS + 8, 48, "no course: too few points", 60, "dim")
+        yield _text(_AXIS + 8, 48, "no trend: too few points", 60, "dim")
         return
     for rank, i in reversed(list(enumerate(order))):
         shape = _steps if counted else _line

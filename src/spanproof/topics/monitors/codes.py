@@ -9,8 +9,8 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "monitor.violated": Code(
         Severity.ERROR,
-        "a log line breaks the rule of a monitor",
+        "a log line breaks a monitor's rule",
         "The service did something that its specification forbids.",
-        "Read the lines of that key up to the one that is named.",
+        "Read that key's lines up to the one named.",
     ),
 }

@@ -97,7 +97,9 @@ def _expect_known(kind: str) -> None:
     """Raise UsageError for a misspelt object."""
     if kind not in OBJECTS and ":" not in kind:
         hint = suggestion(kind, OBJECTS, f"objects: {', '.join(OBJECTS)}")
-        raise UsageError(f"{kind!r} is no object", f"{hint} A Spec of yours is module:attribute")
+        raise UsageError(
+            f"{kind!r} is not a known object", f"{hint} A Spec of yours is module:attribute"
+        )
 
 
 def _strongest(history: History | Transactions, levels: Collection[str]) -> tuple[str, ...]:

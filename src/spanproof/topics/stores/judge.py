@@ -77,7 +77,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             told = no_level(recorded.level, recorded.history.object)
             lacking.append(f"{recorded.name}: {told}")
         lacking += [
-            f"{recorded.name}: nobody can tell whether it is {answer.level}: {answer.reason}"
+            f"{recorded.name}: cannot decide whether it is {answer.level}: {answer.reason}"
             for answer in promised
             if answer.verdict is Verdict.UNKNOWN
         ]
@@ -183,7 +183,7 @@ def _mapping(recorded: Recorded) -> Iterator[Finding]:
         CODES,
         f"{NAME}.mapping",
         f"{recorded.name}: {plural(len(pairs), noun)} began while the one before in the "
-        f"same session still ran, so that nothing is said of sessions",
+        f"same session still ran, so session levels are unknown",
         _spans(history, (second, first)),
         {
             "history": recorded.name,

@@ -75,7 +75,7 @@ def levels_of(kind: str) -> dict[str, str]:
 
 def no_level(name: str, kind: str) -> str:
     """The sentence for a level that an object of this kind does not have."""
-    return f"{name!r:.60} says nothing about {'' if kind.endswith('s') else 'a '}{kind}"
+    return f"{name!r:.60} does not apply to {'' if kind.endswith('s') else 'a '}{kind}"
 
 
 def decide(

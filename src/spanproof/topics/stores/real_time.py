@@ -184,8 +184,8 @@ def _undecided(likely: History | Transactions, clocks: Clocks, found: Answer) ->
     return unknown(
         found.level,
         found.algorithm,
-        f"clock: {found.reason}; that rests on the clocks of {names}, and would be certain if they "
-        f"were known to differ from what is likely by at most {duration(slack_ns)}",
+        f"clock: {found.reason}; that depends on the clocks of {names}, and would be certain if "
+        f"they were known to differ from what is likely by at most {duration(slack_ns)}",
         rows=found.rows,
         evidence={
             "clocks": [clocks.names[i] for i in of],

@@ -224,4 +224,4 @@ def told(recorded: Recorded) -> Iterator[str]:
 def _at_once(pairs: Int64 | None) -> Iterator[str]:
     if pairs is not None and len(pairs):
         times = "once" if len(pairs) == 1 else f"{len(pairs):,} times"
-        yield f"{times} a session did two things at once: it is none, and is not judged"
+        yield f"{times} a session ran two operations at once, so it is not checked as a session"

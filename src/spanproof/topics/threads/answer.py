@@ -33,7 +33,7 @@ def draw_threads(
     pictures = drawings_of(recording.executions, findings, by=by)
     if not pictures:
         raise UsageError(
-            f"{recording.inputs[0].path}: no thread in it took a lock or raced for anything",
-            "without --threads its spans are drawn",
+            f"{recording.inputs[0].path}: no thread in it took a lock or had a data race",
+            "remove --threads to draw its spans",
         )
     return pictures

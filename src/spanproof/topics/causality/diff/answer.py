@@ -154,7 +154,7 @@ def _chosen(one: _Traces, two: _Traces, trace: str, trace_b: str) -> _Chosen:
         if len(shared) > TRACES_MAX:
             raise UsageError(
                 f"{len(shared):,} traces are in both, and {TRACES_MAX:,} can be compared at once",
-                "--trace ID names one",
+                "select one with --trace ID",
             )
         return (
             [(name, name) for name in shared],
@@ -171,7 +171,7 @@ def _chosen(one: _Traces, two: _Traces, trace: str, trace_b: str) -> _Chosen:
 def _open(one: _Traces, two: _Traces, x: str | None) -> UsageError:
     """It is not known which traces are meant; the hint has two that begin alike, if any do."""
     found = f"no trace is in both: A holds {len(one.ids):,}, B {len(two.ids):,}"
-    asked = "--trace ID names one of A, --trace-b ID one of B"
+    asked = "--trace ID selects one of A, --trace-b ID one of B"
     tops_a, tops_b = one.tops(), two.tops()
     for mine in [x] if x is not None else tops_a:
         for other, top in tops_b.items():

@@ -23,8 +23,8 @@ _STATUS: Final = {SAME: 0, DIFFERENT: 1, UNKNOWN: 3}
 _LINES_MAX: Final = 10  # of each kind of difference that text shows, and of traces
 _PAIRS: Final = {  # kind of change: what it says of two spans
     "reversed": "{0} is before {1} in A, after it in B",
-    "serialised": "{0} is before {1} in B, in no order in A",
-    "parallelised": "{0} is before {1} in A, in no order in B",
+    "serialised": "{0} is before {1} in B, unordered in A",
+    "parallelised": "{0} is before {1} in A, unordered in B",
 }
 
 T = TypeVar("T")
@@ -248,7 +248,7 @@ def _differences(report: DiffReport) -> list[str]:
         if n and kind != "renamed"
     ]
     lone = (("A", report.only_a), ("B", report.only_b))
-    return told + [f"{plural(len(ids), 'trace')} in {side} alone" for side, ids in lone if ids]
+    return told + [f"{plural(len(ids), 'trace')} only in {side}" for side, ids in lone if ids]
 
 
 def _told(trace: TraceDiff, report: DiffReport, room: int | None) -> Iterator[str]:
@@ -269,7 +269,7 @@ def _told(trace: TraceDiff, report: DiffReport, room: int | None) -> Iterator[st
     counts = trace.counts
     for kind, side, lones in (("vanished", "A", trace.vanished), ("appeared", "B", trace.appeared)):
         if counts[kind]:
-            yield f"{kind}: {plural(counts[kind], 'span')} in {side} alone"
+            yield f"{kind}: {plural(counts[kind], 'span')} only in {side}"
             yield from _listed(lones, _say_lone, lambda lone: lone.spot.span_id, room)
     if counts["moved"]:
         yield f"moved: {plural(counts['moved'], 'span')} with another parent"
@@ -279,7 +279,7 @@ def _told(trace: TraceDiff, report: DiffReport, room: int | None) -> Iterator[st
             yield f"{kind}: {_so_many(trace.direct[kind], counts[kind])}"
             yield from _listed(pairs, partial(_say_pair, kind), _pair_ids, room, trace.direct[kind])
     if counts["renamed"]:
-        yield f"renamed, which is no difference of order: {plural(counts['renamed'], 'span')}"
+        yield f"renamed, which does not change the order: {plural(counts['renamed'], 'span')}"
         yield from _listed(trace.renamed, _say_renamed, _ids, room, counts["renamed"])
 
 

@@ -9,24 +9,22 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "log.before_span": Code(
         Severity.WARNING,
-        "a log record is timed before the span that it was written in",
-        "The span had to be there for the record to name it, and one clock timed both: sorted "
-        "by time, the record stands before its cause.",
-        "Look for records whose time is set by hand or parsed from a text, in another unit or "
-        "time zone, and for a clock that was set back.",
+        "a log record is older than its span",
+        "One clock timed both, and the span existed before the record named it. Sorted by time, "
+        "the record comes too early.",
+        "Check the record's time source, unit and time zone, and whether the clock was set back.",
     ),
     "log.out_of_order": Code(
         Severity.NOTE,
-        "log records are timed before others that were handed over earlier",
-        "Within a batch, records stand in the order in which they were written. Sorted by time, "
-        "these have another order, and only one of the two is true.",
-        "Read them in the order of the file; take the time where the record is handed over.",
+        "log records are out of time order within their batch",
+        "A batch lists records in the order in which they were written. Sorted by time, these have "
+        "another order; only one can be true.",
+        "Read the records in file order, or take the time when each is emitted.",
     ),
     "log.same_time": Code(
         Severity.NOTE,
-        "log records share their time, and nothing else orders them",
-        "Time is all that orders log records, and these have the same: once a store has sorted "
-        "them, nobody can say which came first.",
-        "Take times in nanoseconds, or write a number that rises with each record.",
+        "log records share a timestamp, and nothing else orders them",
+        "Only time orders log records. Once a store has sorted these, their order is lost.",
+        "Record times in nanoseconds, or add a sequence number.",
     ),
 }

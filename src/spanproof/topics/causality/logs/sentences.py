@@ -45,7 +45,7 @@ class LogFindings:
         back_ns = int((latest - time[begin:end])[rows - begin].max())
         message = (
             f"{plural(int(rows.size), 'record')} of {self._source(rows)}, in a batch of "
-            f"{end - begin:,}: timed before earlier ones, by up to {duration(back_ns)}"
+            f"{end - begin:,}: older than earlier records, by up to {duration(back_ns)}"
         )
         evidence = {"back_ns": back_ns, "records": [self._record(row) for row in rows[:SHOWN]]}
         return self._finding("log.out_of_order", message, self._spans(rows), evidence)
@@ -53,7 +53,7 @@ class LogFindings:
     def same_time(self, rows: Int64) -> Finding:
         """The records of one batch that share their time with the one before."""
         n = int(rows.size)
-        message = f"{plural(n, 'record')} of {self._source(rows)} at the time of another"
+        message = f"{plural(n, 'record')} of {self._source(rows)} with the same time as another"
         evidence = {"records": [self._record(row) for row in rows[:SHOWN]]}
         return self._finding("log.same_time", message, self._spans(rows), evidence)
 

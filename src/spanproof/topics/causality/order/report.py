@@ -169,13 +169,16 @@ def _lines(report: OrderReport, top: int) -> Iterator[str]:
     made = [f"{label(kind)} {n:,}" for kind, n in report.edges.items() if n]
     yield f"  edges: {', '.join(made) or 'none'}"
     if report.left_out["doubtful"]:
-        yield f"  left out: {plural(report.left_out['doubtful'], 'edge')} whose cause is in doubt"
+        yield (
+            f"  left out: {plural(report.left_out['doubtful'], 'edge')} with an ambiguous parent "
+            "or link"
+        )
     if report.left_out["refuted"]:
         refuted = plural(report.left_out["refuted"], "assumed edge")
         yield f"  left out: {refuted} that one clock refutes"
     if report.circular:
-        circular = f"{plural(report.circular, 'point')} on circles of causes"
-        yield f"  {circular}, which nothing can order: spanproof check names them"
+        circular = f"{plural(report.circular, 'point')} on cycles of parents or links"
+        yield f"  {circular}, which cannot be ordered; help: run spanproof check to list them"
     if report.left_out["unread"]:
         yield f"  {unread(report.left_out['unread'])}"
     if not report.traces:
@@ -198,7 +201,7 @@ def _lines(report: OrderReport, top: int) -> Iterator[str]:
     yield from more(len(report.traces) - top, "trace")
     if len(report.at_once) > 1:
         yield ""
-        yield "nothing orders these, which may have happened all at once"
+        yield "unordered: these may have run at the same time"
         yield from _spans(report.at_once, len(report.at_once))
     if report.cone is not None:
         yield from _cone(report.cone)

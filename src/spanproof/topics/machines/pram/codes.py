@@ -9,16 +9,15 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "pram.conflict": Code(
         Severity.ERROR,
-        "processors touch one cell in one step, and the model forbids it",
-        "On this model the program has no meaning: what the cell holds, or what is read, is not "
-        "defined.",
-        "Run it on a model that allows this, or let the processors take turns, which costs steps.",
+        "processors access one cell in one step, which the model forbids",
+        "On this model the program has no meaning: the cell's value, or the value read, is "
+        "undefined.",
+        "Use a model that allows this access, or spread it over several steps.",
     ),
     "pram.value": Code(
         Severity.ERROR,
-        "a processor reads what the cell cannot hold",
-        "The steps as recorded are no run of a PRAM: a write is missing, or steps were not one "
-        "after another.",
-        "Look at whoever recorded them: numbers of steps, and writes that were not told.",
+        "a processor reads a value that the cell cannot hold",
+        "The recorded steps are not a run of a PRAM: a write is missing, or steps overlapped.",
+        "Check the recorder for wrong step numbers and missing writes.",
     ),
 }

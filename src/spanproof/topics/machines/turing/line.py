@@ -38,7 +38,7 @@ def parse(text: str) -> Machine:
     width = len(rows[0])
     if width % 3 or not width or width > 30:
         raise TraceError(
-            f"{rows[0][:40]!r} is no row of a table",
+            f"{rows[0][:40]!r} is not a row of a table",
             _place(0),
             "as in 1RB1LB_1LA1RZ; or write YAML",
         )
@@ -72,11 +72,11 @@ def parse(text: str) -> Machine:
 def _transition(entry: str, states: str, symbols: str, at: int) -> Transition:
     write, move, following = tuple(entry)
     if write not in symbols:
-        raise TraceError(f"{write!r} is no symbol", _place(at), f"symbols: {' '.join(symbols)}")
+        raise TraceError(f"{write!r} is not a symbol", _place(at), f"symbols: {' '.join(symbols)}")
     if move not in "LR":
-        raise TraceError(f"{move!r} is no direction", _place(at + 1), "write L or R")
+        raise TraceError(f"{move!r} is not a direction", _place(at + 1), "write L or R")
     if following not in ascii_uppercase:
-        raise TraceError(f"{following!r} is no state", _place(at + 2), "A to Z; Z halts")
+        raise TraceError(f"{following!r} is not a state", _place(at + 2), "A to Z; Z halts")
     return Transition(following if following in states else _HALT, write, move)
 
 

@@ -84,7 +84,7 @@ class Machine:
         for field in ("states", "input_alphabet", "tape_alphabet"):
             names: tuple[str, ...] = getattr(self, field)
             if twice := _twice(names):
-                raise TraceError(f"{twice!r} stands there twice", field, "name each once")
+                raise TraceError(f"{twice!r} appears twice", field, "name each once")
             if "" in names:
                 raise TraceError("a name is empty", field, "give it a character")
         if self.blank not in self.tape_alphabet:
@@ -133,7 +133,7 @@ class Machine:
         if state in self.halting:
             raise TraceError(f"{state!r} halts: nothing follows", place, "leave the entry out")
         if transition.move not in ("L", "R"):
-            raise TraceError(f"{transition.move!r} is no direction", place, "write L or R")
+            raise TraceError(f"{transition.move!r} is not a direction", place, "write L or R")
 
     @cached_property
     def _known_states(self) -> frozenset[str]:
@@ -210,7 +210,9 @@ class Machine:
             if name not in self.input_alphabet and name != self.blank:
                 known = " ".join(self.input_alphabet) or "none: this machine begins on a blank tape"
                 raise TraceError(
-                    f"{name!r} is no input symbol", f"input, symbol {i + 1}", f"symbols: {known}"
+                    f"{name!r} is not an input symbol",
+                    f"input, symbol {i + 1}",
+                    f"symbols: {known}",
                 )
         return tuple(number[name] for name in found)
 

@@ -37,7 +37,7 @@ def picture(out: str) -> Drawing:
 def _drawing(out: str, forms: dict[str, Draw]) -> Drawing:
     found = forms.get(Path(out).suffix.lower())
     if found is None:
-        raise UsageError(f"{out}: no picture goes by that ending", f"endings: {', '.join(forms)}")
+        raise UsageError(f"{out}: unknown file extension", f"endings: {', '.join(forms)}")
     draw: Draw = found
 
     def drawn(answers: Sequence[Answer]) -> None:

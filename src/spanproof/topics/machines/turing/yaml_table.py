@@ -113,7 +113,7 @@ def _entries(delta: _Node) -> Iterator[tuple[tuple[str, str], Transition]]:
 
 def _pairs(node: _Node, what: str) -> Iterator[tuple[str, _Node]]:
     if node.kind != "mapping":
-        raise TraceError(f"{what} is a {node.kind} and no mapping", f"line {node.line}", _HINT)
+        raise TraceError(f"{what} is a {node.kind}, not a mapping", f"line {node.line}", _HINT)
     seen = set()
     for key, value in zip(node.parts[::2], node.parts[1::2], strict=True):
         name = _text(key, f"a name in {what}")

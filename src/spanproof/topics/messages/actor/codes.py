@@ -9,51 +9,46 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "actor.supervision": Code(
         Severity.ERROR,
-        "a supervisor did not do what its strategy says",
-        "Children that depend on each other are left in a state that no start would have brought "
-        "about, or a limit that was to end it all does not hold.",
-        "Compare what was expected with what was recorded, in the evidence, and mend the "
-        "supervisor.",
+        "a supervisor did not follow its strategy",
+        "Children that depend on each other are left in an inconsistent state, or the restart "
+        "limit is not enforced.",
+        "Compare `expected` with `recorded` in the evidence, and fix the supervisor.",
     ),
     "actor.never_recovers": Code(
         Severity.ERROR,
-        "a supervisor gave up, and nobody took over",
-        "Its children are gone, and what they did is done by nobody.",
-        "Put it under a supervisor that can replace what the child depends on, or let the process "
-        "end, so that it is started anew.",
+        "a supervisor gave up, and no other took over",
+        "Its children are gone, and their work is no longer done.",
+        "Add a supervisor above it, or let the process exit and restart.",
     ),
     "actor.restart_storm": Code(
         Severity.ERROR,
-        "a supervisor restarts its children again and again",
-        "Restarting does not remove the cause, and each round costs the children's state and "
-        "their messages.",
-        "Read the reasons in the evidence: mend the cause, or let the children wait before they "
-        "try again.",
+        "a supervisor keeps restarting its children",
+        "Restarting does not remove the cause, and each restart loses the children's state and "
+        "messages.",
+        "Fix the reason for the failures, or add a delay before each retry.",
     ),
     "actor.ask_cycle": Code(
         Severity.ERROR,
-        "actors ask each other in a circle and wait",
-        "Each waits for an answer that only comes once its own is given: all hang until one gives "
-        "up.",
-        "Send instead of asking in one of the places, and handle the answer as a message.",
+        "actors wait for each other's answers in a cycle",
+        "Each can answer only after it gets an answer: all hang until one gives up.",
+        "Replace one `ask` with a send, and handle the answer as a message.",
     ),
     "actor.starvation": Code(
         Severity.WARNING,
-        "actors had messages and were not run, because another one was",
-        "One actor held the event loop: all others in it waited, and so did whoever waits for "
-        "their answers.",
-        "Move what computes for long into a thread or a process, or let it pause in between.",
+        "one actor kept others from running",
+        "One actor blocked the event loop. The other actors waited, and so did their callers.",
+        "Move long computations to a thread or process, or yield in between.",
     ),
     "actor.mailbox_growth": Code(
         Severity.WARNING,
         "a mailbox fills faster than it is emptied",
-        "Messages wait ever longer, and memory grows until the process is killed.",
-        "Give the mailbox a capacity, so that senders wait, or spread the work over more actors.",
+        "Messages wait longer and longer, and memory grows until the process is killed.",
+        "Give the mailbox a capacity, or spread the work over more actors.",
     ),
     "actor.dead_letter": Code(
         Severity.WARNING,
-        "messages were sent to an actor that is not there",
-        "Nobody handled them, and whoever told them was not told.",
-        "Watch the actor, ask instead of telling, or let it drain its mailbox before it stops.",
+        "messages for a stopped actor were lost",
+        "No actor handled them, and `tell` reported no error.",
+        "Watch the actor, use `ask`, or drain its mailbox before it stops.",
     ),
 }

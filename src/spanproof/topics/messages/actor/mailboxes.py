@@ -36,7 +36,7 @@ def dead_letters(recorded: Recorded) -> Iterator[Fault]:
     for (actor, type_), letters in groups.items():
         name, kind = recorded.told(actor), recorded.columns.text(type_)
         yield Fault(
-            f"{plural(len(letters), 'message')} ({kind}) for {name} found no actor there",
+            f"{plural(len(letters), 'message')} ({kind}) for {name} reached no running actor",
             recorded.rows[letters[:_ROWS_MAX]],
             {
                 "actor": name,

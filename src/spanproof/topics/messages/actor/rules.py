@@ -87,9 +87,13 @@ def _verb(decision: Decision, earlier_ns: list[int]) -> Wrong | None:
     if not wants_restart(decision):
         if decision.verb == "stop":
             return None
-        return Wrong(f"{decision.child} need not run again, and was to", "stop", decision.verb)
+        return Wrong(
+            f"{decision.child} needs no restart, but its supervisor tried one",
+            "stop",
+            decision.verb,
+        )
     if decision.verb == "stop":
-        return Wrong(f"{decision.child} must run again, and does not", "restart", "stop")
+        return Wrong(f"{decision.child} should restart, but did not", "restart", "stop")
     if decision.intensity < 0 or decision.period_s < 0:
         return None  # nor what the limit is
     oldest_ns = decision.at_ns - decision.period_s * _SECOND_NS
@@ -97,7 +101,7 @@ def _verb(decision: Decision, earlier_ns: list[int]) -> Wrong | None:
     if decision.verb == "restart" and max(certain, decision.counted) > decision.intensity:
         return Wrong(
             f"restart {max(certain, decision.counted)} within {decision.period_s} s, where "
-            f"{decision.intensity} are allowed, and no end",
+            f"{decision.intensity} are allowed, but it did not give up",
             "escalate",
             "restart",
         )

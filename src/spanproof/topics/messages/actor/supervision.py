@@ -93,7 +93,7 @@ def _storm(found: list[Decision]) -> str:
     """Why these restarts are a storm; "" where they are none."""
     limit, period_ns = found[0].intensity, max(found[0].period_s, 1) * _SECOND_NS
     if found[-1].verb == "escalate" and max(found[-1].counted, 0) >= MANY:
-        return "more than it may, and so it gave up"
+        return "over its limit, so it gave up"
     at = np.array([decision.at_ns for decision in found], np.int64)
     in_period = _within(at, at, period_ns)
     if in_period.max() >= MOST:
@@ -102,7 +102,7 @@ def _storm(found: list[Decision]) -> str:
         return ""
     full = [_within(at, at + k * period_ns, period_ns) >= max(limit, 1) for k in range(_PERIODS)]
     if np.logical_and.reduce(full).any():
-        return f"as many as it may, in {_PERIODS} periods one after another"
+        return f"at its limit, in {_PERIODS} periods one after another"
     return ""
 
 
@@ -134,7 +134,8 @@ def unrecovered(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
             continue  # the recording ends before the one above has decided
         decision = decisions.of[place]
         yield Fault(
-            f"{name} gave up when {decision.child} ended ({decision.reason}), and nobody took over",
+            f"{name} gave up when {decision.child} ended ({decision.reason}), and no other "
+            "supervisor took over",
             recorded.rows[[place]],
             {
                 "supervisor": name,

@@ -77,5 +77,5 @@ def _lacking(fate: Fate, waits: Waits) -> str:
         return f"operations are missing from the recording: {n} may have been received unseen"
     if waits.unseen:
         n = plural(waits.unseen, "send")
-        return f"{n} waited on a channel from which nobody was seen to receive"
+        return f"{n} waited on a channel with no recorded receiver"
     return ""

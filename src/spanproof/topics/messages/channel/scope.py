@@ -57,7 +57,7 @@ def out_of_scope(traffic: Traffic) -> Shape:
         channel, task = traffic.channel_id(use), traffic.task_name(use)
         made_by = traffic.name_of_task(int(maker[use]))
         return Fault(
-            f"{task} used {channel}, which {made_by} had made, and nobody gave it to {task}",
+            f"{task} used {channel}, which {made_by} had made, but no task gave it to {task}",
             traffic.rows(use),
             {"channel": channel, "task": task, "made_by": made_by},
         )

@@ -17,7 +17,6 @@ from spanproof.topics.processes.collector.model import Inlet, Model
 from spanproof.topics.processes.collector.nodes import Place
 from spanproof.topics.processes.lts.runs import Run
 
-_WORDS: Final = {Verdict.HOLDS: "passed", Verdict.VIOLATED: "failed", Verdict.UNKNOWN: "unknown"}
 _HEADINGS: Final = {
     "unsafe": "lost without a crash",
     "lost": "lost by a crash or a permanent error",
@@ -114,7 +113,7 @@ def _difference(comparison: Comparison) -> str:
 
 def _verdict(verdict: Verdict, said: str) -> str:
     doubt = ", but see the open points below" if verdict is Verdict.UNKNOWN else ""
-    return f"{_WORDS[verdict]}: {said}{doubt}"
+    return f"{verdict.word}: {said}{doubt}"
 
 
 def _surplus(surplus: Surplus, *, runs: bool) -> Iterator[str]:

@@ -66,7 +66,7 @@ def objects(text: str, first_line: int = 1) -> Iterator[dict[str, Any]]:
                 return
             found, at = decoder.raw_decode(text, at)
             if not isinstance(found, dict):
-                raise TraceError(f"{printable(json.dumps(found), 40)} is no JSON object")
+                raise TraceError(f"{printable(json.dumps(found), 40)} is not a JSON object")
             yield found
     except json.JSONDecodeError as error:
         place = f"{first_line + error.lineno - 1}:{error.colno}"
@@ -125,7 +125,7 @@ def _edges(edges: Any, ids: list[Any]) -> list[list[int]]:
     paired = isinstance(edges, list) and {*map(type, edges)} <= {list} and {*map(len, edges)} <= {2}
     ends: list[Any] = list(chain.from_iterable(edges)) if paired else [None]
     if not (types := {*map(type, ends)}) <= {int, str}:
-        raise TraceError('its "edges" are no pairs of ids', hint='write "edges": [[0, 3], …]')
+        raise TraceError('its "edges" are not pairs of ids', hint='write "edges": [[0, 3], …]')
     inside = types == {int} and min(ends) >= 0 and max(ends) < len(ids)
     if not ends or (inside and ids == list(range(len(ids)))):
         return list(edges)

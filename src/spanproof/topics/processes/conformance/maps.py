@@ -105,7 +105,7 @@ class _Reader(KeyReader):
     def by_name(self, event: Any) -> Rule:
         name = self._path[-1]
         if isinstance(event, dict):
-            raise self._wrong("a table is no event", "put a span name that has dots in quotes")
+            raise self._wrong("a table is not an event", "put a span name that has dots in quotes")
         return Rule(name, self._predicate({"name": name}), self._text(event))
 
     def rule(self, told: Any) -> Rule:
@@ -133,7 +133,7 @@ class _Reader(KeyReader):
             raise self._wrong("it names no place", 'add from = "attr:app.key"', "data")
         names = table.get("map", {})
         if not isinstance(names, dict):
-            raise self._wrong(f"{names!r} is no table", 'write map = { "2*" = "ok" }', "data")
+            raise self._wrong(f"{names!r} is not a table", 'write map = { "2*" = "ok" }', "data")
         return Field(
             self._source(table["from"], "data"),
             tuple((pattern, spelt(value)) for pattern, value in names.items()),

@@ -78,7 +78,7 @@ class Monitor:
     def _read(self, told: dict[str, Any]) -> tuple[int, Event, Vector]:
         chain, event, after = str(told.get("chain")), told.get("event", ""), told.get("after", {})
         if not (isinstance(after, dict) and isinstance(event, str) and (event or after)):
-            raise TraceError("this is no event", hint=_LINE)
+            raise TraceError("this is not an event", hint=_LINE)
         for name, count in [(chain, 0), *after.items()]:
             if name not in self._chains:
                 hint = suggestion(name, self._chains, 'list it in the first line, under "chains"')

@@ -18,7 +18,6 @@ from spanproof.topics.processes.conformance.summary import Group, Summary
 from spanproof.topics.processes.lts.labels import TICK
 from spanproof.topics.processes.lts.runs import Party, Run, Step
 
-WORDS: Final = {Verdict.HOLDS: "passed", Verdict.VIOLATED: "failed", Verdict.UNKNOWN: "unknown"}
 _QUESTIONS: Final = {
     "exists": "some schedule is allowed",
     "forall": "every schedule is allowed",
@@ -49,7 +48,7 @@ def finding(group: Group, question: Question) -> str:
 def _finding(group: Group, question: Question) -> Iterator[str]:
     judged, outcome = group.first, group.first.outcome
     verdict = outcome.verdict(question)
-    word = "warning" if verdict is Verdict.HOLDS and remarkable(judged) else WORDS[verdict]
+    word = "warning" if verdict is Verdict.HOLDS and remarkable(judged) else verdict.word
     traces = plural(group.size, "trace") if group.size > 1 else f"trace {judged.case.id}"
     yield f"{word}: {traces}: {_sentence(judged)}"
     if group.size > 1:
@@ -133,13 +132,13 @@ def _totals(summary: Summary) -> Iterator[str]:
         return
     for question, counts in summary.counts.items():
         if question != "projection" or any(len(spec.components) > 1 for spec in summary.specs):
-            said = ", ".join(f"{counts[v]:,} {word}" for v, word in WORDS.items() if counts[v])
+            said = ", ".join(f"{counts[v]:,} {v.word}" for v in Verdict if counts[v])
             yield f"{question} ({_QUESTIONS[question]}): {said}"
     for spec in summary.specs:
         yield from _coverage(spec)
     n_passed = summary.counts[summary.question][Verdict.HOLDS]
     traces, events = plural(summary.n_traces, "trace"), plural(summary.n_events, "event")
-    word = WORDS[summary.verdict]
+    word = summary.verdict.word
     yield f"{word}: {summary.question} holds for {n_passed:,} of {traces}, {events}"
 
 

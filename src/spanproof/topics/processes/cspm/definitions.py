@@ -91,7 +91,7 @@ def describe(declarations: Iterable[Declaration], scope: Scope) -> None:
         elif isinstance(each, External) and (name := each.at.text) not in UNSUPPORTED:
             if name not in EXTERNAL:
                 hint = suggestion(name, EXTERNAL, "choose from: " + ", ".join(EXTERNAL))
-                raise each.at.error(f"{name} is no transparent or external function", hint)
+                raise each.at.error(f"{name} is not a transparent or external function", hint)
             *_, built_in = scope.chain()
             scope.declare(name, each.at, built_in.names[name])
 

@@ -40,7 +40,7 @@ class ActivityGraph:
             if not (0 <= a < n and 0 <= b < n):
                 raise UsageError(f"edge ({a}, {b}): there are activities 0 to {n - 1}")
         if any(not isinstance(d, int | np.integer) for d in self.durations):
-            raise UsageError("a duration is no whole number", "use a smaller unit")
+            raise UsageError("a duration is not a whole number", "use a smaller unit")
         if any(d < 0 for d in self.durations):
             raise UsageError("an activity has a negative duration", "durations are 0 or more")
         if sum(self.durations) >= WORK_MAX:

@@ -68,7 +68,7 @@ def svg(report: CriticalPathReport) -> str:
         body.append(_frame(colour[operation[0]], (name(operation), told), *place, whole))
     if waits := report.in_flight_ns:
         told = (
-            "in flight, between the starts of a cause and of what it set off\n"
+            "in flight, from the start of a sender to the start of its receiver\n"
             f"{duration(waits)}, {share(waits, whole)}"
         )
         place = (1, whole - waits, waits)

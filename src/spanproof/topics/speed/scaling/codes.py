@@ -9,21 +9,20 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "parallelism.claim": Code(
         Severity.ERROR,
-        "an execution claims a speed-up that its times do not show",
-        "Whoever reads the figure alone adds workers, or leaves them out, for a wrong reason.",
-        "Compute it from the times that were measured: the same tasks alone, and in parallel.",
+        "the claimed speed-up does not match the measured times",
+        "A wrong speed-up leads to a wrong number of workers.",
+        "Compute it from measured times of the same tasks, alone and in parallel.",
     ),
     "parallelism.loss": Code(
         Severity.WARNING,
         "tasks took longer in parallel than alone",
         "More workers cost time here instead of saving it.",
-        "Look at what tasks share: a lock, the interpreter, memory. Or give each worker more at "
-        "once, if handing tasks out takes longer than doing them.",
+        "Look for a shared lock, interpreter or memory, or give each worker larger tasks.",
     ),
     "parallelism.stragglers": Code(
         Severity.NOTE,
-        "workers had nothing left to do while the last tasks ran",
-        "The whole is as late as its last task, however many workers there are.",
-        "Begin the longest tasks first, or divide them.",
+        "workers were idle while the last tasks ran",
+        "The run ends with its last task, however many workers there are.",
+        "Start the longest tasks first, or split them.",
     ),
 }

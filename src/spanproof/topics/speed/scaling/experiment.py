@@ -93,6 +93,6 @@ def _raise(execution: Execution, name: str) -> None:
     except BaseExceptionGroup as group:
         first = group.exceptions[0]
         raise UsageError(
-            f"{name}: {group.message} did not end well; the first: {first!r}",
-            "spans of the traces (--traces FILE) tell all of it",
+            f"{name}: {group.message} failed; first error: {first!r}",
+            "keep the spans with --traces FILE to see every error",
         ) from group

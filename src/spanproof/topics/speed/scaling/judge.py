@@ -101,7 +101,5 @@ def _stragglers(run: Run) -> _Fault | None:
         return None
     idle_ns = round(run.idle * run.length_ns)
     idle, took, longest = map(duration, (idle_ns, run.length_ns, run.longest_ns))
-    message = (
-        f"a worker had nothing left to do for the last {idle} of {took}; longest task {longest}"
-    )
+    message = f"a worker was idle for the last {idle} of {took}; longest task {longest}"
     return message, {"idle_ns": idle_ns, "longest_task_ns": run.longest_ns}

@@ -57,7 +57,7 @@ def of_law(fit: Fit, scaling: Scaling) -> str:
 
 def _turn(scaling: Scaling) -> str:
     if scaling.peak is None:
-        return f"no turn for the worse up to {plural(scaling.counts[-1].workers, 'worker')}"
+        return f"no slowdown up to {plural(scaling.counts[-1].workers, 'worker')}"
     peak = scaling.peak
     told = f"most on {within(peak)} workers"
     beyond = peak.value > 2 * scaling.counts[-1].workers
@@ -83,7 +83,7 @@ def _trend(trend: Estimate) -> str:
         return "the serial part rises with the workers: they get in each other's way"
     if trend.high is not None and trend.high < 0:
         return "the serial part falls as workers are added: the first ones cost most"
-    return "the serial part is the same at all numbers of workers, as far as can be told"
+    return "the serial part is the same at all numbers of workers, within the noise"
 
 
 def best(scaling: Scaling) -> str:
@@ -94,4 +94,4 @@ def best(scaling: Scaling) -> str:
     off = f", off by {percent(scaling.fits[scaling.best[0]].misfit)} at most"
     if not others:
         return f"{first} explains it best{off}"
-    return f"{first} explains it{off}; {' and '.join(others)} as well: AICc tells them not apart"
+    return f"{first} explains it{off}; {' and '.join(others)} as well: AICc cannot separate them"

@@ -74,7 +74,7 @@ def _profiles(told: FittedSeries) -> Iterator[str]:
     if not shown:
         return
     box = _PROFILES
-    yield text(box.left, box.top - 10, "at work over time, in a typical run", "dim")
+    yield text(box.left, box.top - 10, "active spans over time, in a typical run", "dim")
     most = max(*shown, *(max(told.profiles[n]) for n in shown), 1)
     height = box.height / len(shown)
     length = {at.workers: at.length_ns for at in told.scaling.counts}
@@ -103,7 +103,7 @@ def _spread(counts: list[int], most: int) -> list[int]:
 def _said(told: FittedSeries) -> Iterator[tuple[str, str]]:
     """(the law whose curve it is about, or ""; a line below the picture)."""
     if not told.scaling.counts:
-        yield "", "nobody says how many workers there were: --workers"
+        yield "", "the number of workers is unknown; help: add --workers N"
         return
     for name, law, said in laws(told):
         yield name, f"{law}: {said}"

@@ -45,9 +45,9 @@ def _series(told: FittedSeries, bars: str) -> Iterator[str]:
     shown = scaling.counts[:_ROWS_MAX]
     yield from table([_head(scaling), *(_row(at, scaling) for at in shown)])
     if left_out := len(scaling.counts) - len(shown):
-        yield f"… {plural(left_out, 'more number')} of workers: --format json has them"
+        yield f"… {plural(left_out, 'more number')} of workers: --format json lists them"
     yield ""
-    yield "at work over time, in a typical run"
+    yield "active spans over time, in a typical run"
     for at in shown:
         yield f"  {at.workers:>5,}  {_profile(told.profiles[at.workers], at.workers, bars)}"
     yield ""
@@ -97,12 +97,12 @@ def _profile(levels: tuple[float, ...], most: float, bars: str) -> str:
 def _unknown(told: FittedSeries, bars: str) -> Iterator[str]:
     """Runs of whom nobody says how many workers they had."""
     runs = told.scaling.unknown
-    yield f"  {plural(len(runs), 'run')} without a number of workers: --workers says it"
+    yield f"  {plural(len(runs), 'run')} without a number of workers; help: add --workers N"
     if 0 not in told.profiles:
         return
     middle = sorted(runs, key=lambda run: run.length_ns)[len(runs) // 2]
     length, at_work = duration(middle.length_ns), number(middle.at_work)
-    yield f"  a typical one took {length}, with {at_work} spans at work on average"
+    yield f"  a typical one took {length}, with {at_work} spans active on average"
     yield f"  {_profile(told.profiles[0], 0, bars)}"
 
 
@@ -111,7 +111,10 @@ def _laws(told: FittedSeries) -> Iterator[str]:
     width = len("Karp–Flatt")
     if scaling.superlinear:
         where = ", ".join(f"{n:,}" for n in scaling.superlinear)
-        yield f"superlinear on {where} workers: each does more than one alone; caches, as a rule"
+        yield (
+            f"superlinear on {where} workers: each does more than one alone; usually because of "
+            "caches"
+        )
     yield "laws"
     for _name, law, said in laws(told):
         yield f"  {law:<{width}}  {said}"

@@ -85,7 +85,7 @@ def convergence(history: History, a: Accesses | None, budget: Budget) -> Answer:
         wrong, anomaly = "the last reads agree on a value that had been replaced", "lost update"
     if wrong and history.settling < 0:
         return unknown(
-            LEVEL, RULE, f"{wrong}: a settling time, if one were declared, would tell",
+            LEVEL, RULE, f"{wrong}; help: decide it with --settling TIME",
             rows=rows, evidence=evidence,
         )  # fmt: skip
     if wrong:
@@ -93,7 +93,7 @@ def convergence(history: History, a: Accesses | None, budget: Budget) -> Answer:
     if late.missing:
         named = ", ".join(late.missing[:5]) + ", …" * (len(late.missing) > 5)
         keys = f" of {plural(len(late.missing), 'key')}: {named}" if named else ""
-        reason = f"nobody read after the last write{keys}"
+        reason = f"no read follows the last write{keys}"
         return unknown(LEVEL, RULE, reason, evidence=evidence)
     return holds(LEVEL, RULE, evidence={**evidence, "last reads": late.rows[:100].tolist()})
 

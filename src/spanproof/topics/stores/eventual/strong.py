@@ -27,7 +27,7 @@ def strongly(history: History) -> Answer:
     """The answer for "strong-eventual"."""
     if not history.heard.size:
         return unknown(
-            LEVEL, RULE, "the history does not tell which updates each read had received"
+            LEVEL, RULE, "the history does not record which updates each read had received"
         )
     heard = _heard(history)
     made = MADE.get(history.object)

@@ -61,7 +61,7 @@ def strict_serializable(history: History) -> Answer:
     strange = [(read.row, x) for read in reads for x in read.shown - writes.keys()]
     if strange:
         row, x = min(strange, key=lambda pair: (pair[0], repr(pair[1])))
-        reason = f"{who(history, row)} read {x}, which nobody wrote"
+        reason = f"{who(history, row)} read {x}, which no client wrote"
         if not history.complete:
             return unknown(LEVEL, INCLUSION, f"{reason} as far as recorded")
         return violated(LEVEL, INCLUSION, reason, (row,), anomaly="thin air")

@@ -19,7 +19,7 @@ from spanproof.topics.stores.decision import Answer, holds, unknown, violated
 from spanproof.topics.stores.invariants.operations import answered, asked, returned, rows_of, who
 
 SUMS: Final = "sums of additions"
-_NO_LAST_READ: Final = "nobody read after the last addition"
+_NO_LAST_READ: Final = "no read follows the last addition"
 _BIT_STEPS_MAX: Final = 2**31
 Addition = tuple[int, int]  # its row, and the amount
 Operations = tuple[int, ...]

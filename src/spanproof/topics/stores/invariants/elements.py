@@ -23,7 +23,7 @@ def no_lost_no_unexpected(history: History) -> Answer:
     level = "no-lost-no-unexpected"
     last = {int(history.key[row]): (row, held) for row, held in answered(history)}
     if not last:
-        return unknown(level, ELEMENTS, "nobody read the whole set; read it when all is done")
+        return unknown(level, ELEMENTS, "no client read the whole set; help: read it at the end")
     added: dict[tuple[int, Any], int] = {}
     for row in rows_of(history, "add", Outcome.OK, Outcome.INFO).tolist():
         added.setdefault((int(history.key[row]), asked(history, row)), row)
@@ -54,7 +54,7 @@ def no_lost_no_unexpected(history: History) -> Answer:
         return violated(level, ELEMENTS, reason, (read, row), anomaly="lost", evidence=evidence)
     if unexpected:
         read, x = min(unexpected, key=lambda pair: (pair[0], repr(pair[1])))
-        reason = f"{who(history, read)} read a set with {x}, which nobody had added"
+        reason = f"{who(history, read)} read a set with {x}, which no client had added"
         if not history.complete:
             return unknown(level, ELEMENTS, f"{reason} as far as recorded")
         return violated(level, ELEMENTS, reason, (read,), anomaly="unexpected", evidence=evidence)

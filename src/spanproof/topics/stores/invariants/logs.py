@@ -60,7 +60,7 @@ class _Log:
                 yield name, f"{who(self._history, rows[0])} {did}", tuple(dict.fromkeys(rows))
 
     def _place(self, row: int, key: Any, offset: int, message: Any) -> Iterator[Anomaly]:
-        said = f"was told that {message!r} is at offset {offset:d} of {key!r}"
+        said = f"got the answer that {message!r} is at offset {offset:d} of {key!r}"
         other, its_row = self.at.setdefault((key, offset), (message, row))
         if other != message:
             yield "inconsistent offsets", f"{said}, where {other!r} is", (row, its_row)
@@ -124,5 +124,5 @@ class _Log:
         for row, _keys, offsets in self._calls("committed"):
             for key, offset in offsets:
                 if offset > most.get(key, -1) + 1 and self._history.complete:
-                    said = f"was told that {key!r} is committed up to {offset}; nobody got so far"
+                    said = f"saw {key!r} committed up to {offset}; no client got that far"
                     yield "lost write", said, (row,)

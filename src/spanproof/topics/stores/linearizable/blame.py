@@ -148,7 +148,7 @@ def reason(history: History, rows: Sequence[int]) -> str:
     beside = [row for row in others if history.returned[row] >= began]
     text = f"no order explains {said(history, accused)}"
     if not others:
-        return f"{text}: nothing that the others did could lead to it"
+        return f"{text}: no other operation can produce that answer"
     if before:
         text += f", which began after {_listed(history, before)} had returned"
     if beside:

@@ -39,7 +39,7 @@ def linearizable(history: History, budget: Budget) -> Answer:
         return answer
     first = int(np.argmax(hidden))
     why = f"{hidden.sum():,} arguments are not known, such as that of {said(history, first)}"
-    return unknown(LEVEL, answer.algorithm, f"{why}; they would tell", rows=(first,))
+    return unknown(LEVEL, answer.algorithm, f"{why}; help: record them", rows=(first,))
 
 
 def _recorded(history: History, budget: Budget) -> Answer:
@@ -55,7 +55,7 @@ def _recorded(history: History, budget: Budget) -> Answer:
     return unknown(
         LEVEL,
         answer.algorithm,
-        f"{why}; a missing operation may explain that, a complete recording would tell",
+        f"{why}; a missing operation can explain that; help: record every operation",
         rows=answer.rows,
     )
 
@@ -115,6 +115,7 @@ def _stopped(history: History, rows: Int64, found: Found) -> Answer:
         "search",
         f"out of {found.lacking} after {found.steps:,} steps: what returned before "
         f"{said(history, stuck)} is explained, {plural(found.reached.size, 'operation')}; "
-        f"{int(alike.sum()):,} were open then, and fewer would help, or a larger budget",
+        f"{int(alike.sum()):,} were open then; help: raise consistency --budget, or run fewer "
+        "operations at once",
         rows=tuple(rows[found.reached].tolist()),
     )

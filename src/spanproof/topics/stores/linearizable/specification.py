@@ -56,7 +56,9 @@ def spec_of(name: str) -> Spec:
     """
     module, colon, attribute = name.partition(":")
     if not colon or not module or not attribute:
-        raise UsageError(f"{name!r} is no object", "write module:attribute, or a name it knows")
+        raise UsageError(
+            f"{name!r} is not a known object", "write module:attribute, or a name it knows"
+        )
     try:
         found: Any = import_module(module)
     except ImportError as error:
@@ -66,7 +68,7 @@ def spec_of(name: str) -> Spec:
     except UsageError:
         raise
     except Exception as error:
-        raise UsageError(f"{name}: {type(error).__name__}: {error}", "mend the module") from error
+        raise UsageError(f"{name}: {type(error).__name__}: {error}", "fix the module") from error
     for part in attribute.split("."):
         if not hasattr(found, part):
             raise UsageError(f"{name}: {module} has no {attribute!r}", "name a Spec of the module")

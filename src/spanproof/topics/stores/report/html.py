@@ -49,6 +49,7 @@ def _page(histories: Sequence[Judged], why: Collection[str], around: int) -> dic
     return {
         "verdict": overall(histories).value,
         "headline": summary(histories),
+        "words": {verdict.value: verdict.word for verdict in SIGNS},
         "signs": {verdict.value: sign for verdict, sign in SIGNS.items()},
         "style": STYLE,
         "listed": [

@@ -267,7 +267,7 @@ def _title(history: History | Transactions, row: int, held: tuple[str, str] | No
         lines.append(f"from {when(history, int(begin[row]))} to {last}")
     outcome = Outcome(history.outcome[row])
     if outcome is Outcome.INFO:
-        lines.append("nobody knows whether it took effect")
+        lines.append("it may or may not have taken effect")
     elif outcome is Outcome.FAIL:
         lines.append("it failed, and had no effect")
     if held:

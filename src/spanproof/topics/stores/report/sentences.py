@@ -29,7 +29,7 @@ def headline(judged: Judged) -> str:
     if of[Verdict.VIOLATED]:
         told.append(f"not {listed(of[Verdict.VIOLATED], 'or')}")
     if of[Verdict.UNKNOWN]:
-        told.append(f"nobody can tell whether {listed(of[Verdict.UNKNOWN])}")
+        told.append(f"unknown whether {listed(of[Verdict.UNKNOWN])}")
     if held := highest(judged):
         told.append(f"but {listed(held)}")
     return ", ".join(told)
@@ -40,7 +40,7 @@ def summary(histories: Sequence[Judged]) -> str:
     if len(histories) == 1:
         return headline(histories[0])
     verdicts = [judged.verdict for judged in histories]
-    counts = [f"{verdicts.count(v):,} {v.value}" for v in Verdict if v in verdicts]
+    counts = [f"{verdicts.count(v):,} {v.word}" for v in Verdict if v in verdicts]
     return f"{plural(len(histories), 'history')}: {', '.join(counts)}"
 
 

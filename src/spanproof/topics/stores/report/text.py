@@ -106,7 +106,7 @@ def _lines(
 
 def _several(histories: Sequence[Judged]) -> Iterator[Text]:
     verdict = overall(histories)
-    yield Text.assemble((verdict.value, VERDICT_STYLE[verdict]), f": {summary(histories)}")
+    yield Text.assemble((verdict.word, VERDICT_STYLE[verdict]), f": {summary(histories)}")
     yield Text()
     names = [printable(judged.name) for judged in histories]
     width = max(map(cell_len, names))
@@ -116,11 +116,11 @@ def _several(histories: Sequence[Judged]) -> Iterator[Text]:
             sign, " ", name + " " * (width - cell_len(name)), f"  {headline(judged)}"
         )
     yield Text()
-    yield Text("--id NAME tells of one of them in full")
+    yield Text("help: show one in full with --id NAME")
 
 
 def _one(judged: Judged, width: int, why: Collection[str], around: int) -> Iterator[Text]:
-    verdict = (judged.verdict.value, VERDICT_STYLE[judged.verdict])
+    verdict = (judged.verdict.word, VERDICT_STYLE[judged.verdict])
     yield Text.assemble(verdict, f": {headline(judged)}")
     yield Text()
     yield Text.assemble((printable(judged.name), "bold"), f": {extent(judged.history)}")
@@ -180,7 +180,7 @@ def _drawn(judged: Judged, answer: Answer, width: int, around: int) -> Iterator[
 def _fact(name: str, value: Any) -> str:
     """A line of the evidence; JSON has all of it."""
     if isinstance(value, list | tuple) and len(value) > _ITEMS_MAX:
-        return f"{printable(name)}: {len(value):,} items; --format json has them"
+        return f"{printable(name)}: {len(value):,} items; --format json lists them"
     return f"{printable(name)}: {printable(words(value, name), _EVIDENCE_MAX)}"
 
 
@@ -193,4 +193,4 @@ def _views(judged: Judged, answer: Answer) -> Iterator[Text]:
         name = view_name(judged.history, answer, number)
         yield Text(f"  {name} saw: {', '.join([*seen, *more])}")
     if len(answer.views) > _VIEWS_MAX:
-        yield Text(f"  … {len(answer.views) - _VIEWS_MAX:,} more; --format json has them")
+        yield Text(f"  … {len(answer.views) - _VIEWS_MAX:,} more; --format json lists them")

@@ -56,12 +56,9 @@ REPLAYED: Final = {
 }
 VIEWED: Final = "in the view of each session, its reads see the last write of their keys"
 ATOMIC: Final = frozenset({"sequential", "cache"})  # they judge a compare-and-set as one moment
-CAS: Final = "compare-and-set, which reads and writes at one moment: other levels can tell"
-TOUCHING: Final = (
-    "one of these begins at the very moment another of its session ends: a finer clock would tell "
-    "which came first"
-)
-UNSEEN: Final = "values that nobody wrote here: a complete trace would tell"
+CAS: Final = "compare-and-set, which reads and writes at one moment; help: check another level"
+TOUCHING: Final = "operations of a session that meet at one timestamp; help: use a finer clock"
+UNSEEN: Final = "values with no write in this file; help: record every operation"
 
 
 def answers(history: History, levels: frozenset[str], budget: Budget) -> Iterable[Answer]:
@@ -105,6 +102,8 @@ def decided(history: History, level: str, case: Case, budget: Budget) -> Answer:
     if level not in ATOMIC and ((read.seen != NOTHING) & (read.put != NOTHING)).any():
         doubts.append(CAS)
     if doubts:
-        return unknown(level, shown.algorithm, f"nothing speaks against it but {'; '.join(doubts)}")
+        return unknown(
+            level, shown.algorithm, f"no violation found, but it depends on {'; '.join(doubts)}"
+        )
     evidence = {"replay": REPLAYED.get(level, VIEWED), **shown.evidence}
     return holds(level, shown.algorithm, shown.order, views=shown.views, evidence=evidence)

@@ -19,7 +19,7 @@ from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import NO_EDGES, Accesses
 from spanproof.topics.stores.sessions.result import Shown, accuse, lacking
 
-CIRCLE: Final = "circle of causes"
+CIRCLE: Final = "causal cycle"
 CLOCKS: Final = "vector clocks"
 
 
@@ -43,8 +43,9 @@ def _causal(a: Accesses, budget: Budget, *, converge: bool) -> Shown:
     if n_bytes > budget.bytes:
         return lacking(
             CLOCKS,
-            f"clocks of {a.columns:,} sessions need {n_bytes / 1e6:,.0f} MB: a larger budget, or "
-            "fewer sessions, would tell",
+            f"clocks of {a.columns:,} sessions need {n_bytes / 1e6:,.0f} MB; help: raise "
+            "consistency --budget, "
+            "or use fewer sessions",
         )
     start, to, reader = _overwritten(a, order, kept, len(a) if converge else 0)
     if reader.size == 0 and start.size:

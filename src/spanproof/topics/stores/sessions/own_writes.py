@@ -45,7 +45,9 @@ def own_writes(a: Accesses, _budget: Budget) -> Shown:
             at = int(clash.argmax())
             return accuse(ZONES, [begin[one][at], end[one][at], begin[back][at], end[back][at]])
     older = _older(a)
-    note = {"own older writes read": older, "who forbids it": "monotonic-writes"} if older else {}
+    note = (
+        {"own older writes read": older, "conflicting reads": "monotonic-writes"} if older else {}
+    )
     return Shown(Verdict.HOLDS, ZONES, views=OwnViews(a), evidence=note)
 
 

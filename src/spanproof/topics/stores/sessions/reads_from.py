@@ -22,10 +22,10 @@ from spanproof.topics.stores.sessions.reads_writes import ReadsWrites, Sources, 
 from spanproof.topics.stores.sessions.result import Shown, lacking
 
 Judge = Callable[[Accesses, Budget], Shown]
-TRIED: Final = "trying who wrote what was read"
+TRIED: Final = "trying each possible writer"
 TWICE: Final = (
-    "values were written twice, so that nobody knows which write was read: write each value once, "
-    "or give a larger budget"
+    "values were written twice, so it is unknown which write was read; "
+    "help: write each value once, or raise consistency --budget"
 )
 COST: Final = 2_000  # of a judgement beside its accesses, in steps
 

@@ -56,7 +56,7 @@ class Unordered(NamedTuple):
 
 
 CAS_FAILED: Final = (
-    "a compare-and-set that found another value, which only tells what was not there"
+    "a compare-and-set that found another value, which only shows what was not there"
 )
 APPENDED: Final = "keys to which something was appended"
 
@@ -86,9 +86,7 @@ def told(history: History) -> ReadsWrites | Unordered:
     process = history.process[rows]
     if (process < 0).any():
         at = rows[process < 0][:1]
-        return Unordered(
-            "nobody can tell which session an operation belongs to", tuple(at.tolist())
-        )
+        return Unordered("the session of an operation is unknown", tuple(at.tolist()))
     rows = rows[np.lexsort((history.returned[rows], history.invoke[rows], process))]
     open_ = ~ok[rows] | (history.returned[rows] == NEVER)
     found = ReadsWrites(

@@ -33,11 +33,11 @@ PATTERNS: Final = {
     ),
     "monotonic-writes": (
         "writes out of order",
-        "who sees the later write of a session must see its earlier ones",
+        "a client that sees a session's later write must see its earlier ones",
     ),
     "writes-follow-reads": (
         "reply before question",
-        "who sees a write must see what its session had read before writing",
+        "a client that sees a write must see what the writer had read before",
     ),
     "cc": ("", "the read misses a write that its own causes include"),
     "pram": ("writes out of order", "no order of all writes explains what this session read"),
@@ -80,7 +80,7 @@ def out_of_thin_air(history: History, told: ReadsWrites, read: int) -> Answer:
     if len(rows) > 1:
         why, name = "that write certainly failed, and no other has the value", "aborted read"
     else:
-        why, name = "nobody wrote that", "ThinAirRead"
+        why, name = "no client wrote that value", "ThinAirRead"
     return violated("", "values", f"{_story(history, rows)}: {why}", rows, anomaly=name)
 
 

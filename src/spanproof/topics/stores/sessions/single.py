@@ -26,7 +26,7 @@ REPLAY: Final = "replay in the order of time"
 SATURATION: Final = "saturation"
 SEARCH: Final = "saturation and search"
 CALL: Final = 2_000  # what a round costs beside its accesses, in steps
-SPENT: Final = "the budget of steps was spent: a larger one would tell"
+SPENT: Final = "the search ran out of steps; help: raise consistency --budget"
 
 
 class Known(NamedTuple):
@@ -85,7 +85,8 @@ class _Search:
         n_bytes = 8 * len(self._a) * self._a.columns
         if n_bytes > self._budget.bytes:
             return lacking(
-                SATURATION, f"{n_bytes / 1e6:,.0f} MB would be needed: a larger budget would tell"
+                SATURATION,
+                f"{n_bytes / 1e6:,.0f} MB would be needed; help: raise consistency --budget",
             )
         known = self._follow(NO_EDGES, NO_EDGES)
         if known is not None and self.explains(known):

@@ -139,7 +139,7 @@ class Views(Mapping[int, Int64]):
             )  # fmt: skip
         self._level[seen] = NEVER
         if placed < -1 - mine.size or purse.empty:
-            return lacking(SETS, "the budget of steps was spent: a larger one would tell")
+            return lacking(SETS, "the search ran out of steps; help: raise consistency --budget")
         if placed < 0:
             return accuse(SETS, a.near(int(mine[-1 - placed])))
         return self._placed[:placed].copy()

@@ -82,7 +82,7 @@ def answers(
             continue
         timed = history.begin.size or len(history) < 2  # one has nobody to come after
         if level in RULES and RULES[level].timed and not timed:
-            reason = "nobody timed the transactions; begin and commit would do"
+            reason = "the transactions have no times; help: record begin and commit"
             found[level] = unknown(level, "none", reason)
             continue
         decide = partial(_decide, level, budget=budget)
@@ -160,7 +160,9 @@ def _blamed(history: Transactions, case: Case, level: str) -> Answer:
         one for one in DECIDE if one == level or (one in _weaker(level) and breaks(kept, one))
     )
     told = Core(history, kept, weakest)
-    repeated = "whoever wrote the repeated values that were read; one way: " if case.rows else ""
+    repeated = (
+        "for every possible writer of the repeated values; for example: " if case.rows else ""
+    )
     return violated(
         level,
         found.how,

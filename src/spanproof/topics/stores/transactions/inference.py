@@ -149,7 +149,9 @@ def follow(state: Following, until: float) -> Clash | None:
         edges = sum(one.earlier.size for one in state.events.rounds)
         steps += edges * (1 + state.n_chains // 128)  # a step: some 128 comparisons
         if 0 < state.budget.steps < steps or time.monotonic() > until:
-            raise ExhaustedError("what follows from the reads is not known; more steps would do")
+            raise ExhaustedError(
+                "what follows from the reads is not known; help: raise consistency --budget steps=N"
+            )
         if not state.look():
             return Clash(state.clash(), SATURATION)
     return None

@@ -128,7 +128,9 @@ def grown(fill: Callable[..., int], budget: Budget, room: int, columns: int = 3)
     """
     while True:
         if 0 < budget.bytes < 4 * columns * room:
-            raise ExhaustedError(f"{room:,} pairs of events matter; more bytes would do")
+            raise ExhaustedError(
+                f"{room:,} pairs of events matter; help: raise consistency --budget bytes=N"
+            )
         filled = [np.empty(room, np.int32) for _ in range(columns)]
         count = fill(*filled)
         if count <= room:

@@ -76,7 +76,10 @@ def questions_of(state: Following) -> Questions:
         for no, a, b in ((0, one, other), (1, other, one)):
             low, count = reads.of(a * np.int64(n_keys) + key)
             if 0 < state.budget.bytes < BYTES * count.sum():
-                raise ExhaustedError("too many reads depend on writers' order; more bytes would do")
+                raise ExhaustedError(
+                    "too many reads depend on writers' order; help: raise consistency --budget "
+                    "bytes=N"
+                )
             pair = np.repeat(np.arange(a.size), count)
             reader = reads.reader[_ranges(low, count)]
             kept = reader != b[pair]

@@ -74,7 +74,7 @@ def decide_any(
         observed,
         Spent(
             f"{len(reads)} reads have several possible writers, such as that of {key} = "
-            f"{history.values[value] if value >= 0 else 'nil'}; distinct values would decide it"
+            f"{history.values[value] if value >= 0 else 'nil'}; help: write each value once"
         ),
     )
 

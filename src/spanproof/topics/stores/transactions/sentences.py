@@ -29,16 +29,16 @@ class Anomaly(NamedTuple):
 
 # What a few transactions show, by the weakest level that they break.
 ANOMALIES: Final = {
-    "pl-2": Anomaly("circular information flow", "each comes before the next, in a ring"),
+    "pl-2": Anomaly("circular information flow", "each comes before the next, in a cycle"),
     "read-committed": Anomaly("fractured read", "what had been seen was missing later on"),
-    "read-atomic": Anomaly("fractured read", "one is seen by halves"),
+    "read-atomic": Anomaly("fractured read", "only part of a transaction is seen"),
     "cc": Anomaly("causality violation", "an effect is seen without its cause"),
     "psi": Anomaly("G-single", "one sees another and misses what that one had seen"),
     "prefix": Anomaly("long fork", "commits are seen in two orders"),
     "snapshot-isolation": Anomaly("G-nonadjacent", "no snapshots of one order of commits show it"),
-    "serializable": Anomaly("write skew", "each misses what another wrote, in a ring"),
+    "serializable": Anomaly("write skew", "each misses what another wrote, in a cycle"),
     "strong-snapshot-isolation": Anomaly("stale read", "what had been committed before is missing"),
-    "strict-serializable": Anomaly("G2-item-realtime", "no order that keeps to time allows it"),
+    "strict-serializable": Anomaly("G2-item-realtime", "no order that fits real time allows it"),
 }
 LOST_UPDATE: Final = Anomaly("lost update", "two replace the same value")
 NON_REPEATABLE: Final = Anomaly("non-repeatable read", "one key has two values for one transaction")
@@ -51,7 +51,7 @@ FLAWS: Final = {
     fates.FUTURE: Anomaly("future read", "which it wrote only later"),
     fates.ABORTED: Anomaly("aborted read", "which {who} wrote, and that failed"),
     fates.INTERMEDIATE: Anomaly("intermediate read", "which {who} replaced before it committed"),
-    fates.NOBODY: Anomaly("thin-air read", "which nobody wrote"),
+    fates.NOBODY: Anomaly("thin-air read", "which no transaction wrote"),
 }
 
 

@@ -95,8 +95,13 @@ class Search:
             if found == FOUND and (right := self._learn(value)) is not None:
                 return Ordered(right, width, SEARCH)
             if self._tally[USED] + 4 * size > self._arena.size:
-                return Spent(f"the order of {n:,} pairs of writers is open; more bytes would do")
-        return Spent(f"the order of {n:,} pairs of writers is open; more steps would do")
+                return Spent(
+                    f"the order of {n:,} pairs of writers is open; help: raise consistency "
+                    "--budget bytes=N"
+                )
+        return Spent(
+            f"the order of {n:,} pairs of writers is open; help: raise consistency --budget steps=N"
+        )
 
     def _learn(self, value: Int32) -> Int32 | None:
         """Whoever is seen came before whom is read: tell where these answers are wrong.

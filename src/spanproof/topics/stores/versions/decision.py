@@ -159,11 +159,13 @@ class _Judge:
         if not self._versions.total:
             found = self._elsewhere.answer(level)
             if found.verdict is Verdict.HOLDS and self._dependencies.decided:
-                reason = "it holds, but nobody knows whether with the assumed order of versions"
+                reason = "it holds, but possibly not with the assumed order of versions"
                 return unknown(level, found.algorithm, reason)
             return found
         reason = untold_versions(self._versions)
-        return unknown(level, GRAPH, reason or "the budget was spent on appends that nobody read")
+        return unknown(
+            level, GRAPH, reason or "the budget was spent on appends that were never read"
+        )
 
     def _faults(self, levels: set[str]) -> list[str]:
         """Anomalies of one or two transactions that one of these levels is the first to forbid."""
@@ -196,7 +198,7 @@ def untold_order(versions: Versions, kinds: int) -> str:
         return ""
     if rows.size > 1 and (history.session[rows] < 0).any():
         row = int(rows[np.argmax(history.session[rows] < 0)])
-        return f"nobody knows whose session T{row} belongs to; record a session for each"
+        return f"T{row} has no session; help: record a session for each"
     if history.begin.size:
         rows = rows[history.outcome[rows] == Outcome.OK]
         rows = rows[np.argsort(history.session[rows], kind="stable")]

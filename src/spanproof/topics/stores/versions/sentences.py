@@ -73,7 +73,7 @@ class Teller:
         value = self.value(fault.accused)
         if self.is_list(fault.accused):
             value = _word(value_of(self._history.values, int(self._history.items[fault.other])))
-        return f"{self.who(fault.accused)}, and nobody wrote {value}"
+        return f"{self.who(fault.accused)}, and no transaction wrote {value}"
 
     def step(self, step: Step) -> str:
         """Why one transaction comes before another."""
@@ -94,11 +94,11 @@ class Teller:
             return self._cycle(cycles[0])
         told = " – or else ".join(map(self._cycle, cycles[:_CASES]))
         more = f", and {len(cycles) - _CASES} cases more" * (len(cycles) > _CASES)
-        return f"nobody read which append came first. Either {told}{more}"
+        return f"no read shows which append came first. Either {told}{more}"
 
     def _cycle(self, cycle: Cycle) -> str:
         end = (
-            "each before the other" if len(cycle.steps) == 2 else "each before the next, in a ring"
+            "each before the other" if len(cycle.steps) == 2 else "each before the next, in a cycle"
         )
         told = [self.step(step) for step in cycle.steps[:_STEPS]]
         told += [f"{len(cycle.steps) - _STEPS} steps more"] * (len(cycle.steps) > _STEPS)

@@ -9,31 +9,30 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "deadlock.actual": Code(
         Severity.ERROR,
-        "threads wait for ever",
-        "No one of them can go on, whatever the others do; whoever needs what they hold hangs as "
-        "well.",
-        "See in the evidence who has what and who waits for it. Take locks in one order "
-        "everywhere, and wait for threads or notifications without a lock that they need.",
+        "deadlock: threads can never continue",
+        "None of them can continue, whatever other threads do. Threads that need their locks hang "
+        "too.",
+        "Take locks in one order everywhere, and release them before waiting for a thread or "
+        "signal.",
     ),
     "deadlock.predicted": Code(
         Severity.ERROR,
-        "another schedule of the same threads deadlocks",
-        "This run got through by luck. The witness is a schedule that was replayed up to the "
+        "possible deadlock: another schedule of the same threads blocks them",
+        "This run finished by luck. The witness is a schedule that was replayed up to the "
         "deadlock.",
-        "Take these locks in one order everywhere, or guard both places by one more lock.",
+        "Take these locks in one order everywhere, or guard both places with one more lock.",
     ),
     "deadlock.lock_order": Code(
         Severity.WARNING,
-        "locks are taken in opposite orders",
+        "threads take locks in opposite orders",
         "Threads that do so at the same moment deadlock, unless something keeps them apart.",
-        "Choose one order for these locks and take them in it everywhere.",
+        "Take these locks in one order everywhere.",
     ),
     "deadlock.transient": Code(
         Severity.WARNING,
         "threads waited for each other until one gave up",
-        "A time-out or a cancellation dissolved a deadlock: each one costs the whole time-out, "
-        "and work may be lost.",
-        "Take the locks in one order everywhere; a time-out hides the mistake and does not mend "
-        "it.",
+        "A time-out or a cancellation ended a deadlock. Each one costs the whole time-out, and "
+        "work may be lost.",
+        "Take these locks in one order everywhere: a time-out only hides the bug.",
     ),
 }

@@ -94,7 +94,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
     lacking = ["operations were sampled or dropped"] if execution.lossy else []
     lacking += ahead.lacking()
     if not all_past:
-        lacking.append("too many deadlocks dissolved to find them all")
+        lacking.append("there are too many transient deadlocks to find them all")
     if unclear and not found:
         waiting = few([names.thread(t) for t in sorted(unclear)])
         lacking.append(
@@ -162,9 +162,9 @@ class _Ahead:
     def lacking(self) -> Iterator[str]:
         """Budgets that ended the search."""
         if self._searched < LENGTH_MOST:
-            yield f"there are too many circles of {self._searched + 1} locks to find them all"
+            yield f"there are too many cycles of {self._searched + 1} locks to find them all"
         if self._spent:
-            yield "schedules were not tried for every circle of locks: too many events"
+            yield "schedules were not tried for every cycle of locks: too many events"
         if not self.requests.whole:
             yield "a thread had more locks at once than are looked at"
 

@@ -75,11 +75,11 @@ def _said(names: Names, wait: Wait, kind: str) -> str:
     if wait.kind == THREAD:
         return f"{who} waits for the end of {what}"
     if wait.kind != LOCK:
-        left = "" if kind in ("nested_monitor", "signal_cycle") else ", which nobody can give"
+        left = "" if kind in ("nested_monitor", "signal_cycle") else ", which no thread can give"
         signal = "a notification of" if wait.kind == CONDITION else "signal"
         return f"{who} waits for {signal} {what}{left}"
     if kind == "self_deadlock":
-        return f"{who} waits for {what}, which it has itself and cannot have twice"
+        return f"{who} waits for {what}, which it already holds and cannot take again"
     holders = few([names.thread(t) for t in _holders(wait)])
     if any(names.holds.shared[row] for row in wait.need.held):
         return f"{who} waits to write {what}, which {holders} still {verb(_holders(wait), 'read')}"

@@ -54,7 +54,7 @@ def order(names: Names, requests: Requests, circle: Circle, *, ordered: bool, al
     said = _said(asks)
     if also:
         locks = few(sorted({ask["asks_for"] for ask in asks}))
-        said = f"{few([ask['thread'] for ask in asks])} ask for {locks} in a circle: see {also}"
+        said = f"{few([ask['thread'] for ask in asks])} ask for {locks} in a cycle: see {also}"
     elif guards:
         said += f"; {few(guards)} {verb(guards, 'keep')} them apart"
     elif ordered:
@@ -146,5 +146,7 @@ def _said(asks: Sequence[Evidence]) -> str:
         if ask["asks_for"] == ask["has"]:
             said.append(f"{ask['thread']} reads {ask['has']} and asks to write it{at}")
         else:
-            said.append(f"{ask['thread']} asks for {ask['asks_for']}{at} while it has {ask['has']}")
+            said.append(
+                f"{ask['thread']} asks for {ask['asks_for']}{at} while it holds {ask['has']}"
+            )
     return listed(said)

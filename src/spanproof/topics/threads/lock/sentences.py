@@ -63,7 +63,7 @@ def convoy(times: Times, found: Convoy) -> Finding:
     end = int(execution.time_ns[holds.acquired[found.holds[-1]]])
     message = (
         f"{plural(found.n_threads, 'thread')} queued behind {name} for {duration(end - begin)}: "
-        f"half of them waited {duration(found.median_wait_ns)} or more to have it for "
+        f"half of them waited {duration(found.median_wait_ns)} or more to hold it for "
         f"{duration(found.median_hold_ns)}"
     )
     members = np.unique(holds.thread[found.holds]).tolist()

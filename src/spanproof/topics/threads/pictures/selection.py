@@ -100,5 +100,7 @@ def _races(execution: Execution, findings: Sequence[Finding], held: Sections) ->
             chosen.append(finding)
     drawn = [race(execution, finding, held) for finding in chosen]
     if len(chosen) < len(found):
-        drawn[-1] = replace(drawn[-1], left_out=("more races were found: spanproof check tells",))
+        drawn[-1] = replace(
+            drawn[-1], left_out=("more races were found: spanproof check lists them",)
+        )
     return [*drawn]

@@ -73,7 +73,11 @@ def _deadlock(graph: WaitGraph) -> tuple[str, str]:
 
 
 def _timeline(timeline: Timeline) -> tuple[str, str]:
-    by = "Who held and who awaited each lock" if timeline.by == "lock" else "What each thread held"
+    by = (
+        "Which threads held and awaited each lock"
+        if timeline.by == "lock"
+        else "What each thread held"
+    )
     lanes = plural(len(timeline.lanes), timeline.by)
     if timeline.timed:
         return by, f"{lanes}, {duration(timeline.length)} from {moment(timeline.start)}"

@@ -108,7 +108,7 @@ def _wait(graph: WaitGraph, i: int) -> tuple[tuple[str, str, str], list[str]]:
     assert wait is not None
     names = [*(graph.waiters[k].name for k in wait.holders), *wait.elsewhere]
     more = f" and {len(names) - 1} more" if len(names) > 1 else ""
-    holder = printable(names[0], 40) + more if names else "nobody left"
+    holder = printable(names[0], 40) + more if names else "no thread left"
     what = "its end" if wait.how == "end" else printable(wait.wanted, 40)
     told = since_short(wait.since, 200, "since " if graph.happened else "")
     told += [f"{held(h)} {since_short(h.since, 200)[0]}" for h in waiter.holds]

@@ -195,7 +195,7 @@ def _row(graph: WaitGraph, i: int, width: int, y: float) -> tuple[list[str], flo
     names = [other.name + (" (ended)" if other.ended else "") for other in others]
     names += wait.elsewhere
     more = f" +{len(names) - 1}" if len(names) > 1 else ""
-    end = printable(names[0]) + more if names else "nobody left"
+    end = printable(names[0]) + more if names else "no thread left"
     name, n_cells = _wanted(wait), _chip_cells(width)
     chip, x = _chip(MARGIN_PX, y, printable(waiter.name), n_cells, style)
     marks = [chip]

@@ -9,39 +9,36 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "race.schedulable": Code(
         Severity.ERROR,
-        "two threads access one location, one of them writing, and nothing orders them",
-        "Another schedule lets them happen at the same moment: what is read then, or what stays "
-        "written, is chance.",
-        "Hold one lock around both accesses, or hand the value over by a message, a join or an "
-        "event.",
+        "data race: two threads access one location, unordered, at least one writing",
+        "In another schedule the accesses happen at the same moment. The value read, or left "
+        "behind, then depends on timing.",
+        "Hold one lock around both accesses, or pass the value by a message, join or event.",
     ),
     "race.sync_preserving": Code(
         Severity.ERROR,
-        "another schedule of the same locks brings two conflicting accesses together",
-        "They were apart this time by luck: locks that do not protect the location happened to be "
-        "taken in between.",
-        "Hold one lock around both accesses; the witness is a schedule in which they meet.",
+        "data race: two accesses collide in another schedule with the same lock order",
+        "This run separated them by luck: the threads happened to take unrelated locks in between.",
+        "Hold one lock around both accesses.",
     ),
     "race.predictable": Code(
         Severity.ERROR,
-        "a schedule that takes locks in another order brings two conflicting accesses together",
-        "Every reordering of a small window that threads, locks and values allow was tried, and "
-        "one of them leads to both accesses.",
-        "Hold one lock around both accesses; the witness is the schedule.",
+        "data race: two accesses collide if threads take locks in another order",
+        "spanproof tried every valid reordering of a small window, and one makes both accesses "
+        "collide.",
+        "Hold one lock around both accesses.",
     ),
     "race.happens_before": Code(
         Severity.WARNING,
         "conflicting accesses are unordered, but only after an earlier race",
-        "They may be a consequence of that race: what a thread read there may be why it came here.",
-        "Mend the errors of this check first, then check again.",
+        "They may be a result of that race: the value that a thread read there may have led it "
+        "here.",
+        "Fix this check's errors first, then check again.",
     ),
     "race.lockset": Code(
         Severity.NOTE,
-        "no lock protects a location, and only the order in which locks were taken kept its "
-        "accesses apart",
-        "Races look like this, and so does a value handed over under a lock: a hint, never a "
-        "verdict.",
-        "See whether the second thread can only come after the first. If not, choose one lock for "
-        "the location.",
+        "no common lock protects a location; only lock order separated its accesses",
+        "This can be a race, or a value handed over under a lock. It is a hint, never a verdict.",
+        "Protect the location with one lock, unless the second thread always comes after the "
+        "first.",
     ),
 }

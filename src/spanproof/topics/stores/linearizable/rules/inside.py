@@ -79,7 +79,7 @@ def inside_of(history: History, line: Line, what: Bytes, code: Int32) -> Inside 
     used = np.flatnonzero((first >= 0) | ((added >= 0) & sure))
     added, taken, first, last = seen[used].T
     if (bad := added < 0).any():
-        return _accused(history, line, (first[bad].min(),), "found what nobody had added")
+        return _accused(history, line, (first[bad].min(),), "found a value that was never added")
     if (bad := (first >= 0) & (line.high[first] < line.low[added])).any():
         k = int(np.flatnonzero(bad)[0])
         return _accused(history, line, (first[k], added[k]), "had returned when {1} began")

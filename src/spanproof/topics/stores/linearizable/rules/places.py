@@ -177,5 +177,7 @@ def _before(history: History, inside: Inside, one: int, two: int) -> str:
         early, late = first[0], last[1] if taken[1] >= 0 else -1
     text = f"{said(history, int(line.row[early]))} had returned "
     if late < 0:
-        return f"{text}while nobody took what {said(history, int(line.row[added[1]]))} brought"
+        return (
+            f"{text}while no operation took what {said(history, int(line.row[added[1]]))} brought"
+        )
     return f"{text}when {said(history, int(line.row[late]))} began"

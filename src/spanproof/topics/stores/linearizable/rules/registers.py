@@ -64,7 +64,7 @@ def registers(history: History) -> Ruled:
     placed = with_failures(line, seen.sees, seen.makes, seen.n_items, seen.extra, found)
     for i in placed.missing[:ACCUSED].tolist():
         if core := _always_there(seen, i):
-            reason = f"{said(history, int(line.row[i]))}: that value was there all the while"
+            reason = f"{said(history, int(line.row[i]))}: that value was there the whole time"
             return _violated(history, left, seen, core, reason)
     left[line.key[placed.missing]] = True
     return _held(line, left, placed.order)
@@ -161,7 +161,7 @@ def _nowhere(history: History, left: Mask, seen: Seen, i: int) -> Ruled:
     if seen.sees[causes[-1]] in seen.makes[causes]:
         reason = f"{said(history, int(seen.line.row[i]))} found what only followed from it"
         return _violated(history, left, seen, causes, reason)
-    reason = f"{said(history, int(seen.line.row[causes[-1]]))}: nobody had written that value"
+    reason = f"{said(history, int(seen.line.row[causes[-1]]))}: no client had written that value"
     return _violated(history, left, seen, causes[-1:], reason)
 
 
