@@ -21,7 +21,7 @@ FACTS: Final = {
     "events": "Events of all spans.",
     "missing_parents": "Spans whose parent id is set and belongs to no span of their trace.",
     "self_parents": "Spans whose parent is themselves.",
-    "parent_cycles": "Circles of two or more parents; a circle counts once.",
+    "parent_cycles": "Cycles of two or more parents; a cycle counts once.",
     "duplicate_ids": "Spans beyond the first of one (trace id, span id).",
     "shared_client_server_pairs": "Ids carried by exactly one CLIENT and one SERVER span, as "
     "Zipkin's halves of one call do.",
@@ -99,7 +99,7 @@ COVERED: Final = {
     "constraints": "Edges that bound how far clocks stand apart, by kind, those within one clock "
     "included.",
     "took_no_part": "What bounds no clock, by reason: doubtful parents and links, edges on a "
-    "circle of causes, edges of spans without times; parents, targets and links that are missing.",
+    "cycle of causes, edges of spans without times; parents, targets and links that are missing.",
     "transitions": "Steps of Turing machines whose two configurations were recorded.",
     "runs": "Runs of a PRAM.",
     "points": "Metric points, those without a number among them.",
@@ -315,28 +315,28 @@ NOTES: Final = {
 CONVENTIONS: Final = """
 What OpenTelemetry's conventions do not name: locks, conditions, shared variables, tasks, channels
 and actors. The checks `deadlock`, `race`, `lock`, `channel` and `actor` judge any trace that keeps
-to this page, whoever wrote it; [other names](mappings.md#names) can be mapped.
+to this page, from any source; [other names](mappings.md#names) can be mapped.
 
 **Counts order, times do not.** Two clock readings may be equal, and a thread may be stopped between
 an operation and the reading. So each object counts its own operations while it is held, and each
 task counts its own; both counts are recorded. Times decide only what they leave open. Counts that
 contradict each other are an error, and a number that is missing from a task's count says that the
 recording is not whole. Traces with less can be judged too: `thread.id` and time stand in for
-`spanproof.proc` and `spanproof.seq`, a name for an id. An operation that does not tell who did it,
+`spanproof.proc` and `spanproof.seq`, a name for an id. An operation that does not record its task,
 or to what, is left out, and the recording is then not whole.
 
-**What has not ended is told as well**, or a program that hangs would leave nothing of what it hangs
-on: by a span without an end; by a log record with the event name `spanproof.span.start`; or by a
-pending span, as Logfire has them. An operation that is about to wait is told so at once.
+**What has not ended is recorded as well**, or a program that hangs would leave nothing of what it
+hangs on: by a span without an end; by a log record with the event name `spanproof.span.start`; or
+by a pending span, as Logfire has them. An operation that is about to wait is recorded at once.
 
-**Ids hold within a process**, which is told by `service.instance.id` or `process.pid` of its
+**Ids hold within a process**, which is identified by `service.instance.id` or `process.pid` of its
 resource. Processes recorded together need one or the other.
 """
 
 OPERATIONS: Final = """\
-On the span of whoever asked a store, an object or a service for something: a client span of the
+On the span of a request to a store, an object or a service: a client span of the
 conventions for databases or RPCs, as a rule. Those conventions say what was asked; these attributes
-add the answer, and whatever else an operation needs to be judged. One span may tell a whole
+add the answer, and whatever else an operation needs to be judged. One span may record a whole
 transaction. What is true of every operation may stand on the resource instead.
 [Histories](mappings.md#histories) says how to use them, and how spans with other names are read.
 """
@@ -373,7 +373,7 @@ What `--object` names. An object of your own is `module:attribute`, a `spanproof
 
 TURING: Final = """\
 A run is a span, and below it stands a span for each configuration. The check `turing` judges any
-trace that keeps to this section, whoever wrote it. [Turing machines](../how-to/turing-machines.md)
+trace that keeps to this section, from any source. [Turing machines](../how-to/turing-machines.md)
 says how spanproof makes them.
 """
 

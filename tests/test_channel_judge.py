@@ -319,7 +319,7 @@ def test_sends_that_wait_for_an_unseen_receiver_leave_the_question_open():
 
     judgement = judged(recorded(both_send_first))
     assert judgement.counts == {}
-    assert judgement.lacking.startswith("2 sends waited on a channel from which nobody")
+    assert judgement.lacking.startswith("2 sends waited on a channel with no recorded")
 
 
 def test_without_spans_of_tasks_nobody_is_known_to_have_ended():

@@ -306,7 +306,7 @@ def test_a_log_may_begin_with_its_expression(regex, delimiter, tmp_path):
         assert spans_of(reading.table) == [A_AND_B]
         assert "unmatched_text" not in reading.notes
     broken = text.replace('{"a": 2}', '{"a": 2,}')
-    with pytest.raises(TraceError, match="is no JSON") as caught:
+    with pytest.raises(TraceError, match="is not JSON") as caught:
         log(broken, tmp_path)
     assert caught.value.place == f"line {1 + broken[: broken.index('2,')].count(chr(10))}, clock"
 
@@ -407,13 +407,13 @@ def test_any_log_in_shivizs_default_shape_is_read_whole(events):
     [
         ('{"b":1}', "has no count of it"),
         ('{"b":1,"a":0}', "has no count of it"),
-        ('{"a":0.5}', "is no count"),
-        ('{"a":-1}', "is no count"),
-        ('{"a":"1"}', "is no count"),
-        ('{"a":9223372036854775808}', "is no count"),
+        ('{"a":0.5}', "is not a count"),
+        ('{"a":-1}', "is not a count"),
+        ('{"a":"1"}', "is not a count"),
+        ('{"a":9223372036854775808}', "is not a count"),
         ('{"a":1,"a":1}', "named twice"),
-        ("{a:1}", "is no JSON"),
-        ('{"a":1}}', "is no JSON"),
+        ("{a:1}", "is not JSON"),
+        ('{"a":1}}', "is not JSON"),
         ("{}", "has no count of it"),
     ],
 )

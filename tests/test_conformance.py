@@ -184,7 +184,7 @@ def test_the_monitor_forgets_what_every_chain_has_heard_of():
         ("[trace]\nlosy = []", "m.toml:2: trace.losy: 'losy' is not known here"),
         ("[event.a]", "it selects no spans"),
         ('[event.a]\nat = "ends"', "did you mean end?"),
-        ('[event.a]\nselect = {}\ndata = "user"', "names no place"),
+        ('[event.a]\nselect = {}\ndata = "user"', "is not a field or attribute"),
         ('[spans]\ncart.get = "a"', "has dots in quotes"),
         ("spans:\n  a: b", "a map is TOML"),
         pytest.param("a = " + "[" * 5000, "too deeply nested", id="deep"),
@@ -199,7 +199,7 @@ def test_mistakes_in_a_map(conform, toml, said):
     [
         (case("a b", edges=[[1, 0]]), "t.json: case 1: its order has a cycle"),
         (case("a b", edges=[[0, -1]]), "the event -1, which is not there"),
-        (case("a b", edges=[0, 1]), "no pairs"),
+        (case("a b", edges=[0, 1]), "not pairs"),
         ({"events": [{"id": 0, "event": "a"}]}, 'an event has no "chain"'),
         ({"events": [{"id": 0}, {"id": 0}]}, "the same id"),
         (b'[{"events": []},', "broken JSON"),

@@ -83,13 +83,13 @@ def test_a_trace_cannot_name_a_module_to_import() -> None:
 
 def test_a_promise_that_says_nothing_of_the_object_is_unknown() -> None:
     told = judged(traced(STALE), mappings=[replace(REGISTER, level="serializable")])
-    assert told.lacking == "test: 'serializable' says nothing about a register"
+    assert told.lacking == "test: 'serializable' does not apply to a register"
     assert not told.counts
 
 
 def test_nothing_is_no_pass() -> None:
     assert judged(Table.empty()).lacking == "there are no spans"
-    assert judged(traced([Span(0, 1, {})])).lacking.startswith("no span says what was asked")
+    assert judged(traced([Span(0, 1, {})])).lacking.startswith("no span describes a store")
     assert judged(traced([Span(0, 1, {})]), mappings=[REGISTER]).lacking == (
         "test: no span is an operation"
     )

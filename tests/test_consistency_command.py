@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import sys
 from pathlib import Path
 
@@ -146,7 +147,7 @@ def test_names_of_any_length_leave_the_reason_readable(capsys, tmp_path):
     ]
     path.write_text("".join(json.dumps(op) + "\n" for op in ops))
     _status, out, _err = told(capsys, str(path), "--levels", "pram,monotonic-reads,linearizable")
-    assert out.startswith("violated: ")
+    assert out.startswith("failed: ")
     assert max(map(len, out.splitlines())) < 800
 
 
@@ -170,7 +171,7 @@ def test_of_several_histories_each_has_a_line_and_one_can_be_asked_for(capsys):
     asked = (path, "--object", "mutex", "--levels", "linearizable")
     _status, out, _err = told(capsys, *asked)
     first, blank, *lines = out.splitlines()
-    assert first.startswith("violated: 40 histories: ")
+    assert first.startswith("failed: 40 histories: ")
     assert (blank, lines[-1]) == ("", "help: show one in full with --id NAME")
     assert sum(line.startswith(("✓ ", "✗ ")) for line in lines) == 40
     name = lines[0].split()[1]
@@ -196,17 +197,20 @@ def test_the_ending_of_the_file_says_in_which_form(capsys, tmp_path, form):
     path = tmp_path / f"answer.{form}"
     status, out, err = told(capsys, UPDATE, "-o", str(path))
     assert (status, out) == (1, "")
-    assert err == f"violated: not strict-serializable, but prefix; wrote {path}\n"
-    begins = {"svg": "<svg ", "html": "<!doctype", "json": "{\n", "ndjson": '{"id"', "txt": "viol"}
+    assert err == f"failed: not strict-serializable, but prefix; wrote {path}\n"
+    begins = {"svg": "<svg ", "html": "<!doctype", "json": "{\n", "ndjson": '{"id"', "txt": "fail"}
     assert path.read_text("utf-8").startswith(begins[form])
 
 
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["--levels", "linearizable"], "says nothing about transactions\n  help: levels: strict-"),
+        (["--levels", "linearizable"], "does not apply to transactions\n  help: levels: strict-"),
         (["--levels", "seralizable"], "help: did you mean serializable?"),
-        (["--object", "regster"], "'regster' is no object\n  help: did you mean register?"),
+        (
+            ["--object", "regster"],
+            "'regster' is not a known object\n  help: did you mean register?",
+        ),
         (["--why", "cm"], "--why cm: that level was not checked"),
         (
             ["--id", "two-buyer"],
@@ -240,7 +244,7 @@ def test_python_gets_what_the_command_tells():
     (judged,) = spanproof.consistency(history)
     assert judged.verdict is Verdict.VIOLATED
     assert judged.answers["sequential"].verdict is Verdict.HOLDS
-    assert str(judged).startswith("violated: not linearizable, but sequential\n")
+    assert str(judged).startswith("failed: not linearizable, but sequential\n")
     assert judged._repr_svg_().startswith("<svg ")
     assert set(judged.answers) == set(LEVELS[OPERATIONS])
     with pytest.raises(UsageError, match="no history"):
@@ -257,7 +261,7 @@ def test_no_file_makes_us_import_a_module(capsys, tmp_path):
     for path in (own, traces):
         status, out, err = told(capsys, str(path))
         assert (status, out) == (2, "")
-        assert "no object" in err
+        assert re.search("no object|not a known object", err)
     assert "this" not in sys.modules
 
 

@@ -207,7 +207,7 @@ def test_a_simple_proof_comes_before_a_strong_one():
 
 def test_the_text_says_what_holds_then_what_does_not_then_what_is_lacking():
     assert text.render([stale()]).splitlines() == [
-        "violated: not linearizable, but sequential",
+        "failed: not linearizable, but sequential",
         "",
         "told: 4 operations of 3 processes on a register",
         "",
@@ -312,7 +312,7 @@ def test_a_page_is_whole_and_runs_nothing():
     assert "default-src 'none'" in page
     assert "&lt;script&gt;alert(1)" in page
     assert not re.search(r"https?:", page)
-    for told in ("stale read", "write(2) → ?", "✗ linearizable", "nobody read after"):
+    for told in ("stale read", "write(2) → ?", "✗ linearizable", "no read follows"):
         assert told in page
 
 

@@ -66,7 +66,7 @@ def test_sessions_that_differ_are_a_violation_only_once_the_store_has_settled() 
     answer = eventual(registers(*APART, settling=4))
     assert (answer.verdict, answer.anomaly, answer.rows) == (Verdict.VIOLATED, "divergence", (2, 3))
     answer = eventual(registers(*APART, settling=60))
-    assert (answer.verdict, "nobody read" in answer.reason) == (Verdict.UNKNOWN, True)
+    assert (answer.verdict, "no read follows" in answer.reason) == (Verdict.UNKNOWN, True)
 
 
 def test_a_value_that_was_replaced_may_not_win() -> None:

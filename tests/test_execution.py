@@ -152,7 +152,7 @@ def test_counts_that_go_in_a_circle_are_an_error_that_names_it() -> None:
         lock("b", 1, 10, 2, "m"),
         lock("b", 2, 20, 1, "l"),
     )
-    with pytest.raises(TraceError, match="in a circle: operation 2 of a") as caught:
+    with pytest.raises(TraceError, match="in a cycle: operation 2 of a") as caught:
         read(table)
     assert "service.instance.id" in caught.value.hint
 

@@ -543,15 +543,15 @@ def test_every_key_of_a_mapping_is_read(tmp_path: Path) -> None:
 
 MISTAKES = {
     'objects = "queue"': "6: history.test.objects: 'objects' is not known here|object",
-    'object = "quue"': "6: history.test.object: 'quue' is no object|queue",
+    'object = "quue"': "6: history.test.object: 'quue' is not a known object|queue",
     "select = { kind = [] }": "6: history.test.select.kind: [] is no value of kind",
-    'process = "session.id"': "6: history.test.process: 'session.id' names no place|attr:KEY",
+    'process = "session.id"': "6: history.test.process: 'session.id' is not a field|attr:KEY",
     "complete = 1": "6: history.test.complete: 1 is neither true nor false",
     'level = "linearisable"': "6: history.test.level: 'linearisable' cannot be meant|linearizable",
     '[history.test.time]\nclock = "ntp"': "7: history.test.time.clock: 'ntp' cannot be meant",
-    "[history.test.time]\nwiden_ns = -1": "7: history.test.time.widen_ns: -1 is no number",
+    "[history.test.time]\nwiden_ns = -1": "7: history.test.time.widen_ns: -1 is not a number",
     '[history.test.outcome]\nfail = ["x"]': "7: history.test.outcome.fail: 'x' says no value",
-    "[history.test.transaction]\n": "6: history.test.transaction: it does not say what belongs",
+    "[history.test.transaction]\n": "6: history.test.transaction: it does not say which spans",
     "[history.other]\n": "6: history.other: it does not name the function",
 }
 

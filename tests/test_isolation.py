@@ -300,7 +300,7 @@ def test_what_is_lacking_is_said() -> None:
     for few in ([], told[:1]):
         assert {answer.verdict for answer in judged(few).values()} == {HOLDS}
     history = transactions_of("transactions", sketch("a wx1; b wx2; c rx1; d rx2"), initial=0)
-    for budget, more in ((Budget(steps=1), "more steps"), (Budget(bytes=60), "bytes")):
+    for budget, more in ((Budget(steps=1), "--budget steps"), (Budget(bytes=60), "bytes")):
         for level in ("serializable", "strong-session-serializable"):
             answer = decide(history, [level], budget)[level]
             assert (answer.verdict, more in answer.reason) == (UNKNOWN, True), answer

@@ -232,7 +232,7 @@ def test_a_value_that_nobody_wrote() -> None:
     h = history([Access(A, 0, put=1), Access(B, 0, seen=2)])
     assert told(h, "read-your-writes")[0] == "violated"
     verdict, reason = told(replace(h, complete=False), "read-your-writes")
-    assert (verdict, "nobody wrote here" in reason) == ("unknown", True)
+    assert (verdict, "no write in this file" in reason) == ("unknown", True)
 
 
 def test_a_failed_write_that_was_read() -> None:
@@ -250,7 +250,7 @@ def test_sessions_that_are_none() -> None:
     assert (verdict, "session A overlap" in reason) == ("unknown", True)
     operations = [Operation("write", 1, None, 0, 1)]
     verdict, reason = told(history_of("register", operations), "pram")
-    assert (verdict, "which session" in reason) == ("unknown", True)
+    assert (verdict, "the session of an operation" in reason) == ("unknown", True)
 
 
 @pytest.mark.parametrize(
@@ -322,7 +322,7 @@ def test_budgets_end_in_unknown() -> None:
     dice.shuffle(accesses)
     h = history(accesses)
     found = {a.level: a for a in sessions.answers(h, frozenset({"ccv"}), Budget(bytes=10))}
-    assert "larger budget" in found["ccv"].reason
+    assert "--budget" in found["ccv"].reason
     twice = history(
         [Access(i % 3, 0, put=1) for i in range(9)] + [Access(3, 0, seen=i % 2) for i in range(9)]
     )

@@ -365,7 +365,7 @@ def test_a_first_state_that_does_not_hash_is_told_at_once():
 @pytest.mark.parametrize(
     ("name", "said"),
     [
-        ("nonsense", "no object"),
+        ("nonsense", "not a known object"),
         ("no_such_module:x", "No module"),
         (f"{__name__}:nothing", "has no 'nothing'"),
         (f"{__name__}:mine", "is a function"),

@@ -106,7 +106,7 @@ for line in sys.stdin:
         ("del r['echo']", 1, "it has no 'echo'"),
         ("del r['in_reply_to']", 1, "without a number in_reply_to"),
         ("r['type'] = 'read_ok'", 1, "expected echo_ok"),
-        ("r |= {'type': 'error', 'code': 11}", 3, "nobody can tell"),
+        ("r |= {'type': 'error', 'code': 11}", 3, "unknown whether"),
     ],
 )
 def test_a_flaw_of_a_node_is_named(tmp_path, flaw, status, reason):
@@ -149,7 +149,7 @@ def test_our_node_answers_a_file_of_messages_and_ends():
     assert [(a["in_reply_to"], a["type"]) for a in answers] == list(
         enumerate(["error", "init_ok", "topology_ok", "broadcast_ok", "read_ok"])
     )
-    assert (answers[-1]["messages"], "passed over b'oops'" in done.stderr) == ([7], True)
+    assert (answers[-1]["messages"], "skipped b'oops'" in done.stderr) == ([7], True)
 
 
 # -- services

@@ -295,7 +295,7 @@ def tortured(folder, *options):
 def test_the_script_finds_stale_reads_through_a_proxy(tmp_path):
     status, said = tortured(tmp_path, "-p", "-n", "2", "--", "raft", "--mutant", "local-reads")
     assert status == 1, said
-    assert "by a cutting proxy\n  violated: not linearizable" in said
+    assert "by a cutting proxy\n  failed: not linearizable" in said
 
 
 @pytest.mark.long

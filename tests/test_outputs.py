@@ -142,7 +142,7 @@ def test_what_was_not_searched_is_told_beside_what_was_found(tmp_path, monkeypat
     (tmp_path / "a.std").write_text("T1|w(x)\nT2|w(x)\n")
     (check,) = package.check(tmp_path / "a.std", only="race").checks
     assert check.verdict is Verdict.VIOLATED
-    assert check.reason.startswith("1 time two threads access one location")
+    assert check.reason.startswith("1 time data race: two threads access one location")
     assert "0 were searched" in check.reason
 
 

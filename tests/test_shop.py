@@ -37,11 +37,9 @@ def test_the_fault_is_named(fault):
     assert_named(run(fault), fault)
 
 
-@gap(NOT_NAMED["slow"])
 def test_the_slow_dependency_leads_the_critical_path():
-    assert (
-        spanproof.critical_path(run("slow").path).by_operation[0].operation == "ask price service"
-    )
+    first = spanproof.critical_path(run("slow").path).by_operation[0]
+    assert first.operation == ("catalogue", "ask price service")
 
 
 @pytest.mark.parametrize("fault", cases(FAULTS, FALSE_ERROR))
@@ -142,6 +140,7 @@ def test_recordings_are_small_and_name_no_folder_of_a_machine():
 
 def test_the_readme_says_what_is_found():
     text = (FOLDER / "README.md").read_text("utf-8")
+    found = {name: f"`{code}`" for name, code in CODE.items()} | {"slow": "first in `critical-"}
     for name, fault in FAULTS.items():
-        today = "gap: " if name in NOT_NAMED | FALSE_ERROR else f"`{CODE[name]}`"
+        today = "gap: " if name in NOT_NAMED | FALSE_ERROR else found[name]
         assert re.search(rf"\| `{name}` \| {fault.where} \|.*\| {today}", text), name

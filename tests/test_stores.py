@@ -143,5 +143,5 @@ def test_postgresql_allows_what_its_documentation_says():
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="no Redis on this machine")
 def test_a_replica_of_redis_answers_with_old_values():
     one, replicated = script("redis.sh", "--operations", "2000").split("\n== writes")
-    assert "holds: linearizable" in one
+    assert "passed: linearizable" in one
     assert "violated" in replicated

@@ -135,7 +135,7 @@ def test_what_is_wrong_is_named(wrong, told):
 @pytest.mark.parametrize(
     ("line", "told"),
     [
-        ("", "character 1: '' is no row"),
+        ("", "character 1: '' is not a row"),
         ("1RB1LB_1LA", "character 8: '1LA' has 3 characters, the first row 6"),
         ("1RB1LB_1LA1XZ", "character 12: 'X' is not a direction"),
         ("1RB1LB_2LA1RZ", "character 8: '2' is not a symbol"),
@@ -218,8 +218,8 @@ def test_a_printed_table_is_the_same_machine(states, symbols):
         ("start: even", "begin: even", "line 5: there is no field 'begin'"),
         ("start: even", "strat: even", "line 5: there is no field 'strat'\n  help: did you mean s"),
         ("start: even\n", "", "start: it is missing"),
-        ("start: even", "start: [even]", "line 5: start is no name"),
-        ("[1, _]", "1", "line 4: tape_alphabet is no list"),
+        ("start: even", "start: [even]", "line 5: start is not a name"),
+        ("[1, _]", "1", "line 4: tape_alphabet is not a list"),
         ("[odd, 1, R]", "[odd, 1]", "line 9: delta.even.1 has 2 parts"),
         ("odd: {1", "odd: {_", "line 10: '_' stands in delta.odd twice"),
         ("[no, _, L]", "[no, _, S]", "delta.odd._: 'S' is not a direction"),

@@ -3,7 +3,6 @@
 NOT_NAMED = {
     "time-zone": "six pairs of clocks are reported, not the one host or its time zone",
     "crash": "no check follows failed calls back to their origin",
-    "slow": "critical-path ranks the mail worker's idle long poll above the price service",
     "overflow": "no check follows failed calls back to their origin",
     "replicas": "replicas under one name are taken for one clock",
     "twice": "the copies are counted under 'normalised', but no finding names the service",

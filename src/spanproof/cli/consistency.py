@@ -96,7 +96,7 @@ def _add_history(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--incomplete",
         action="store_true",
-        help="not every operation was recorded: a value that nobody wrote is no violation",
+        help="not every operation was recorded: a value without a write is not a violation",
     )
     group.add_argument(
         "--settling",

@@ -22,7 +22,7 @@ def parser() -> argparse.ArgumentParser:
         "A run is a span `parallel_execution`, as `spanproof run parallel` and\n"
         "spanproof.runtime.parallel write it; where there is none, the root of each trace.\n\n"
         "columns: serial: the part that would explain the speed-up if it ran serially\n"
-        "(Karp and Flatt); single: share of the time with one span at work, or none; idle:\n"
+        "(Karp and Flatt); single: share of the time with one span active, or none; idle:\n"
         "share of it after the first worker had nothing left to do; imbalance: the busiest worker\n"
         "above the mean; slower: the tasks' own times, against the same tasks alone\n\n"
         "try:\n"

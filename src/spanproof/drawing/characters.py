@@ -55,9 +55,10 @@ def captured(tell: Callable[[Console], None], *, width: int, colour: bool) -> st
 
 def write(lines: Iterable[Text], console: Console) -> None:
     """Each as one line, but for a terminal, where it breaks between words; nothing is markup."""
+    folds = console.file.isatty()
     for line in lines:
         line.rstrip()
-        for part in _folded(line, console.width) if console.is_terminal else (line,):
+        for part in _folded(line, console.width) if folds else (line,):
             console.print(part, soft_wrap=True, markup=False, highlight=False, emoji=False)
 
 

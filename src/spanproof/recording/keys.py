@@ -43,7 +43,7 @@ class KeyReader:
 
     def _source(self, value: Any, *keys: str) -> Source:
         if not isinstance(value, str):
-            raise self._wrong(f"{value!r} is no text", 'such as "attr:app.key"', *keys)
+            raise self._wrong(f"{value!r} is not text", 'such as "attr:app.key"', *keys)
         try:
             return source(value)
         except UsageError as error:

@@ -274,12 +274,12 @@ SPANS: Final = {  # span: (what it is, attribute: its level)
 
 MEANINGS: Final = {  # attribute: (type, what it says, example)
     "term": ("int", "the Raft term", "3"),
-    "candidate": ("string", "who asks for votes", "2"),
+    "candidate": ("string", "the node that asks for votes", "2"),
     "votes": ("int", "how many it got, its own included", "2"),
     "won": ("boolean", "it became leader", "true"),
     "index": ("int", "the entry's place in the log", "17"),
     "committed": ("boolean", "this leader committed the entry", "true"),
-    "follower": ("string", "who is to append it", "3"),
+    "follower": ("string", "the node that is to append it", "3"),
     "success": ("boolean", "the follower acknowledged it", "true"),
     "phase": ("string", "prepare, accept or learn", "prepare"),
     "proposal_number": ("int", "the ballot; the simulator's is 100 × round + node", "201"),

@@ -31,7 +31,7 @@ ATTRIBUTES: Final = {
         n.CODE_LINE: (_I, "and the line", "42"),
         n.ASKED_AT: (_S, "where it was asked for, if the two before say where it was had",
                      "stock.py:41"),
-        n.STACK: (_S, "who called, innermost first", "stock.py:42 in reserve"),
+        n.STACK: (_S, "the call stack, innermost first", "stock.py:42 in reserve"),
         THREAD_ID: (_I, "the thread; names the task where nothing else does", "140213"),
         # -- locks
         n.LOCK_ID: (_S, "one lock object of a process", "accounts#7"),
@@ -87,7 +87,7 @@ ATTRIBUTES: Final = {
                             '["recv:orders#9"]'),
         n.CHANNEL_CHOSEN: (_I, "which of them was taken, from 0", "0"),
         n.CHANNEL_READY: (_IS, "which of them could have been taken then", "[0]"),
-        n.CHANNEL_SUBSCRIBER: (_S, "who received", "billing"),
+        n.CHANNEL_SUBSCRIBER: (_S, "the receiving task", "billing"),
         n.SEND_TIME_US: (_D, "from offered to sent", "12.5"),
         n.WAIT_TIME_US: (_D, "from asked for, or from sent to an actor, to received", "80.0"),
         n.MESSAGE_ID: (_S, "one message", "orders#9/7"),

@@ -34,7 +34,8 @@ def run(args: argparse.Namespace) -> int:
     process, trace = common.load(args, *args.systems), args.after.replace(",", " ").split()
     if not isinstance(process, CcsProcess):
         raise UsageError(
-            "derivations are for CCS", "see who takes each step with spanproof run process"
+            "derivations are for CCS",
+            "see which component takes each step with spanproof run process",
         )
     ways = paths(process, trace, models.bounds(args), weak=False)
     if not (states := [way[-1][1] if way else process.initial for way in ways]):

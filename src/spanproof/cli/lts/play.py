@@ -20,7 +20,7 @@ Relations: {", ".join(catalogue.GAMES)}.
 One system and a formula: the defender chooses at `or` and `<a>`, the attacker at `and` and `[a]`.
 
 A player who cannot move loses. The defender wins an endless play, unless it unfolds a `min=`.
-The exit status is the verdict, whoever won.
+The exit status is the verdict, whichever side won.
 """
 
 

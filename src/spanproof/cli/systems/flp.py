@@ -21,7 +21,7 @@ _N_MAX, _WINDOW_MAX, _SELF_CHECK = 9, 20, 10_000
 _EPILOG: Final = """\
 protocols:
   paxos                 nodes 1 and 2 propose; the adversary fires their timers
-  rotating-coordinator  or chandra-toueg; the adversary says who is suspected
+  rotating-coordinator  or chandra-toueg; the adversary chooses the suspected node
   ben-or                the adversary flips the coins
   wait-for-all, all-but-one, always-zero
                         first attempts, which lack termination, agreement and validity

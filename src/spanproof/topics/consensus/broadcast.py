@@ -57,7 +57,7 @@ def judge(journal: Journal, breaches: Breaches) -> None:
             continue
         since[node].append(message)
         if message not in sent:
-            said = f"node {name} delivered {text}, which nobody broadcast"
+            said = f"node {name} delivered {text}, which no node broadcast"
             breaches.say("broadcast.no_creation", row, -1, said, certain=False, **about)
         elif journal.mark[sent[message]] == _CAUSAL:
             if message not in causes:

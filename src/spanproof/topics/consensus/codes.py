@@ -111,7 +111,7 @@ CODES: Final[dict[str, Code]] = {
     ),
     "paxos.validity": Code(
         Severity.ERROR,
-        "a value was chosen that nobody proposed",
+        "a value was chosen that no node proposed",
         "The protocol made up or damaged a value.",
         "Check how values are copied into promises and accept requests.",
     ),
@@ -153,7 +153,7 @@ CODES: Final[dict[str, Code]] = {
     ),
     "broadcast.no_creation": Code(
         Severity.ERROR,
-        "a message was delivered that nobody broadcast",
+        "a message was delivered that no node broadcast",
         "The application acts on a message that was made up or damaged.",
         "Check how messages are identified and copied.",
     ),

@@ -217,7 +217,7 @@ class _Paxos:
         for chosen in self._chosen.values():
             for value, row in chosen.items():
                 if value not in self.proposed:
-                    said = f"{shown(journal, value)} was chosen, but nobody proposed it"
+                    said = f"{shown(journal, value)} was chosen, but no node proposed it"
                     self._say("validity", row, -1, said, certain=False)
         if journal.answers is Answers.IN_TRANSIT:
             self._contradictions()

@@ -117,7 +117,7 @@ def _sentence(code: str, points: list[dict[str, Any]]) -> str:
             return f"{plural(before['value'], 'measurement')}, and as many others, of one time"
         if before["time_unix_ns"] == after["time_unix_ns"]:
             return f"{old} and {new} are both reported for one moment"
-        return f"{new} after {old}, from another start that lies before that point"
+        return f"{new} after {old}, with a different start time before that point"
     if code == _SILENT_RESET:
         return f"drops from {old} to {new} without a new start time"
     return (

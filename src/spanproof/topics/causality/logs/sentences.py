@@ -33,7 +33,9 @@ class LogFindings:
     def before_span(self, row: int) -> Finding:
         """A record timed before its span."""
         span, early_ns = int(self._records.span[row]), int(self._records.early_ns[row])
-        message = f"a record of {self._names(span)} is timed {duration(early_ns)} before its start"
+        message = (
+            f"a record of {self._names(span)} is timed {duration(early_ns)} before the span starts"
+        )
         evidence = {"early_ns": early_ns, "record": self._record(row)}
         return self._finding("log.before_span", message, (span,), evidence)
 

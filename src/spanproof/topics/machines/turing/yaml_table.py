@@ -127,13 +127,13 @@ def _pairs(node: _Node, what: str) -> Iterator[tuple[str, _Node]]:
 
 def _texts(node: _Node, what: str) -> Iterator[str]:
     if node.kind != "list":
-        raise TraceError(f"{what} is no list", f"line {node.line}", "write [a, b]")
+        raise TraceError(f"{what} is not a list", f"line {node.line}", "write [a, b]")
     return (_text(part, f"a part of {what}") for part in node.parts)
 
 
 def _text(node: _Node, what: str) -> str:
     if node.kind != "name":
-        raise TraceError(f"{what} is no name", f"line {node.line}", _HINT)
+        raise TraceError(f"{what} is not a name", f"line {node.line}", _HINT)
     return node.text
 
 

@@ -99,7 +99,7 @@ def _starved(recorded: Recorded, late: Int64, since_ns: Int64, culprit: Int64) -
         who = f"{victim} and {n_others} had messages and were not run"
     times = int(np.unique(culprit).size)
     return Fault(
-        f"{who} for up to {duration(int(waited_ns[worst]))}, while {busy} was, "
+        f"{who} for up to {duration(int(waited_ns[worst]))}, while {busy} ran, "
         f"{plural(times, 'time')}",
         recorded.rows[[culprit[worst], *late[:_ROWS_MAX]]],
         {

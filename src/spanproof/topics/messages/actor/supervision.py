@@ -72,7 +72,7 @@ def storms(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
             for told in ([d.child for d in found], [d.reason for d in found])
         )
         yield Fault(
-            f"{name} was to restart {', '.join(children)} {plural(len(found), 'time')} "
+            f"{name} had to restart {', '.join(children)} {plural(len(found), 'time')} "
             f"in {duration(span_ns)}: {why}",
             recorded.rows[wanted[:_ROWS_MAX]],
             {

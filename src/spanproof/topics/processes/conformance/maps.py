@@ -146,7 +146,7 @@ class _Reader(KeyReader):
 
     def _text(self, value: Any, *keys: str) -> str:
         if not isinstance(value, str):
-            raise self._wrong(f"{value!r} is no text", "write a name in quotes", *keys)
+            raise self._wrong(f"{value!r} is not text", "write a name in quotes", *keys)
         return value
 
     def _texts(self, told: Any, key: str) -> tuple[str, ...]:

@@ -84,7 +84,7 @@ def critical_path(
     waits = Waits.none(calls) if keep_waits else waits_of(calls)
     whole = critical_paths(waits.calls, until=until, across=across)
     paths = whole.without(waits.idle)
-    if whole.row.size and not paths.row.size:  # whoever asks about waits alone wants to see them
+    if whole.row.size and not paths.row.size:  # nothing but waits: they are the answer
         waits = Waits.none(calls)
         paths = whole = critical_paths(calls, until=until, across=across)
     return replace(

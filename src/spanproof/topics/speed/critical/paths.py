@@ -79,6 +79,8 @@ class Paths:
 
     def without(self, idle: Mask) -> Paths:
         """Without the own time of these rows; a path that is nothing else is none. O(segments)."""
+        if not idle.any():
+            return self
         keep = ~idle[self.row] | (self.waits != 0)
         bounds = np.concatenate([[0], np.cumsum(keep)])[self.bounds].astype(np.int32)
         emptied = (np.diff(bounds) == 0) & (np.diff(self.bounds) > 0)

@@ -76,8 +76,10 @@ def waits_of(calls: Calls) -> Waits:
     beside = _beside(calls, known | (inner & leaf & named.match(_WAITS)))
     beside |= hangs_up & (parent >= 0)
 
-    serves = ((kind == SpanKind.SERVER) | (kind == SpanKind.CONSUMER)) & ~known
-    idle = known & ~beside & (client | ~_below(parent, serves))  # else a request waits for it
+    idle = known & ~beside
+    if idle.any():  # but for those that a request waits for
+        serves = ((kind == SpanKind.SERVER) | (kind == SpanKind.CONSUMER)) & ~known
+        idle &= client | ~_below(parent, serves)
     reason = np.select([client, queue, beat, stream], [0, 1, 2, 3], 4).astype(np.int8)
     # What carries a poll to the broker is part of it; what handles the message is not.
     handles = (kind == SpanKind.CONSUMER) | _has(table, _OPERATIONS, "process")
@@ -164,7 +166,8 @@ def _beside(calls: Calls, suspect: Mask) -> Mask:
     parent, start, end = calls.parent, calls.start, calls.end
     found = np.zeros(parent.size, np.bool_)
     rows = np.flatnonzero(suspect & (parent >= 0))
-    others = np.flatnonzero(~suspect & (parent >= 0) & np.isin(parent, parent[rows]))
+    has_suspect = np.bincount(parent[rows], minlength=parent.size) > 0
+    others = np.flatnonzero(~suspect & (parent >= 0) & has_suspect[parent])
     if not others.size:
         return found
     length = end - start
@@ -183,7 +186,7 @@ def _below(parent: Int32, marked: Mask) -> Mask:
     """bool[n]: rows with a marked ancestor in a forest, by doubling."""
     above = parent.copy()
     found = (above >= 0) & marked[above]
-    rows = np.flatnonzero(above >= 0)
+    rows = np.flatnonzero((above >= 0) & marked.any())
     while rows.size:
         found[rows] |= found[above[rows]]
         above[rows] = above[above[rows]]

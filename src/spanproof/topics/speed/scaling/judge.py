@@ -76,7 +76,7 @@ def _claim(run: Run, claimed: Any) -> _Fault | None:
         return None
     alone, took = duration(run.sequential_ns), duration(run.length_ns)
     return (
-        f"claims to be {claimed:.3g} times as fast, and is {real:.3g} times: {took}, {alone} alone",
+        f"claimed speed-up {claimed:.3g}, measured {real:.3g}: {took} in parallel, {alone} alone",
         {"claimed": float(claimed), "speedup": real, "sequential_ns": run.sequential_ns},
     )
 

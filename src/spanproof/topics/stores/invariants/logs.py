@@ -97,7 +97,7 @@ class _Log:
                             (row, refused[key, message]),
                         )
                     elif self._history.complete:
-                        yield "unexpected", f"{said}, which nobody sent", (row,)
+                        yield "unexpected", f"{said}, which no client sent", (row,)
 
     def _gaps(self) -> Iterator[Anomaly]:
         known: defaultdict[Any, list[int]] = defaultdict(list)
