@@ -551,7 +551,7 @@ def test_an_actor_that_is_not_run_is_found_and_who_ran_instead(busy_ms, starves)
         return
     finding = one(judgement, "actor.starvation")
     assert finding.message == (
-        "quick had messages and was not run for up to 150.003 ms, while hog was, 1 time"
+        "quick had messages and was not run for up to 150.003 ms, while hog ran, 1 time"
     )
     assert (finding.evidence["actor"], finding.evidence["waited"]) == ("hog", ["quick"])
 
