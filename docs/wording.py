@@ -77,12 +77,13 @@ FIGURES: Final = {
     "them, since the pairs are quadratic in number.",
     "order.temporal_pairs": "Ordered pairs of the temporal relation: a ended before b began, on "
     "one resource.",
-    "skew.violations": "Effects timed before their causes at face value, by what becomes of them: "
+    "skew.violations": "Edges in the wrong order at face value, by what becomes of them: "
     "within the clocks' resolution, explained by offsets, a contradiction if an assumption holds, "
     "or impossible.",
 }
 
 COVERED: Final = {
+    "origins": "Spans in error without an error below them.",
     "executions": "Parallel executions, but for those in error.",
     "compared": "Those of them that say how long the same tasks take alone.",
     "histories": "Histories of operations on stores and shared variables.",
@@ -251,7 +252,7 @@ ATTRIBUTES: Final = {
     "one of its own service; the last resort of a clock's name",
     "service.instance.id": "names a clock",
     "telemetry.sdk.language": "the SDK that timed a span: `nodejs` and `webjs` cut starts to the "
-    "millisecond",
+    "millisecond; `webjs` is a browser",
     "sw8.trace_id": "marks spans that came from SkyWalking, which counts milliseconds",
     "spanproof.skew.offset_ns": "what `convert --correct-skew` took off a span's times",
     "spanproof.skew.offset_least_ns": "the least that it could have been; absent where nothing "
@@ -265,6 +266,41 @@ ATTRIBUTES: Final = {
     "container.id": "names a clock",
     "k8s.pod.uid": "names a clock",
     "k8s.pod.name": "names a clock",
+    **dict.fromkeys(
+        ("session.id", "device.id", "app.installation.id"),
+        "names the clock of a visitor's device, in a service that names no host and answers no "
+        "call",
+    ),
+    **dict.fromkeys(
+        (
+            *("device.model.identifier", "device.model.name", "device.manufacturer"),
+            *("browser.platform", "browser.language", "browser.mobile"),
+        ),
+        "marks a visitor's device, likewise",
+    ),
+    **dict.fromkeys(
+        ("jaeger.warnings", "@jaeger@warnings"),
+        "Jaeger's warnings: by how much it moved a span; no difference between two copies",
+    ),
+    **dict.fromkeys(
+        (
+            *("peer.service", "server.address", "server.port", "net.peer.name", "net.peer.port"),
+            *("url.full", "http.url", "rpc.service", "db.system.name", "db.system"),
+        ),
+        "the callee of a failed call",
+    ),
+    **dict.fromkeys(
+        (
+            *("exception.message", "exception.type", "error", "error.message", "error.type"),
+            *("grpc.error_message", "rpc.grpc.status_code"),
+            *("http.response.status_code", "http.status_code"),
+        ),
+        "the error of a span without a status message",
+    ),
+    **dict.fromkeys(
+        ("container.name", "k8s.container.name", "k8s.deployment.name"),
+        "whose counters fell, to be matched with a callee",
+    ),
     "logfire.span_type": "`pending_span` marks the announcement of a span",
     "logfire.pending_parent_id": "the real parent of the span that a pending span announces",
     "spanproof.proc": "the task that an operation belongs to: a coroutine, an actor, a goroutine",

@@ -97,12 +97,20 @@ def span_of(sketch: Sketch, shift_ns: int = 0) -> bytes:
     return block(2, b"".join(fields))
 
 
-def table_of(sketches: Iterable[Sketch] | str, *, shift_ns: int = 0) -> Table:
-    """A resource to each span, as exporters repeat it: rows stand in the order written."""
+def table_of(sketches: Iterable[Sketch] | str, *, shift_ns: int = 0, hosts: bool = False) -> Table:
+    """A resource to each span, as exporters repeat it: rows stand in the order written.
+
+    With `hosts`, each service names a host as well.
+    """
     if isinstance(sketches, str):
         sketches = parse(sketches)
+    keys = ["service.name", "host.name"] if hosts else ["service.name"]
     groups = [
-        block(1, block(1, key_value(1, "service.name", s.host)) + block(2, span_of(s, shift_ns)))
+        block(
+            1,
+            block(1, b"".join(key_value(1, key, s.host) for key in keys))
+            + block(2, span_of(s, shift_ns)),
+        )
         for s in sketches
     ]
     table = decode(Wire.of([b"".join(groups)]))

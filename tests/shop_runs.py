@@ -13,21 +13,21 @@ import spanproof
 
 FOLDER = Path(__file__).parents[1] / "examples/shop"
 RECORDED = Path(os.environ.get("SHOP_TEST_RECORDED", FOLDER / "recorded"))
-NAMED = {  # fault: (the finding's code, None while there is none; what its message says)
-    "clock": ("skew.explained", r"clock of cart-1 is .* behind"),
-    "time-zone": ("skew.explained", r"clock of checkout-1 is .* ahead.*time zone"),
+NAMED = {  # fault: (the finding's code, what its message says)
+    "clock": ("skew.explained", r"clock of cart-1 .* behind"),
+    "time-zone": ("skew.explained", r"clock of checkout-1 .* ahead.*time zone"),
     "clock-set": ("skew.impossible", r"step of the clock of web-1"),
-    "crash": (None, r"cart.*refused"),
+    "crash": ("status.origin", r"cart.*refused"),
     "lost": ("consistency.linearizable", r"^orders .*enq\(ben-1\)"),
     "doubled": ("consistency.linearizable", r"^orders .*deq\(\) = ben-2.*deq\(\) = ben-2"),
     "reordered": ("consistency.linearizable", r"^orders .*enq\(ada-1\)"),
-    "overflow": (None, r"queue.*(full|503)"),
+    "overflow": ("status.origin", r"queue.*(full|503)"),
     "deadlock": ("deadlock.actual", r"order ada-4\S* waits for lamp .* order ben-4"),
     "race": ("race.schedulable", r"^revenue.*checkout\.py"),
     "stale": ("consistency.linearizable", r"^stock .*explains read"),
-    "replicas": (None, r"catalogue.*(replicas|machines)"),
+    "replicas": ("skew.shared_name", r"catalogue.*(replicas|machines)"),
     "sampling": ("structure.missing_parent", r"parent"),
-    "twice": (None, r"cart.*twice"),
+    "twice": ("structure.exported_twice", r"cart.*twice"),
 }
 CODE = {fault: code for fault, (code, _says) in NAMED.items()}
 ERRORS = {  # what the errors of a fault are about: "code message"
@@ -86,7 +86,7 @@ class Run:
 def assert_named(run, fault):
     """A finding says what happened, and cites a span of a trace in which it did."""
     code, says = NAMED[fault]
-    found = [f for f in run.report.findings if code in (None, f.code)]
+    found = [f for f in run.report.findings if f.code == code]
     found = [f for f in found if re.search(says, f.message)]
     assert found, [f.message for f in run.report.findings]
     ids = {span.span_id for finding in found for span in finding.spans}

@@ -16,6 +16,7 @@ from tests.oracles import order as oracle
 from tests.shared import data_file
 from tests.steady import INTERPRETED
 from tests.test_order import sketches
+from tests.test_report_pages import IN_WORDS
 from tests.traces import others_facts, our_facts
 
 from spanproof.findings import Finding, Judgement, Severity
@@ -44,6 +45,16 @@ SEVERITIES = {
     "structure.duplicate_span_id": Severity.WARNING,
     "structure.end_before_start": Severity.WARNING,
     "structure.invalid_id": Severity.WARNING,
+    "structure.exported_twice": Severity.WARNING,
+    "structure.time_unit": Severity.WARNING,
+    "structure.cut_trace_id": Severity.WARNING,
+    "structure.self_link": Severity.NOTE,
+    "structure.unusable_time": Severity.NOTE,
+    "structure.duplicate_attribute": Severity.NOTE,
+    "skew.rounded": Severity.NOTE,
+    "skew.adjusted": Severity.WARNING,
+    "skew.shared_name": Severity.WARNING,
+    "status.origin": Severity.NOTE,
     "race.schedulable": Severity.ERROR,
     "race.sync_preserving": Severity.ERROR,
     "race.predictable": Severity.ERROR,
@@ -157,7 +168,7 @@ CASES = {
     "a@x 5-9; b@y 3-4 <a": {"causality.reversed_edge": 1, "skew.explained": 1},
     "a@x 5-9; b@x 3-4 <a": {"causality.reversed_edge": 1, "skew.impossible": 1},
     "a@x 5-9; b@y 3-4 ~a": {"causality.reversed_edge": 1, "skew.explained": 1},
-    "a@x 5-9; b@x 3-4 ~a": {"causality.reversed_edge": 1, "skew.impossible": 1},
+    "a@x 5-9; b@x 3-4 ~a": {"causality.reversed_edge": 1, "skew.shared_name": 1},
     "a@x 5-9; b@x 3-8 ~a": {"causality.reversed_edge": 1, "skew.contradiction": 1},
     "a@x 5-9; b@y 3-4 <a ~a": {"causality.reversed_edge": 2, "skew.explained": 1},  # two edges
     "a@x 5-9; b@y 3-4 ~a ~a": {"causality.reversed_edge": 1, "skew.explained": 1},  # said twice
@@ -309,7 +320,7 @@ def test_limits_hold_for_every_code_and_never_for_counts():
     )
     whole = counts(trace)
     of_spans = {code for code in SEVERITIES if code.partition(".")[0] in OF_SPANS}
-    assert set(whole) == of_spans - {"structure.invalid_id"}
+    assert set(whole) == of_spans - {"structure.invalid_id", *IN_WORDS}
     for limit in (0, 1, 3):
         for judgement in judged(trace, limit).values():
             assert judgement.counts == {c: n for c, n in whole.items() if c in judgement.counts}
@@ -329,7 +340,7 @@ def test_a_cycle_is_its_edges():
         ],
         "parents_only": False,
     }
-    assert found.message == "links and parents form a circle: x · a → x · b → x · c → x · a"
+    assert found.message == "links and parents form a cycle: x · a → x · b → x · c → x · a"
     only = the("a@x 1-2 <b; b@x 1-2 <a", "causality.cycle")
     assert only.evidence["parents_only"] is True
 
@@ -360,10 +371,20 @@ def test_structure_names_its_spans():
         "circle": [{"child": a, "parent": b}, {"child": b, "parent": a}],
     }
     found = the("u/a@x 1-2; t/b@x 1-2 <u/a", "structure.missing_parent")
-    assert found.evidence == {"parent_span_id": a, "in_another_trace": True}
+    assert found.evidence == {
+        "parent_span_id": a,
+        "in_another_trace": True,
+        "children": 1,
+        "where": "unknown",
+    }
     assert "another trace" in found.message
     found = the("b@x 1-2 <a", "structure.missing_parent")
-    assert found.evidence == {"parent_span_id": a, "in_another_trace": False}
+    assert found.evidence == {
+        "parent_span_id": a,
+        "in_another_trace": False,
+        "children": 1,
+        "where": "unknown",
+    }
     found = the("a@x 1-2; b=a@x 1-3; c=a@y 1-4", "structure.duplicate_span_id")
     assert (found.rows, found.evidence) == ((0, 1, 2), {"span_id": a, "spans": 3})
     found = the("a@x 9-2", "structure.end_before_start")
@@ -511,11 +532,11 @@ def test_a_witness_alone_still_violates(spans):
 @example(parse("a[server]@x 1-2 <c; c[client]@y 1-1; d@x 0- <c"))  # d makes the circle worse
 def test_with_any_span_less_a_witness_does_not_violate(spans):
     """Of circles between clocks as short the worst is the witness: less of it is less bad."""
-    table = table_of(spans)
+    table = table_of(spans, hosts=True)
     for judgement in judged(table).values():
         witnesses = {(finding.code, frozenset(finding.rows)) for finding in judgement.findings}
         for finding in judgement.findings[:6]:
-            for row in finding.rows:
+            for row in finding.rows if finding.evidence.get("children", 1) == 1 else ():
                 rest = set(finding.rows) - {row}
                 if any(code == finding.code and rows <= rest for code, rows in witnesses):
                     continue

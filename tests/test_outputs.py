@@ -55,7 +55,7 @@ def test_the_ending_says_the_format(tmp_path, capsys):
     for name, begins in (("r.json", "{"), ("r.html", "<!doctype html>"), ("r.xml", "<?xml")):
         cli.main(["check", SKEW, "-o", str(tmp_path / name)])
         assert (tmp_path / name).read_text("utf-8").lower().startswith(begins)
-    assert "holds: 2 warnings" in capsys.readouterr().err
+    assert "passed with warnings: 6 spans" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
@@ -142,7 +142,7 @@ def test_what_was_not_searched_is_told_beside_what_was_found(tmp_path, monkeypat
     (tmp_path / "a.std").write_text("T1|w(x)\nT2|w(x)\n")
     (check,) = package.check(tmp_path / "a.std", only="race").checks
     assert check.verdict is Verdict.VIOLATED
-    assert check.reason.startswith("1 time data race: two threads access one location")
+    assert check.reason.startswith("data race: two threads access one location")
     assert "0 were searched" in check.reason
 
 

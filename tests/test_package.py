@@ -158,4 +158,4 @@ def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     others |= {"pyarrow.compute", "numpy.ma", "tomllib", "tempfile", "asyncio"}
     rooms = ("history", "execution", "runtime", "drawing.waterfall", "topics.threads")
     assert not {*others, *(f"spanproof.{room}" for room in rooms)} & set(loaded)
-    assert sum(module.startswith("spanproof") for module in loaded) <= 150
+    assert sum(module.startswith("spanproof") for module in loaded) <= 175

@@ -145,7 +145,7 @@ def test_random_traces_may_be_judged_apart(name, table):
     # A part without any time would be taken to count from 0.
     table = table.keep(table.numbers("spans", "start_time_unix_nano") > 0)
     if len(table):
-        assert_parts_agree(name, Recording(table))
+        assert_parts_agree(name, Recording(spanproof.build(Recording(table).spans)))
 
 
 NAMED = '"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"std"}}]}'

@@ -230,7 +230,7 @@ def test_junit() -> None:
     cases = {case.get("name"): case for case in root.iter("testcase")}
     assert codes <= set(cases)
     failure = cases["causality.cycle"].find("failure")
-    assert failure.get("message") == "spans cause each other in a circle: 1"
+    assert failure.get("message") == "parents or links form a cycle"
     # A warning is told, and is no failure; unknown is an error and no pass.
     assert cases["causality.reversed_edge"].find("failure") is None
     assert cases["causality.reversed_edge"].find("system-out").text.endswith("… 9,900 more")

@@ -23,6 +23,11 @@ TOGETHER = {"causality.reversed_edge", "skew.impossible", "skew.contradiction", 
 SPAN = re.compile(r"(\w+)@(\w+) (\d+)-(\d+)(?: <(\w+))?((?: ~\w+)*)(?: \|((?:[a-z]+\d+)+))?")
 EXAMPLE = re.compile(r"```text\n(.+?)\n```", re.DOTALL)
 OF_SPANS = {"causality", "structure", "skew"}
+IN_WORDS = {  # the notation has no resources, attributes or units
+    *("skew.rounded", "skew.adjusted", "skew.shared_name", "structure.exported_twice"),
+    *("structure.time_unit", "structure.cut_trace_id", "structure.self_link"),
+    *("structure.unusable_time", "structure.duplicate_attribute"),
+}
 WITHOUT_EVENTS = {"deadlock.transient"}  # STD cannot say that somebody gave up
 
 
@@ -101,7 +106,9 @@ def closure(edges: set[tuple[str, str]]) -> set[tuple[str, str]]:
     return edges
 
 
-@pytest.mark.parametrize("code", [c for c in CODES if c.partition(".")[0] in OF_SPANS])
+@pytest.mark.parametrize(
+    "code", [c for c in CODES if c.partition(".")[0] in OF_SPANS and c not in IN_WORDS]
+)
 def test_the_example_offends_and_is_mended(code: str) -> None:
     offending, mended = EXAMPLE.findall(page(code))
     found = faults(parse(offending)) | of_clocks(offending)

@@ -21,54 +21,54 @@ ESCAPE = re.compile(r"\x1b\[[0-9;]*m")
 BARS = set("▏▎▍▌▋▊▉█▐▕◆╌")
 
 
-def test_the_whole_report_in_a_pipe() -> None:
+def test_a_paragraph_for_each_code() -> None:
     told = text.render(samples.report())
     assert told.startswith(
-        "violated: 1 error and 9,903 warnings in 10 spans of 2 traces; no answer from structure\n"
+        "failed: 1 error and 9,903 warnings in 10 spans, 2 traces; structure is undecided\n"
         "\n"
         "traces/check out.json: otlp-json, gzip; 12,345 bytes, 8 spans, 1 trace, 5 services, "
         "40 data points\n"
         "  note: snake case, 2 times\n"
         "  left out: line 9: torn in the middle of an object\n"
-        "late.json: zipkin-v2; 640 bytes, 2 spans, 1 trace, 2 services\n"
         "\n"
-        "error causality.cycle: spans cause each other in a circle, once\n"
+        "error causality.cycle: a · ping and b · pong link to each other\n"
     )
     assert (
-        "warning causality.reversed_edge: an effect is timed before its cause, 9,901 times\n"
+        "warning causality.reversed_edge: 9,901 spans start before their parent or linked span\n"
+        "  cart · GetCart starts 21 µs before its parent frontend · cart.GetCart\n"
+        "    trace 5b8efff798038103d269b633813fc60c, span 22f067aa0ba902b7\n"
+        "  … 9,900 more: --all lists them\n"
+        "  help: run spanproof skew on the same file\n"
     ) in told
+    assert told.endswith(
+        "unknown: structure: 3 spans were dropped by the SDK\ndetails: spanproof explain CODE\n"
+    )
+    assert "covered" not in told
+
+
+def test_all_has_the_spans_and_verbose_the_coverage() -> None:
     assert (
         "  - cart · GetCart starts 21 µs before its parent frontend · cart.GetCart\n"
         "    trace 5b8efff798038103d269b633813fc60c\n"
         "    cart · GetCart  22f067aa0ba902b7  server, 64 ms\n"
         "    frontend · cart.GetCart  11f067aa0ba902b7  client, 65.441 ms\n"
-        "  … 9,900 more: --all shows them\n"
-    ) in told
+    ) in text.render(samples.report(), every=True)
+    told = text.render(samples.report(), verbose=True)
+    assert "late.json: zipkin-v2; 640 bytes, 2 spans, 1 trace, 2 services\n" in told
     assert (
         "normalised\n"
         "  upper case hex: 3 spans\n"
         "  shared id: 1 span\n"
         "checks\n"
-        "  violated causality: 9,901 effects are timed before their causes, and one cycle\n"
+        "  failed causality: 9,901 effects are timed before their causes, and one cycle\n"
         "    covered: spans 10, edges (parent 6, link 2), missing parents 1\n"
         "  unknown structure: 3 spans were dropped by the SDK\n"
     ) in told
-    assert told.endswith(
-        "spanproof explain causality.cycle (and so for the 3 other codes) says what it "
-        "means, how sure it is, and what to do\n"
-    )
 
 
 def test_a_report_that_holds() -> None:
-    assert text.render(samples.holding()) == (
-        "holds: nothing found in 1 span of 1 trace\n"
-        "\n"
-        "-: otlp-protobuf, zstd; 90 bytes, 1 span, 1 trace, 1 service\n"
-        "\n"
-        "checks\n"
-        "  holds structure: 1 root, 0 children\n"
-        "    covered: spans 1\n"
-    )
+    told = "passed: no findings in 1 span, 1 trace\nchecked: structure\n"
+    assert text.render(samples.holding()) == told
 
 
 def test_a_pipe_has_no_colour_and_its_width_changes_nothing() -> None:
@@ -80,7 +80,7 @@ def test_a_pipe_has_no_colour_and_its_width_changes_nothing() -> None:
 
 def test_a_terminal_gets_colour_and_no_line_longer_than_it() -> None:
     told = text.render(samples.report(), width=60, colour=True)
-    assert "\x1b[1;31mviolated" in told
+    assert "\x1b[1;31mfailed" in told
     lines = ESCAPE.sub("", told).split("\n")
     assert max(map(cell_len, lines)) <= 60
     assert "\x1b" not in "".join(lines)
@@ -99,7 +99,7 @@ def test_markup_in_a_name_is_a_name() -> None:
     name = "[bold red]:warning:[/bold red] [link=https://example.org]x[/link]"
     told = dataclasses.replace(samples.FINDINGS[0], message=name, trace_id=name)
     report = dataclasses.replace(samples.report(), findings=(told,))
-    assert f"  - {name}\n    trace {name}\n" in text.render(report)
+    assert f"  {name}\n    trace {name}, span" in text.render(report)
 
 
 # -- waterfall
@@ -122,7 +122,7 @@ def test_the_whole_waterfall() -> None:
     assert "╌╌" in lines[8]
     assert "\\x1b[31m" in lines[8]
     assert lines[10].startswith("(parent missing) email · send_order_confirmation")
-    assert lines[11] == "  ✗ structure.missing_parent: the parent of a span is not in the data"
+    assert lines[11] == "  ✗ structure.missing_parent: a parent span is missing"
     assert "✗" not in lines[2] + lines[3]
 
 

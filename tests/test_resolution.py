@@ -60,14 +60,13 @@ def test_a_mistaken_unit_is_no_finer_than_itself(tmp_path, unit_ns):
     assert found.domains[0].resolution_ns == unit_ns
 
 
-def test_a_few_whole_milliseconds_are_a_suspicion(tmp_path):
+def test_a_few_whole_milliseconds_are_taken_for_rounding(tmp_path):
     """The child starts on a whole millisecond, 0.4 ms before its parent: cut, or impossible?"""
     parent = ("a", 400_123, 9 * MS + 7, "")
     given = otlp(tmp_path / "a.json", parent, ("b", 0, 3 * MS + 5, "0"))
     found = solve(spanproof.read(given))
-    assert found.verdict is Verdict.UNKNOWN
-    assert found.lacking.endswith("as coarsely as their few spans look: h (1 ms)")
-    assert spanproof.check(given, only="skew").verdict is Verdict.UNKNOWN
+    assert (found.verdict, found.within_resolution) == (Verdict.HOLDS, 1)
+    assert spanproof.check(given, only="skew").counts == {"skew.rounded": 1}
     # Where no coarseness would do, nothing is suspected; nor where every time is round.
     early = otlp(tmp_path / "b.json", ("a", 2 * MS + 1, 9 * MS, ""), ("b", 0, 3 * MS, "0"))
     by_hand = otlp(tmp_path / "c.json", ("a", 1 * MS, 9 * MS, ""), ("b", 0, 3 * MS, "0"))

@@ -1,7 +1,4 @@
-"""The shop's recordings against their truths: the fault is named, and nothing else is an error.
-
-Where that is not so today, `examples/shop/gaps.py` says why, and the test is expected to fail.
-"""
+"""The shop's recordings against their truths: the fault is named, and nothing else is an error."""
 
 from __future__ import annotations
 
@@ -13,7 +10,6 @@ from functools import cache
 
 import pytest
 from examples.shop.faults import FAULTS
-from examples.shop.gaps import FALSE_ERROR, NOT_NAMED
 from tests.shop_runs import CODE, FOLDER, RECORDED, Run, assert_named
 
 import spanproof
@@ -24,17 +20,10 @@ def run(name):
     return Run(RECORDED / name)
 
 
-def gap(reason, raises=AssertionError):
-    return pytest.mark.xfail(reason=reason, raises=raises)
-
-
-def cases(names, gaps):
-    return [pytest.param(name, marks=[gap(gaps[name])] if name in gaps else []) for name in names]
-
-
-@pytest.mark.parametrize("fault", cases(CODE, NOT_NAMED))
+@pytest.mark.parametrize("fault", CODE)
 def test_the_fault_is_named(fault):
     assert_named(run(fault), fault)
+    assert run(fault).report.findings[0].code == CODE[fault]
 
 
 def test_the_slow_dependency_leads_the_critical_path():
@@ -42,7 +31,7 @@ def test_the_slow_dependency_leads_the_critical_path():
     assert first.operation == ("catalogue", "ask price service")
 
 
-@pytest.mark.parametrize("fault", cases(FAULTS, FALSE_ERROR))
+@pytest.mark.parametrize("fault", FAULTS)
 def test_nothing_else_is_an_error(fault):
     assert run(fault).other_errors() == []
 
@@ -54,9 +43,9 @@ def test_nothing_else_is_an_error(fault):
         "healthy.jsonl",
         "healthy.pb",
         "healthy.jaeger.json",
-        pytest.param("healthy.zipkin.json", marks=gap("events in annotations are not read")),
-        pytest.param("healthy.python.txt", marks=gap("no reader yet", spanproof.TraceError)),
-        pytest.param("healthy.javascript.txt", marks=gap("no reader yet", spanproof.TraceError)),
+        "healthy.zipkin.json",
+        "healthy.python.txt",
+        "healthy.javascript.txt",
     ],
 )
 def test_the_healthy_shop_passes_in_every_format(name):
@@ -142,5 +131,5 @@ def test_the_readme_says_what_is_found():
     text = (FOLDER / "README.md").read_text("utf-8")
     found = {name: f"`{code}`" for name, code in CODE.items()} | {"slow": "first in `critical-"}
     for name, fault in FAULTS.items():
-        today = "gap: " if name in NOT_NAMED | FALSE_ERROR else found[name]
+        today = found.get(name, "no finding")
         assert re.search(rf"\| `{name}` \| {fault.where} \|.*\| {today}", text), name

@@ -188,7 +188,7 @@ def test_the_demo_is_a_contradiction_and_not_impossible():
     (cycle,) = face.cycles
     assert round(cycle.weight_ns / 1e6, 3) == -6.395
     (cycle,) = auto.cycles
-    assert round(cycle.weight_ns / 1e6, 3) == -5.395
+    assert round(cycle.weight_ns / 1e6, 3) == -5.394  # with 1 ms, and Envoy's 1 µs
     assert cycle.grade == "assumed"
     assert [edge.kind for edge in cycle.constraints] == [
         Relation.PARENT_START,
@@ -859,7 +859,7 @@ def test_domains_are_joined_on_request():
         solve(table_of("a@service 1-2"), same_clock=[("service", "serviec")])
     with pytest.raises(UsageError, match="no clock domain is called 'q'"):
         solve(given, reference="q")
-    with pytest.raises(UsageError, match="parent-start is no kind of assumed edge"):
+    with pytest.raises(UsageError, match="parent-start is not an assumption"):
         solve(given, trust=[Relation.PARENT_START])
 
 
@@ -915,7 +915,7 @@ def test_resolution_is_added_to_effects():
             "b",
             [span(2, begin - early, begin, parent=1)],
             host_name="h",
-            telemetry_sdk_language="webjs",
+            telemetry_sdk_language="nodejs",
         )
         found = solve(decode(Wire.of([parent + child])))
         assert found.verdict is verdict

@@ -103,7 +103,7 @@ def test_what_was_dropped_may_have_been_a_deadlock():
 def test_a_planted_mistake_is_found(tmp_path, program, options, codes):
     report = recorded(tmp_path / "x.jsonl", *options, str(EXAMPLES / program))
     assert report.verdict is Verdict.VIOLATED
-    assert set(report.counts) - OF_TIMES == codes
+    assert set(report.counts) - OF_TIMES - {"status.origin"} == codes
     assert not [check for check in report.checks if check.verdict is Verdict.UNKNOWN]
 
 

@@ -13,7 +13,6 @@ import tempfile
 from pathlib import Path
 
 from examples.shop.faults import FAULTS
-from examples.shop.gaps import FALSE_ERROR, NOT_NAMED
 from examples.shop.options import parser
 from examples.shop.services import database
 
@@ -51,9 +50,6 @@ def truth(name: str, seconds: float | None, folder: Path) -> dict[str, object]:
     notes = path.read_text().splitlines() if path.exists() else []
     what = fault.what.format(seconds)
     say(f"truth: {fault.where}: {what}" if notes else f"truth: {name} never struck in this run")
-    for gaps in (NOT_NAMED, FALSE_ERROR):
-        if notes and name in gaps:
-            say(f"known gap in spanproof: {gaps[name]}")
     when = [json.loads(note) for note in notes]
     return {"fault": name, "what": what, "seconds": seconds, "where": fault.where, "when": when}
 

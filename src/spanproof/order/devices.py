@@ -14,10 +14,17 @@ from spanproof.arrays import Int32, Mask
 from spanproof.order import recorded
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
-from spanproof.vocabulary.attributes import DEVICE, SDK_LANGUAGE, VISITOR
+from spanproof.vocabulary.attributes import (
+    CLOCK_DOMAIN,
+    DEVICE,
+    SDK_LANGUAGE,
+    SERVICE_INSTANCE_ID,
+    VISITOR,
+)
 from spanproof.vocabulary.otlp import SpanKind
 
 _BROWSER_SDK: Final = "webjs"
+_HOSTS: Final = tuple(key for key in CLOCK_DOMAIN if key != SERVICE_INSTANCE_ID)
 # OpenTelemetry's document-load instrumentation, and Sentry's and Elastic's names for the same.
 _PAGE_LOADS: Final = ("documentLoad", "documentFetch", "pageload", "page-load")
 
@@ -25,7 +32,7 @@ _PAGE_LOADS: Final = ("documentLoad", "documentFetch", "pageload", "page-load")
 def on_devices(identity: Identity) -> Mask:
     """bool[n]: spans that a visitor's device timed. O(resources) where there is none.
 
-    Servers copy `session.id` from baggage, so a service that answers calls is no device.
+    Servers copy `session.id` from baggage, so what names a host or answers calls is no device.
     """
     table = identity.table
     languages = table.attribute("resources", SDK_LANGUAGE)
@@ -44,7 +51,8 @@ def on_devices(identity: Identity) -> Mask:
         kind, service = table.numbers("spans", "kind"), identity.service + 1
         serves = np.zeros(int(service.max()) + 1, np.bool_)
         serves[service[(kind == SpanKind.SERVER) | (kind == SpanKind.CONSUMER)]] = True
-        found &= ~serves[service]
+        hosts = zip(*(table.attribute("resources", key) for key in _HOSTS), strict=True)
+        found &= ~serves[service] & ~np.array([*map(any, hosts)], np.bool_)[identity.resource]
     return found | browser[identity.resource] if browser.any() else found
 
 

@@ -11,6 +11,7 @@ import numpy as np
 from spanproof.errors import TraceError
 from spanproof.findings.durations import compared, duration, plural
 from spanproof.findings.printable import printable
+from spanproof.order.resolution import MILLISECOND_NS
 from spanproof.order.skew import Domain, Skew, corrected
 from spanproof.order.skew.reconciling import Reconciled
 from spanproof.order.skew.system import System, system_of
@@ -41,7 +42,7 @@ def _closely(system: System, skew: Skew) -> Skew:
     """With offsets that fit at face value too, for the clocks that must move, where some do."""
     found = system.constraints
     moves = np.array([bool(domain.corrected_ns) for domain in skew.domains], np.bool_)
-    if not found.resolution[moves[found.domain]].any():
+    if not (found.resolution[moves[found.domain]] >= MILLISECOND_NS).any():
         return skew
     exact = found.read_to(np.where(moves[found.domain], 0, found.resolution))
     closer = Reconciled(system._replace(constraints=exact)).skew

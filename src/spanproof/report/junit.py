@@ -75,7 +75,8 @@ def _codes(
             message = counted(code, sum(group.n for group in mine))
             listing = "\n".join(line for group in mine for line in _listing(group))
             severity = max(group.severity for group in mine)
-            if severity >= report.fail_on and result.verdict is Verdict.VIOLATED:
+            counts = result.verdict is Verdict.VIOLATED or not mine[0].explained_by
+            if severity >= report.fail_on and counts:
                 _child(case, "failure", message, severity.label, listing)
             else:
                 ET.SubElement(case, "system-out").text = _text(f"{message}\n{listing}")

@@ -39,6 +39,12 @@ _SPANS_MAX: Final = 8  # named per finding; a cycle may have thousands
 _TRACES_MAX: Final = 4  # likewise
 _MESSAGE_MAX: Final = 1000
 _KINDS_MAX: Final = 3  # findings in a paragraph, beside the one that heads it
+_SKIPPED: Final = {  # notes of readers that say what is not in the report
+    "other_lines": ("line", "without a trace skipped"),
+    "other_records": ("item", "without a trace skipped"),
+    "more_hits": ("hit", "of the query missing from this answer: raise its size"),
+    "shortened": ("value", "cut short by console.log"),
+}
 
 
 class Line:
@@ -205,6 +211,12 @@ def _unread(read: Input) -> Iterator[Line]:
     """An input, if some of it was not checked."""
     if read.left_out or not read.format:
         yield from _input(read)
+        return
+    for note, (noun, what) in _SKIPPED.items():
+        if read.spans and note in read.notes:
+            yield Line(
+                0, (printable(read.path), "bold"), f": {plural(read.notes[note], noun)} {what}"
+            )
 
 
 def _input(read: Input) -> Iterator[Line]:

@@ -173,13 +173,11 @@ def _undecided(likely: History | Transactions, clocks: Clocks, found: Answer) ->
     names = " and ".join([", ".join(clocks.names[i] for i in of[:-1]), clocks.names[of[-1]]][-2:])
     if len(of) < 2:
         wide_ns = clocks.widen_ns + int(np.max(clocks.late_ns))
-        return unknown(
-            found.level,
-            found.algorithm,
-            f"clock: {found.reason}; but operations may have taken effect up to "
-            f"{duration(wide_ns)} outside of their spans",
-            rows=found.rows,
-        )
+        doubt = f"operations may have taken effect up to {duration(wide_ns)} outside of their spans"
+        if not wide_ns:  # what it was held against was timed by another clock
+            doubt = f"the offset of {names} to the other clocks is not known well enough"
+        reason = f"clock: {found.reason}; but {doubt}"
+        return unknown(found.level, found.algorithm, reason, rows=found.rows)
     slack_ns = _slack(_part(likely, rows), clocks.of[rows], found.level)
     return unknown(
         found.level,
