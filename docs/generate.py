@@ -272,7 +272,7 @@ def attributes() -> str:
 
     read: list[str] = []
     for name, value in vars(names).items():
-        if name.isupper() and name != "LOGFIRE_PENDING":
+        if name.isupper() and name not in {"LOGFIRE_PENDING", "FOLLOWS_FROM"}:
             read += [value] if isinstance(value, str) else value
     _same(read, wording.ATTRIBUTES, "attributes")
     text = (

@@ -253,6 +253,7 @@ ATTRIBUTES: Final = {
     "service.instance.id": "names a clock",
     "telemetry.sdk.language": "the SDK that timed a span: `nodejs` and `webjs` cut starts to the "
     "millisecond; `webjs` is a browser",
+    "opentracing.ref_type": "`follows_from`: the span's parent is one by Jaeger's FOLLOWS_FROM",
     "sw8.trace_id": "marks spans that came from SkyWalking, which counts milliseconds",
     "spanproof.skew.offset_ns": "what `convert --correct-skew` took off a span's times",
     "spanproof.skew.offset_least_ns": "the least that it could have been; absent where nothing "
@@ -327,7 +328,17 @@ ATTRIBUTES: Final = {
 NOTES: Final = {
     "trailing_bytes": "Bytes after the end of gzip data; they are ignored, as gzip does.",
     "byte_order_mark": "UTF-8 text that begins with a byte order mark.",
-    "other_lines": "Lines of a consensus protocol's log that are no event; they are skipped.",
+    "other_lines": "Lines that hold no trace (a program's other output, profiles), or no event of "
+    "a consensus protocol; they are skipped.",
+    "other_records": "Items that hold no trace, in a list of which others do; they are skipped.",
+    "log_prefix": "What docker, kubectl or a logger put around a line; it was removed.",
+    "relaxed_json": "Values with trailing commas, comments, single quotes or a bare NaN.",
+    "shortened": "Places where Node printed `[Object]` or `... 20 more items`. Such events and "
+    "links count as dropped.",
+    "envelope": "The answer of an API around the traces: `result`, `hits`, `_source`.",
+    "more_hits": "Hits of an Elasticsearch query that its answer does not hold: raise `size`.",
+    "part_of_request": "A `ResourceSpans`, `ScopeSpans` or `Span` without a request around it.",
+    "zero_parent": 'Spans whose `parentSpanId` is "0", which no span has; they are roots.',
     "unknown_field": "A protobuf field that OTLP does not define; kept, and written again.",
     "wrong_wire_type": "A known field with another wire type; kept as an unknown one.",
     "unknown_group": "A protobuf group, properly closed; kept.",

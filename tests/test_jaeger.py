@@ -193,7 +193,9 @@ REFERENCES = [  # references, parentSpanID: parent, links
     ([("CHILD_OF", "a" * 32, "1"), ("CHILD_OF", "a" * 32, "2")], None, 1, [2]),
     ([("FOLLOWS_FROM", "a" * 32, "1"), ("CHILD_OF", "a" * 32, "2")], None, 2, [1]),
     ([("CHILD_OF", "c", "1"), ("CHILD_OF", "a" * 32, "2")], None, 2, [1]),
-    ([("FOLLOWS_FROM", "a" * 32, "1")], None, None, [1]),
+    ([("FOLLOWS_FROM", "a" * 32, "1")], None, 1, []),
+    ([("FOLLOWS_FROM", "c", "1"), ("FOLLOWS_FROM", "a" * 32, "2")], None, 2, [1]),
+    ([("FOLLOWS_FROM", "a" * 32, "1")], "0", None, [1]),
     ([("FOLLOWS_FROM", "a" * 32, "1")], "5", 5, [1]),
     ([("CHILD_OF", "a" * 32, "1")], "0001", 1, []),
     ([(None, None, "1")], None, 1, []),
@@ -316,6 +318,7 @@ def test_processes_become_resources():
         ({"service.name": "x"}, 2),
         ({"service.name": "y"}, 1),
         ({"jaeger.processID": "gone"}, 1),
+        ({}, 1),
         ({"service.name": "inside"}, 1),
     ]
     assert wire.notes == {"unknown_process": 1}
@@ -500,7 +503,7 @@ WRONG = [
     ({"startTime": 1e-9}, ".startTime", "where a number of microseconds"),
     ({"duration": "soon"}, ".duration", '"soon" where a duration'),
     ({"duration": -6}, ".duration", "outside the times"),
-    ({"flags": "1"}, ".flags", '"1" where a whole number'),
+    ({"flags": "1.5"}, ".flags", '"1.5" where a whole number'),
     ({"references": {}}, ".references", "an object where a list"),
     ({"references": [{"refType": []}]}, ".references[0].refType", "a list where"),
     ({"tags": [{"key": "a"}, {"key": None}, "x"]}, ".tags[2]", '"x" where an object'),
@@ -524,7 +527,7 @@ def test_wrong_types_are_placed_and_can_be_left_out(more, place, found):
     assert caught.value.place == f"data[0].spans[1]{place}"
     assert found in caught.value.found
     wire = to_wire(text, keep_going=True)
-    assert facts(traces_of(wire))["spans"] == 2
+    assert facts(traces_of(wire))["spans"] == (2 if more is None else 3)
     assert [error.args for error in wire.left_out] == [caught.value.args]
 
 

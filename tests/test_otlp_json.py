@@ -699,7 +699,7 @@ def test_what_is_left_out_is_as_little_as_can_be() -> None:
         f'3,{{"scopeSpans":[{{"spans":[{good},null]}}]}}]}}'
     )
     wire = wire_of(text, keep_going=True)
-    assert len(spans_of(message_of(wire))) == 3
+    assert len(spans_of(message_of(wire))) == 6
     assert [error.place for error in wire.left_out] == [
         "resourceSpans[0].resource.attributes",
         "resourceSpans[1].scopeSpans[0].scope",
@@ -708,6 +708,14 @@ def test_what_is_left_out_is_as_little_as_can_be() -> None:
         "resourceSpans[2]",
         "resourceSpans[3].scopeSpans[0].spans[1]",
     ]
+
+
+def test_a_wrong_member_leaves_no_half_written_value() -> None:
+    pairs = '[{"key":"a","value":{"stringValue":"abc","intValue":"xyz"}},{"key":"b"}]'
+    text = '{"resourceSpans":[{"scopeSpans":[{"spans":[{"attributes":%s,"name":"n"}]}]}]}'
+    (span,) = spans_of(message_of(wire_of(text % pairs, keep_going=True)))
+    found = [(pair.key, pair.value.WhichOneof("value")) for pair in span.attributes]
+    assert (span.name, found) == ("n", [("a", None), ("b", None)])
 
 
 # --- documents and lines ----------------------------------------------------------------

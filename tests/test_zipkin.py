@@ -219,12 +219,12 @@ WRONG = [
     ({"shared": "yes"}, "[1].shared", '"yes" where true or false'),
     ({"tags": []}, "[1].tags", "a list where an object"),
     ({"localEndpoint": "here"}, "[1].localEndpoint", '"here" where an object'),
-    ({"remoteEndpoint": {"port": "80"}}, "[1].remoteEndpoint.port", '"80" where a whole number'),
+    ({"remoteEndpoint": {"port": "8o"}}, "[1].remoteEndpoint.port", '"8o" where a whole number'),
     ({"annotations": {}}, "[1].annotations", "an object where a list"),
     ({"annotations": [{}, 1]}, "[1].annotations[1]", "1 where an object"),
     ({"annotations": [{"value": 2}]}, "[1].annotations[0].value", "2 where a string"),
     ({"annotations": [{"timestamp": False}]}, "[1].annotations[0].timestamp", "false where"),
-    ({"binaryAnnotations": []}, "[1]", "version 1"),
+    ({"binaryAnnotations": [1]}, "[1].binaryAnnotations[0]", "1 where an object"),
     (7, "[1]", "7 where an object"),
 ]
 
@@ -237,7 +237,7 @@ def test_wrong_types_are_placed_and_can_be_left_out(more, place, found):
     assert caught.value.place == place
     assert found in caught.value.found
     wire = wire_of(BARE, bad, BARE, keep_going=True)
-    assert facts(traces_of(wire))["spans"] == 2
+    assert facts(traces_of(wire))["spans"] == (3 if isinstance(more, dict) else 2)
     assert [error.args for error in wire.left_out] == [caught.value.args]
 
 
@@ -279,13 +279,13 @@ def test_lines_that_are_broken_or_wrong():
         to_wire(text)
     assert caught.value.place == "line 2"
     wire = to_wire(text, keep_going=True)
-    assert [e.place for e in wire.left_out] == ["line 2", "line 4, timestamp", "line 6"]
+    assert [e.place for e in wire.left_out] == ["line 2", "line 4", "line 6"]
     assert facts(traces_of(wire))["spans"] == 2
 
 
 def test_recognition_by_keys():
     assert looks_like({"traceId", "id", "kind"})
-    assert not looks_like({"traceId", "id", "binaryAnnotations"})
+    assert looks_like({"traceId", "id", "binaryAnnotations"})
     assert not looks_like({"traceId", "spanId", "operationName"})
 
 

@@ -27,7 +27,9 @@ _UNITS: Final = {"": 1, "k": 2**10, "m": 2**20, "g": 2**30}
 FORMATS_READ: Final = """\
 formats, recognised by content: OTLP protobuf (one message, or delimited by varints or by
 four big-endian bytes), OTLP/JSON (a document or lines, as the Collector, Tempo and others
-write it), Jaeger JSON (UI, API, domain), Zipkin v2 JSON, Parquet that spanproof wrote,
+write it), Jaeger JSON (UI, API, API v3, domain), Zipkin JSON (v1, v2), both also as
+Elasticsearch returns them, SkyWalking's query, the console output of the Python, JavaScript,
+Go and Java SDKs and of the Collector (also within a log), Parquet that spanproof wrote,
 events of threads as RAPID has them (STD), logs with vector clocks as ShiViz has them (others:
 --log-regex), Raft logs of etcd, CCF and hashicorp/raft, Paxos messages, consensus events as JSON
 lines (others: --log-map); each plain, gzip or zstd.

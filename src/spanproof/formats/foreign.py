@@ -1,8 +1,8 @@
 """Spans of other formats on their way into OTLP: ids, tags with a meaning, and grouping.
 
-Decides what Jaeger's and Zipkin's readers share: how an id in text becomes bytes, which
+Decides what the readers of other formats share: how an id in text becomes bytes, which
 tags are OTLP's own fields in disguise, and that spans of one resource and scope stand
-together. Refuses to know JSON and either format's names.
+together. Refuses to know JSON and any format's names.
 
 Source: OpenTelemetry specification, "OpenTelemetry Transformation to non-OTLP Formats"
 (otel.status_code, otel.status_description, otel.scope.*, otel.library.*,
@@ -18,10 +18,25 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.formats.otlp.wire import block, fixed32, fixed64, key_value, number, text
+from spanproof.formats.otlp.wire import (
+    Pairs,
+    attributes,
+    block,
+    fixed32,
+    fixed64,
+    key_value,
+    number,
+    text,
+)
 from spanproof.table import Table, views
 from spanproof.vocabulary.dialects import Dialect
-from spanproof.vocabulary.otlp import DIALECT_FIELD, SpanKind, StatusCode
+from spanproof.vocabulary.otlp import (
+    DIALECT_FIELD,
+    FLAG_HAS_IS_REMOTE,
+    FLAG_IS_REMOTE,
+    SpanKind,
+    StatusCode,
+)
 
 Value = str | bool | int | float | bytes | None
 """A scalar attribute; None is JSON's null and becomes a key without a value."""
@@ -38,6 +53,7 @@ _UUID: Final = re.compile(r"[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}
 _UPPER: Final = re.compile(r"[A-F]")
 _SHORT: Final = 0x80 - 6  # bytes of key and value up to which every length is one byte
 _TAGS: Final = {n: n << 3 | 2 for n in range(1, 16)}  # length-delimited fields
+_DROPPED: Final = {"attributes": 10, "events": 12, "links": 14}  # the fields that count them
 _DIGITS: Final = re.compile(r"[0-9]{1,10}")
 
 
@@ -86,10 +102,13 @@ def attribute(field_number: int, key: str, value: Value) -> bytes:
     return key_value(field_number, key, value)
 
 
-def texts_attribute(field_number: int, key: str, values: list[str]) -> bytes:
-    """A KeyValue field whose value is a list of strings."""
-    items = b"".join(block(1, text(1, value)) for value in values)
-    return block(field_number, text(1, key) + block(2, block(5, items)))
+def remoteness(is_remote: bool) -> int:
+    """The flags of a span that knows whether its parent is in another process."""
+    return FLAG_HAS_IS_REMOTE | (FLAG_IS_REMOTE if is_remote else 0)
+
+
+def _count(field_number: int, n: int) -> bytes:
+    return number(field_number, min(n, 2**32 - 1)) if n > 0 else b""
 
 
 @dataclass(slots=True)
@@ -118,6 +137,22 @@ class Span:
     def tell(self, key: str, value: Value) -> None:
         """Add an attribute."""
         self.attributes.append(attribute(9, key, value))
+
+    def event(self, at_ns: int, name: str, pairs: Pairs, n_dropped: int = 0) -> None:
+        """Add an event with these attributes."""
+        content = fixed64(1, at_ns) + text(2, name) + attributes(3, pairs) + _count(4, n_dropped)
+        self.events.append(block(11, content))
+
+    def link(
+        self, trace_id: bytes, span_id: bytes, state: str, pairs: Pairs, n_dropped: int = 0
+    ) -> None:
+        """Add a link with these attributes."""
+        target = block(1, trace_id) + block(2, span_id) + (text(3, state) if state else b"")
+        self.links.append(block(13, target + attributes(4, pairs) + _count(5, n_dropped)))
+
+    def drop(self, what: str, n: int) -> None:
+        """Say how many "attributes", "events" or "links" were dropped."""
+        self.dropped[_DROPPED[what]] = _count(_DROPPED[what], n)
 
     def id(self, spelt: str, n_bytes: int) -> bytes:
         """An id's bytes; how it was spelt is noted on the span."""
@@ -213,9 +248,7 @@ _MEANT: Final[dict[str, Callable[[Span, Value], bool]]] = {
     "otel.scope.version": _filling("scope_version"),
     "otel.library.name": _filling("scope_name"),  # the old names of the same
     "otel.library.version": _filling("scope_version"),
-    "otel.dropped_attributes_count": _dropped(10),
-    "otel.dropped_events_count": _dropped(12),
-    "otel.dropped_links_count": _dropped(14),
+    **{f"otel.dropped_{what}_count": _dropped(at) for what, at in _DROPPED.items()},
     "w3c.tracestate": _filling("trace_state"),
 }
 

@@ -15,6 +15,7 @@ import math
 import re
 from collections.abc import Callable
 from decimal import Decimal, InvalidOperation
+from itertools import count
 from typing import Any, Final, Self, TypeVar
 
 import msgspec
@@ -29,6 +30,9 @@ Fields = dict[str, Any]
 _BOM: Final = b"\xef\xbb\xbf"
 _PLACED: Final = re.compile(r"(?:JSON is malformed: )?(.*?)(?: \(byte (\d+)\))?", re.DOTALL)
 _PATHED: Final = re.compile(r"(.*?)(?: - at `\$(.*)`)?", re.DOTALL)
+_STEP: Final = re.compile(r"\.(\w+)(?:\[(\d+)\])?")
+_WHOLE: Final = re.compile(r"-?[0-9]{1,20}(?:\.0{1,20})?")
+_ITEMS_MAX: Final = 8  # wrong items of a span that go one by one; then their whole lists do
 _SHOWN_MAX: Final = 40  # characters of a wrong value that a message quotes
 
 
@@ -164,13 +168,32 @@ class Gaps:
         self._path = path
         return self
 
+    def by_field(self, take: Callable[[Fields], None], fields: Fields) -> None:
+        """Within `at`: hand over a span; with `keep_going`, again without each wrong field."""
+        for attempt in count():
+            try:
+                return take(fields)
+            except TraceError as error:
+                step = _STEP.match(error.place)
+                if not (self.keep_going and step and step[1] in fields):
+                    raise
+                self.errors.append(self._placed(error))
+                if step[2] and attempt < _ITEMS_MAX and type(fields[step[1]]) is list:
+                    del fields[step[1]][int(step[2]) : int(step[2]) + 1]
+                else:
+                    del fields[step[1]]
+        return None
+
+    def _placed(self, error: TraceError) -> TraceError:
+        place = ", ".join(filter(None, (self.line, (self._path + error.place).lstrip("."))))
+        return type(error)(error.found, place, error.hint)
+
     def __enter__(self) -> None: ...
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> bool:
         if not isinstance(error, TraceError) or isinstance(error, BrokenTextError):
             return False
-        place = ", ".join(filter(None, (self.line, (self._path + error.place).lstrip("."))))
-        placed = type(error)(error.found, place, error.hint)
+        placed = self._placed(error)
         if not self.keep_going:
             raise placed from None
         self.errors.append(placed)
@@ -245,13 +268,23 @@ def text_of(fields: Fields, key: str) -> str:
     raise wrong(value, "a string", f".{key}")
 
 
+def whole(value: Any) -> Any:
+    """The int that `1.0` or `"1"` is; anything else as it is."""
+    if type(value) is str and _WHOLE.fullmatch(value):
+        return int(value.partition(".")[0])
+    if type(value) is Decimal and value.adjusted() < 20 and value == value.to_integral_value():
+        return int(value)
+    return value
+
+
 def integer_of(fields: Fields, key: str) -> int:
     """The whole number under a key, of 63 bits; absent and null are 0."""
     value = fields.get(key)
     if value is None:
         return 0
-    if type(value) is int and -(2**63) <= value < 2**63:
-        return value
+    number = value if type(value) is int else whole(value)
+    if type(number) is int and -(2**63) <= number < 2**63:
+        return number
     raise wrong(value, "a whole number", f".{key}")
 
 
@@ -271,6 +304,15 @@ def object_of(fields: Fields, key: str) -> Fields:
     if value is None and key:
         return {}
     raise wrong(value, "an object", f".{key}" if key else "")
+
+
+def within(fields: Fields, key: str, take: Callable[[Fields], T]) -> T:
+    """What `take` makes of the object under a key; absent and null are empty."""
+    inner = object_of(fields, key)
+    try:
+        return take(inner)
+    except TraceError as error:
+        raise below(error, f".{key}") from None
 
 
 def each(fields: Fields, key: str, take: Callable[[Fields], T]) -> list[T]:

@@ -2,6 +2,7 @@
 
 Every format is translated into OTLP protobuf, and one decoder makes the columns; Parquet is columns
 already; STD and logs of consensus have no spans.
+Text that cannot be read as it stands is sifted for traces (`printed/`), and read piece by piece.
 A reader is loaded when a file needs it. Nothing is repaired here.
 """
 
@@ -15,14 +16,14 @@ from typing import TYPE_CHECKING, Any, Final, Self
 
 import numpy as np
 
-from spanproof.errors import TraceError
+from spanproof.errors import LimitError, TraceError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.otlp import frames
 from spanproof.formats.otlp.protobuf_reader import collect
 from spanproof.formats.otlp.signals import apart
 from spanproof.formats.otlp.wire import Wire
-from spanproof.formats.recognition import LOG, STD, UTF8_BOM, recognise
-from spanproof.formats.source import MAX_BYTES, Source, open_source
+from spanproof.formats.recognition import LOG, STD, UTF8_BOM, may_be_text, recognise
+from spanproof.formats.source import MAX_BYTES, Source, open_source, source_of
 from spanproof.table import Table
 from spanproof.table.batches import Batches
 from spanproof.table.logs import Logs
@@ -96,13 +97,79 @@ def read_file(path: str, how: How = AS_USUAL) -> Reading:
     """
     try:
         source = open_source(path, max_bytes=how.max_bytes, keep_going=how.keep_going)
-        asked = {"lines": how.monitor, "consensus-log": how.log_map, LOG: how.log_regex}
-        name = next((name for name, by in asked.items() if by is not None), "")
-        name = name or recognise(source.data)
-        read = next(read for family, read in READERS.items() if name.startswith(family))
-        return read(source, name, how)
+        return _read(source, "", how)
     except TraceError as error:
         raise error.within(path) from None
+
+
+def read_bytes(path: str, content: bytes, how: How = AS_USUAL, name: str = "") -> Reading:
+    """As `read_file`, of a file that is in memory; `name` is its format's, if that is known."""
+    try:
+        source = source_of(path, content, max_bytes=how.max_bytes, keep_going=how.keep_going)
+        return _read(source, name, how)
+    except TraceError as error:
+        raise error.within(path) from None
+
+
+def _read(source: Source, name: str, how: How) -> Reading:
+    """As it stands; else the traces within it; else, with `keep_going`, what can be read."""
+    asked = {"lines": how.monitor, "consensus-log": how.log_map, LOG: how.log_regex}
+    if name := name or next((name for name, by in asked.items() if by is not None), ""):
+        return _read_as(source, name, how)
+    spare = replace(source) if how.keep_going else source  # a reader lets go of the bytes
+    try:
+        name = recognise(source.data)
+        return _read_as(source, name, replace(how, keep_going=False) if _is_json(name) else how)
+    except TraceError as error:
+        if isinstance(error, LimitError) and not how.keep_going:
+            raise
+        refusal = error
+    is_text = may_be_text(spare.data) and (name in {"", frames.SINGLE} or _is_json(name))
+    if is_text and (sifted := _sifted(spare, name, how)):
+        return sifted
+    if how.keep_going and _is_json(name):
+        return _read_as(spare, name, how)
+    raise refusal
+
+
+def _is_json(name: str) -> bool:
+    return name.startswith(("otlp-json", "jaeger", "zipkin"))
+
+
+def _sifted(source: Source, tried: str, how: How) -> Reading | None:
+    """The traces within a text; None where that tells nothing new to the reader that was tried."""
+    from spanproof.formats.printed.sifting import sift
+    from spanproof.formats.unread import named
+
+    sifted = sift(source.data.tobytes())
+    if not sifted.pieces and (other := named(source.data)):
+        raise other
+    if not sifted.is_news(tried):
+        return None
+    if sifted.broken and not (how.keep_going and sifted.pieces):
+        raise sifted.broken[0]
+    parts, left_out = [], list(sifted.broken)
+    for text in sifted.texts():
+        part = replace(
+            source, data=np.frombuffer(text.json, np.uint8), notes=Counter(), left_out=[]
+        )
+        try:
+            parts.append(_read_as(part, text.format, how))
+        except TraceError as error:
+            raise text.placed(error) from None
+        left_out += map(text.placed, parts[-1].left_out)
+    name = "+".join(part.format for part in parts)
+    whole = _reading(source, name, {}, Mixed.concat(part.mixed for part in parts))
+    return replace(
+        whole,
+        notes=sum((part.notes for part in parts), whole.notes + sifted.notes),
+        left_out=(*whole.left_out, *(error.within(source.path) for error in left_out)),
+    )
+
+
+def _read_as(source: Source, name: str, how: How) -> Reading:
+    read = next(read for family, read in READERS.items() if name.startswith(family))
+    return read(source, name, how)
 
 
 def _otlp_protobuf(source: Source, name: str, how: How) -> Reading:
@@ -110,7 +177,7 @@ def _otlp_protobuf(source: Source, name: str, how: How) -> Reading:
     return _decoded(source, name, wires, how)
 
 
-def _otlp_json(source: Source, _name: str, how: How) -> Reading:
+def _otlp_json(source: Source, name: str, how: How) -> Reading:
     from spanproof.formats.otlp.json_reader import is_lines, to_wire
 
     if source.data[:3].tobytes() == UTF8_BOM:
@@ -126,7 +193,14 @@ def _otlp_json(source: Source, _name: str, how: How) -> Reading:
             wire.left_out = [error for error in wire.left_out if error.args not in known]
             known |= {error.args for error in wire.left_out}
             wires[signal] = wire
-    return _decoded(source, "otlp-jsonl" if lines else "otlp-json", wires, how)
+    name = name if name != "otlp-json" else "otlp-jsonl" if lines else name
+    read = _decoded(source, name, wires, how)
+    if not read.table.residue.num_rows:
+        return read
+    from spanproof.formats.otlp.zero_parents import without_zero_parents
+
+    table, n = without_zero_parents(read.table)
+    return replace(read, table=table, notes=read.notes + Counter(zero_parent=n))
 
 
 def _jaeger(source: Source, name: str, how: How) -> Reading:
@@ -143,6 +217,23 @@ def _zipkin(source: Source, name: str, how: How) -> Reading:
 
     read = _decoded(source, name, {"traces": to_wire(source.data, keep_going=how.keep_going)}, how)
     return replace(read, table=in_microseconds(marked(read.table)))
+
+
+def _console(source: Source, name: str, how: How) -> Reading:
+    from spanproof.formats.consoles.reader import to_wire
+
+    wire = to_wire(source.data, name, keep_going=how.keep_going)
+    return _decoded(source, name, {"traces": wire}, how)
+
+
+def _skywalking(source: Source, name: str, how: How) -> Reading:
+    from spanproof.formats.skywalking.reader import to_wire
+
+    return _decoded(source, name, {"traces": to_wire(source.data, keep_going=how.keep_going)}, how)
+
+
+def _sdk(source: Source, name: str, how: How) -> Reading:
+    return _decoded(source, name, {"traces": Wire.of([source.data.tobytes()])}, how)
 
 
 def _clock_log(source: Source, name: str, how: How) -> Reading:
@@ -194,13 +285,17 @@ READERS: Final[dict[str, Callable[[Source, str, How], Reading]]] = {
     "otlp-json": _otlp_json,
     "jaeger": _jaeger,
     "zipkin": _zipkin,
+    "collector-debug": _otlp_json,
+    **dict.fromkeys(("python-console", "javascript-console", "go-console"), _console),
+    "skywalking": _skywalking,
+    "python-sdk": _sdk,
     LOG: _clock_log,
     "parquet": _parquet,
     STD: _std,
     **dict.fromkeys(("raft", "paxos", "consensus"), _journal),
     "lines": _lines,
 }
-"""By how the name begins that `recognise` gives."""
+"""By how the name begins that `recognise` gives, or `printed/`."""
 
 
 def _decoded(source: Source, name: str, wires: dict[str, Wire], how: How) -> Reading:

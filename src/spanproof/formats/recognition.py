@@ -41,6 +41,10 @@ _EVENT: Final = re.compile(
     rb"[^|\n\x00-\x1f]{1,256}\|[a-z]{1,16}\([^()\n]{0,4096}\)[|\r\n]"
 )  # of STD
 _OF_SPANS: Final = (b'"traceId"', b'"traceID"', b'"trace_id"', b'"resource', b'"processes"')
+_PRINTED: Final = re.compile(  # spans in a program's output, which may hold anything else
+    rb'"(?:resourceSpans|scopeSpans|SpanContext)"|"span_id": "0x|'
+    rb"traceId: \S{0,8}\x27|ResourceSpans #|Trace ID {7}:"
+)
 _JOURNALS: Final = {
     "raft-etcd": (rb'"role"\s*:\s*"State[FCLP]|"tag"\s*:\s*"meta"',),
     "raft-etcd-server": (rb"\b[0-9a-f]{1,16} became (?:follower|candidate|leader) at term \d",),
@@ -52,7 +56,8 @@ _JOURNALS: Final = {
     ),
 }
 _FORMATS: Final = (
-    "OTLP (protobuf or JSON), Jaeger JSON, Zipkin v2 JSON, Parquet written by spanproof, events of "
+    "OTLP (protobuf or JSON), Jaeger, Zipkin or SkyWalking JSON, the console output of an SDK or "
+    "the Collector, Parquet written by spanproof, events of "
     "threads (STD), a log with vector clocks (--log-regex says how one is written), a log of Raft "
     "or Paxos (--log-map)"
 )
@@ -105,9 +110,14 @@ def recognise(data: Bytes) -> str:
     )
 
 
+def may_be_text(data: Bytes) -> bool:
+    """Whether it begins without the small bytes that lengths and tags of a message are."""
+    return data.size > 0 and not (data[:_TEXT] < ord("\a")).any()
+
+
 def _journal(text: bytes) -> str:
     """The format of a consensus protocol's log, by the marks in its first lines; else ""."""
-    if any(mark in text for mark in _OF_SPANS):
+    if any(mark in text for mark in _OF_SPANS) or _PRINTED.search(text):
         return ""
     if _CONTROL.search(text := COLOUR.sub(b"", text), 0, _TEXT):
         return ""
@@ -121,7 +131,8 @@ def _may_be_log(text: bytes) -> bool:
     JSON has no `{` behind a word and a space, unless within a string, whose quotes are
     escaped there.
     """
-    return _CLOCK.search(text[:_LOG_HEAD]) is not None and not _CONTROL.search(text)
+    clocked = _CLOCK.search(text[:_LOG_HEAD]) is not None
+    return clocked and not _CONTROL.search(text) and not _PRINTED.search(text)
 
 
 def _is_text(head: bytes) -> bool:
@@ -142,12 +153,14 @@ def _json(text: bytes) -> str:
     from spanproof.formats.zipkin import reader as zipkin  # not needed, and not loaded, for OTLP
 
     if zipkin.looks_like(outer):
-        return zipkin.FORMAT
+        return zipkin.format_of(outer if "localEndpoint" in outer else set[str]().union(*levels))
     if "data" in outer and outer & {"total", "errors"}:
         return jaeger.FORMAT  # an answer of Jaeger's API, if an empty one
     if "data" in outer or jaeger.looks_like(outer):
         spans = set[str]().union(*levels)
         known = spans & {"traceID", "traceId", "spanID", "spanId", "processID", "processes"}
+        if outer == {"spans"} < spans and not spans & {"operationName", "spanID", "references"}:
+            return "otlp-json"  # somebody else's spans
         if jaeger.looks_like(outer) or known:
             return jaeger.format_of(spans - {"traceId"} if "traceID" in spans else spans)
     _refuse_history(text)

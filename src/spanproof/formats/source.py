@@ -54,7 +54,19 @@ def open_source(path: str, *, max_bytes: int | None = None, keep_going: bool = F
     breaks off what came before is kept. Raises TraceError, LimitError with the offset in the
     stored file, UsageError where there is no such file.
     """
-    stored = _stored(path, max_bytes or MAX_BYTES)
+    return _unpacked(path, _stored(path, max_bytes or MAX_BYTES), max_bytes, keep_going=keep_going)
+
+
+def source_of(
+    name: str, content: bytes, *, max_bytes: int | None = None, keep_going: bool = False
+) -> Source:
+    """The same of a file that is in memory."""
+    if len(content) > (limit := max_bytes or MAX_BYTES):
+        raise _too_large(f"{len(content):,} bytes", limit)
+    return _unpacked(name, np.frombuffer(content, np.uint8), max_bytes, keep_going=keep_going)
+
+
+def _unpacked(path: str, stored: Bytes, max_bytes: int | None, *, keep_going: bool) -> Source:
     source = Source(path=path, data=stored, compression="", stored_bytes=stored.size)
     head = stored[:4].tobytes()
     if head[:2] == _GZIP:

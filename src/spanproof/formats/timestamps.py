@@ -13,7 +13,7 @@ from fractions import Fraction
 from typing import Final
 
 from spanproof.errors import TraceError
-from spanproof.formats.json_values import wrong
+from spanproof.formats.json_values import whole, wrong
 
 _EPOCH_DAY: Final = datetime(1970, 1, 1, tzinfo=UTC).toordinal()
 _RFC_3339: Final = re.compile(
@@ -43,8 +43,8 @@ def micros_ns(value: object, place: str) -> int:
     """
     if type(value) is int and abs(value) < 2**64:
         return value * 1000
-    if type(value) is str and re.fullmatch(r"-?[0-9]{1,20}", value):
-        return int(value) * 1000
+    if type(value) is str and type(micros := whole(value)) is int:
+        return micros * 1000
     if type(value) is Decimal and (exact := _fraction(value)) is not None:
         ns = exact * 1000
         if ns.denominator == 1:

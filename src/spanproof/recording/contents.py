@@ -15,8 +15,9 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.formats.how import How
-from spanproof.formats.readers import Reading
+from spanproof.formats.readers import Reading, read_bytes
 from spanproof.order import Order
+from spanproof.recording.documents import Document, Given
 from spanproof.recording.files import Paths, read_files
 from spanproof.recording.inputs import Input, described
 from spanproof.recording.names import read_names, renamed
@@ -27,7 +28,8 @@ from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 from spanproof.table.mixed import Mixed
 
-Held = Paths | Table | Metrics | Logs | Mixed | Order
+InColumns = Table | Metrics | Logs | Mixed | Order
+Held = Paths | Given | Document | InColumns
 """Files, directories and globs; or what is in memory already."""
 
 
@@ -74,7 +76,9 @@ class Contents:
         return Repaired(identity, {each.rule: each for each in touched}, resources)
 
 
-def readings_of(source: Held, names: str | Literal[False] | None, how: How) -> list[Reading]:
+def readings_of(
+    source: Paths | Document | InColumns, names: str | Literal[False] | None, how: How
+) -> list[Reading]:
     """Each input, under our names where the file `names` maps others to them."""
     if isinstance(source, Order):
         return [Reading.of(Mixed(traces=source.table))]
@@ -85,7 +89,10 @@ def readings_of(source: Held, names: str | Literal[False] | None, how: How) -> l
         source = Mixed(metrics=source)
     elif isinstance(source, Logs):
         source = Mixed(logs=source)
-    readings = [Reading.of(source)] if isinstance(source, Mixed) else read_files(source, how)
+    if isinstance(source, Document):
+        readings = [read_bytes(source.name, source.data, how, source.format)]
+    else:
+        readings = [Reading.of(source)] if isinstance(source, Mixed) else read_files(source, how)
     return [_renamed(reading, ours) for reading in readings] if ours else readings
 
 

@@ -19,7 +19,8 @@ from spanproof.order import Order, build
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed
-from spanproof.recording.contents import Contents, Held, readings_of
+from spanproof.recording.contents import Contents, Held, InColumns, readings_of
+from spanproof.recording.documents import Document, paths_or_document
 from spanproof.recording.inputs import Input
 from spanproof.recording.rules import Touched
 from spanproof.recording.settings import settings
@@ -45,9 +46,11 @@ _NAMES: Final = (
 class Recording:
     """One run, opened once: `Recording(source, *, names=None, **options)`.
 
-    The source is files, directories and globs, a table of any signal, a `Mixed` (such as one window
-    of a stream) or an `Order`, which is taken as it is. `names` is the TOML file that maps names
-    and describes histories: by default `spanproof.toml` if it is there, with False none.
+    The source is files, directories and globs; a file's bytes or its parsed JSON; the finished
+    spans of OpenTelemetry's SDK, or their `InMemorySpanExporter`; a table of any signal, a `Mixed`
+    (such as one window of a stream) or an `Order`, which is taken as it is. `names` is the TOML
+    file that maps names and describes histories: by default `spanproof.toml` if it is there, with
+    False none.
     Each part is made when it is first asked for, and that is when reading may raise TraceError.
     `check`, `skew`, `draw` and the other questions take a recording in place of paths;
     `convert` and `read`, which repair nothing, do not. Files of histories go to `consistency`.
@@ -60,6 +63,8 @@ class Recording:
         names: str | Literal[False] | None = None,
         **options: Unpack[Options],
     ) -> None:
+        if not isinstance(source, InColumns | Document):
+            source = paths_or_document(source)
         self.source, self.names, self.how = source, names, How(**options)
         given = source if isinstance(source, Order) else None
         self.vouched, self.threads = given.vouched if given else NOTHING, NOTHING_KNOWN

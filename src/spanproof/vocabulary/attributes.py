@@ -101,5 +101,9 @@ SKEW_OFFSET_MOST_NS: Final = "spanproof.skew.offset_most_ns"
 # Jaeger's warnings about a span: as its JSON is read here, and as its API v3 writes them.
 JAEGER_WARNINGS: Final = ("jaeger.warnings", "@jaeger@warnings")
 
+# On a span: its parent set it off and did not wait for it (OpenTracing's FOLLOWS_FROM).
+REF_TYPE: Final = "opentracing.ref_type"
+FOLLOWS_FROM: Final = "follows_from"
+
 # A span that the Collector's SkyWalking receiver translated carries its old id.
 SKYWALKING_TRACE_ID: Final = "sw8.trace_id"

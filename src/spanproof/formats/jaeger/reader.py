@@ -1,7 +1,9 @@
 """Jaeger's JSON as OTLP: what its API and UI export, and its domain model.
 
 Decides where each of Jaeger's fields goes. The first CHILD_OF reference within the trace is
-the parent, every other reference a link (`opentracing.ref_type` keeps its type); logs are
+the parent; without one the first FOLLOWS_FROM is, unless the span is a CONSUMER, whose
+reference is the link to its message: a receive may begin before the send. Every other
+reference is a link; `opentracing.ref_type` keeps the type, on the link or the span. Logs are
 events, a process is a resource, tags are attributes or the fields that they mean (see
 foreign.py). What OTLP has no place for becomes an attribute under `jaeger.`, or a note.
 
@@ -31,7 +33,6 @@ from spanproof.formats.foreign import (
     Span,
     attribute,
     take_tags,
-    texts_attribute,
 )
 from spanproof.formats.jaeger.values import (
     duration_ns,
@@ -40,6 +41,7 @@ from spanproof.formats.jaeger.values import (
     ref_type_of,
     resource_of,
     tag_of,
+    tags_of,
     time_ns,
 )
 from spanproof.formats.json_values import (
@@ -55,9 +57,11 @@ from spanproof.formats.json_values import (
     text_of,
     wrong,
 )
-from spanproof.formats.otlp.wire import Wire, block, fixed64, text
+from spanproof.formats.otlp.wire import Wire, attributes, block, fixed64, text
 from spanproof.formats.timestamps import unix_ns
+from spanproof.vocabulary.attributes import FOLLOWS_FROM, REF_TYPE
 from spanproof.vocabulary.dialects import Dialect
+from spanproof.vocabulary.otlp import SpanKind
 
 FORMAT: Final = "jaeger-json"
 DOMAIN_FORMAT: Final = "jaeger-domain-json"
@@ -66,7 +70,7 @@ _SPAN: Final = frozenset(
     {
         "traceID", "traceId", "spanID", "spanId", "parentSpanID", "parentSpanId",
         "operationName", "references", "startTime", "duration", "tags", "logs", "flags",
-        "processID", "processId", "process", "warnings",
+        "processID", "processId", "process", "warnings", "tag",
     }
 )  # fmt: skip
 _DERIVED: Final = frozenset(
@@ -102,7 +106,7 @@ def to_wire(data: Any, *, keep_going: bool = False) -> Wire:
 
     Read are {"data": [trace, …]}, a trace, a list of traces or of spans, and JSON lines of
     these. Raises TraceError with a path ("data[0].spans[3].startTime") or, where the text is
-    no JSON, a byte or line. With `keep_going`, a span or trace of wrong types and a line
+    no JSON, a byte or line. With `keep_going`, a span's field or a trace of wrong types and a line
     that is no JSON are left out and named in `left_out`; a broken document is an error all
     the same. O(bytes) time; beside the result, memory for one span and a pointer for each.
     """
@@ -161,7 +165,7 @@ class _Reader:
             if "spans" not in members and looks_like(members.keys()):
                 members = None
                 self._resources.clear()
-                self._span(self._source.fields(part), {}, "")
+                self._by_field(part, {}, "")
                 return
         if members is not None:
             self._trace(members, path)
@@ -189,7 +193,7 @@ class _Reader:
         at = f"{path}.spans" if path else "spans"
         for i, part in enumerate(spans):
             with self._gaps.at(f"{at}[{i}]"):
-                self._span(source.fields(part), processes, trace_id)
+                self._by_field(part, processes, trace_id)
 
     def _unread(self, members: dict[str, Any], known: frozenset[str]) -> None:
         """Count members that are neither read nor empty (the API's errors, comments, …)."""
@@ -197,6 +201,10 @@ class _Reader:
             self.notes["unread_field"] += bytes(memoryview(members[key])[:6]) not in _EMPTY
 
     # -- spans
+
+    def _by_field(self, part: Any, processes: Fields, trace_id: str) -> None:
+        fields = self._source.fields(part)
+        self._gaps.by_field(lambda rest: self._span(rest, processes, trace_id), fields)
 
     def _span(self, fields: Fields, processes: Fields, trace_id: str) -> None:
         span = Span(name=text_of(fields, "operationName"))
@@ -207,11 +215,15 @@ class _Reader:
         span.flags = flags & 0xFF
         if span.flags != flags:
             span.tell("jaeger.flags", flags)
-        self._references(span, fields)
-        take_tags(span, each(fields, "tags", self._tag), error_has_text=False)
+        followed = self._references(span, fields)
+        take_tags(span, tags_of(fields, self.notes), error_has_text=False)
+        if followed and not span.parent_span_id and span.kind is not SpanKind.CONSUMER:
+            link, span.parent_span_id = followed[0]
+            del span.links[link]
+            span.tell(REF_TYPE, FOLLOWS_FROM)
         span.events = each(fields, "logs", self._event)
         if warnings := _warnings(fields):
-            span.attributes.append(texts_attribute(9, "jaeger.warnings", warnings))
+            span.attributes.append(attributes(9, [("jaeger.warnings", warnings)]))
         others = fields.keys() - _SPAN
         self.notes["derived_fields"] += bool(others & _DERIVED)
         for key in sorted(others - _DERIVED):
@@ -222,34 +234,41 @@ class _Reader:
     def _tag(self, tag: Fields) -> Any:
         return tag_of(tag, self.notes)
 
-    def _references(self, span: Span, fields: Fields) -> None:
-        """Parent and links. A `parentSpanID` of zero is how old writers spell "none"."""
+    def _references(self, span: Span, fields: Fields) -> list[tuple[int, bytes]]:
+        """Parent and links; of those that may stand in for a parent, position and target.
+
+        A `parentSpanID` of zero says that there is no parent.
+        """
+        followed = []
 
         def take(reference: Fields) -> None:
             ref_type = ref_type_of(reference)
             trace_id = _id(span, reference, "trace") or span.trace_id
             target = _id(span, reference, "span")
-            may_be_parent = ref_type == "CHILD_OF" and trace_id == span.trace_id and target
-            if may_be_parent and not span.parent_span_id:
+            may_be_parent = trace_id == span.trace_id and target
+            if may_be_parent and ref_type == "CHILD_OF" and not span.parent_span_id:
                 span.parent_span_id = target
                 return
+            if may_be_parent and ref_type == "FOLLOWS_FROM" and target != span.span_id:
+                followed.append((len(span.links), target))
             more = [
                 attribute(4, f"jaeger.{key}", scalar(reference[key]))
                 for key in sorted(reference.keys() - _REFERENCE)
             ]
-            kept = attribute(4, "opentracing.ref_type", ref_type.lower())
+            kept = attribute(4, REF_TYPE, ref_type.lower())
             span.links.append(
                 block(13, block(1, trace_id) + block(2, target) + kept + b"".join(more))
             )
 
         each(fields, "references", take)
         if not _LEGACY & fields.keys():
-            return
+            return followed
         legacy = _id(span, fields, "parentSpan")
         if legacy.strip(b"\0") and not span.parent_span_id:
             span.parent_span_id = legacy
         elif legacy.strip(b"\0") and legacy != span.parent_span_id:
             span.tell("jaeger.parentSpanID", legacy.hex())
+        return [] if legacy else followed
 
     def _event(self, log: Fields) -> bytes:
         time, name, content = log.get("timestamp"), None, []

@@ -15,7 +15,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from spanproof.formats.foreign import SPAN_ID_BYTES, TRACE_ID_BYTES, Value, attribute, id_of
-from spanproof.formats.json_values import Fields, each, object_of, scalar, text_of, wrong
+from spanproof.formats.json_values import Fields, each, object_of, scalar, text_of, whole, wrong
 from spanproof.formats.timestamps import go_duration_ns, micros_ns, rfc3339_ns
 from spanproof.vocabulary.attributes import LOCAL_ADDRESS, SERVICE_NAME
 
@@ -35,7 +35,6 @@ _DOMAIN_TYPES: Final[dict[str, tuple[str, str, Value]]] = {
     "BINARY": ("vBinary", "binary", ""),
 }
 _DOMAIN_NUMBERS: Final = dict(zip("01234", _DOMAIN_TYPES, strict=True))
-_INTEGER: Final = re.compile(r"-?[0-9]{1,19}")
 _DOUBLE: Final = re.compile(r"[-+]?([0-9.]{1,400}([eE][-+]?[0-9]{1,4})?|Inf|Infinity)|NaN")
 _HOST_NAMES: Final = {"hostname": "host.name", "ip": LOCAL_ADDRESS}
 _TAG_FIELDS_UI: Final = frozenset({"key", "type", "value"})
@@ -68,9 +67,14 @@ def _unbase64(spelt: str) -> bytes | None:
         return None
 
 
+def _is_spelt(value: object) -> bool:
+    """Whether it is a text, and no number in quotes."""
+    return type(value) is str and type(whole(value)) is str
+
+
 def time_ns(value: object, place: str) -> int:
     """Nanoseconds since 1970 of microseconds (a number) or RFC 3339 (a string)."""
-    if type(value) is str and not value.isdigit():
+    if _is_spelt(value):
         return rfc3339_ns(value, place)
     return micros_ns(value, place)
 
@@ -81,8 +85,8 @@ def duration_ns(value: object, start: object, place: str) -> int:
     A number is in microseconds, as the start is; beside a start in RFC 3339 it is one of
     Go's own, in nanoseconds.
     """
-    domain = type(start) is str and not start.isdigit()
-    if type(value) is str and not value.isdigit():
+    domain = _is_spelt(start)
+    if _is_spelt(value):
         return go_duration_ns(value, place)
     return go_duration_ns(value, place) if domain else micros_ns(value, place)
 
@@ -140,10 +144,8 @@ def _fitted(declared: str, value: Any) -> Value:
             return value  # narrowed by the pattern
         case "bool", "true" | "false":
             return bool(value == "true")
-        case "int64", int() if type(value) is int and -(2**63) <= value < 2**63:
-            return value
-        case "int64", str() if _INTEGER.fullmatch(value) and -(2**63) <= int(value) < 2**63:
-            return int(value)
+        case "int64", _ if type(number := whole(value)) is int and -(2**63) <= number < 2**63:
+            return number
         case "float64", float() | Decimal():
             return _double(value)
         case "float64", int() if type(value) is int and abs(value) <= 2**53:
@@ -163,6 +165,14 @@ def _double(value: str | float | Decimal) -> float | None:
         return None
     finite = not isinstance(value, str) or not value.lstrip("+-").startswith("Inf")
     return None if finite and math.isinf(double) else double
+
+
+def tags_of(owner: Fields, notes: Counter[str]) -> list[tuple[str, Value]]:
+    """`tags`, and `tag`: an object in which Elasticsearch keeps some, with `@` for their dots."""
+    tags = each(owner, "tags", lambda tag: tag_of(tag, notes))
+    if "tag" in owner:
+        tags += ((key.replace("@", "."), scalar(v)) for key, v in object_of(owner, "tag").items())
+    return tags
 
 
 def processes_of(trace: Fields) -> Fields:
@@ -185,13 +195,13 @@ def resource_of(process: Any, notes: Counter[str]) -> bytes:
     fields = object_of({"": process}, "")
     service = text_of(fields, "serviceName")
     content = [attribute(1, SERVICE_NAME, service)] if service else []
-    tags = each(fields, "tags", lambda tag: tag_of(tag, notes))
+    tags = tags_of(fields, notes)
     taken = {key for key, _ in tags}
     for key, value in tags:
         name = _HOST_NAMES.get(key, key)
         content.append(attribute(1, key if name in taken else name, value))
     content += [
         attribute(1, f"jaeger.{key}", scalar(fields[key]))
-        for key in sorted(fields.keys() - {"serviceName", "tags"})
+        for key in sorted(fields.keys() - {"serviceName", "tags", "tag"})
     ]
     return b"".join(content)

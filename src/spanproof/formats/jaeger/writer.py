@@ -20,7 +20,7 @@ import msgspec
 from spanproof.formats.json_values import Fields
 from spanproof.formats.otlp.json_writer import write_json_lines
 from spanproof.table import Table
-from spanproof.vocabulary.attributes import SERVICE_NAME
+from spanproof.vocabulary.attributes import FOLLOWS_FROM, REF_TYPE, SERVICE_NAME
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
 _TYPES: Final = {
@@ -86,8 +86,15 @@ def _spans(table: Table) -> Iterator[tuple[bytes, Fields]]:
 def _span(span: Fields, scope: Fields) -> Fields:
     start, end = (_micros(span, f"{point}TimeUnixNano") for point in ("start", "end"))
     references = [_reference(_ref_type(link), link) for link in span.get("links", ())]
+    own, follows = _tags(span), _tag(REF_TYPE, "string", FOLLOWS_FROM)
     if parent := span.get("parentSpanId"):
-        references.insert(0, _reference("CHILD_OF", span | {"spanId": parent}))
+        kind = "CHILD_OF"
+        if follows in own and span.get("kind") != SpanKind.CONSUMER:
+            kind = "FOLLOWS_FROM"
+            own.remove(follows)
+        references.insert(0, _reference(kind, span | {"spanId": parent}))
+    # Else a reader would take its link for its parent.
+    linked_root = not parent and any(to["traceID"] == span.get("traceId") for to in references)
     status = span.get("status", {})
     fields = {
         "span.kind": ("string", _KINDS.get(span.get("kind", 0))),
@@ -106,12 +113,13 @@ def _span(span: Fields, scope: Fields) -> Fields:
     return {
         "traceID": span.get("traceId", ""),
         "spanID": span.get("spanId", ""),
+        **({"parentSpanID": "0" * 16} if linked_root else {}),
         "flags": span.get("flags", 0) & 1,  # sampled; the next bit would mean "debug" to Jaeger
         "operationName": span.get("name", ""),
         "references": references,
         "startTime": start,
         **({"duration": end - start} if "endTimeUnixNano" in span else {}),
-        "tags": tags + _tags(span),
+        "tags": tags + own,
         "logs": [
             {
                 "timestamp": _micros(event, "timeUnixNano"),
@@ -127,7 +135,7 @@ def _micros(fields: Fields, key: str) -> int:
 
 
 def _ref_type(link: Fields) -> str:
-    was_parent = _tag("opentracing.ref_type", "string", "child_of") in _tags(link)
+    was_parent = _tag(REF_TYPE, "string", "child_of") in _tags(link)
     return "CHILD_OF" if was_parent else "FOLLOWS_FROM"
 
 

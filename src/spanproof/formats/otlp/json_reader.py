@@ -291,7 +291,8 @@ class _Reader:
         # An upper bound: pages that nothing is written to cost nothing.
         self.out = np.empty(growth * data.size + 64, np.uint8)
         self.ends = np.empty(64, np.int64)
-        self.line, self.line_start = 1, 0
+        self.line, self.line_start, self.line_end = 1, 0, -1
+        self.by_field = signal != "metrics"  # a point without one of its numbers is another point
 
     def run(self) -> int:
         """To the next error, or DONE."""
@@ -364,8 +365,10 @@ class _Reader:
         return TraceError(self._mistake(code, at), place, KEEP_GOING)
 
     def _count_lines(self, at: int) -> None:
-        while (end := _find_byte(self.data, 0x0A, self.line_start)) < at:
-            self.line, self.line_start = self.line + 1, end + 1
+        while self.line_end < at:
+            if self.line_end >= 0:
+                self.line, self.line_start = self.line + 1, self.line_end + 1
+            self.line_end = _find_byte(self.data, 0x0A, self.line_start)
 
     def _quote(self, at: int) -> str:
         """What stands there, as much of it as a line of text can take."""
@@ -437,10 +440,10 @@ class _Reader:
         more = ", …" if frame[k.F_SEEN] > k.KEYS_SHOWN else ""
         return f"not a trace: an object with the keys {', '.join(keys)}{more}"
 
-    def leave_out(self) -> None:
-        """Pass over the smallest group that the wrong value belongs to.
+    def leave_out(self, code: int) -> None:
+        """Pass over the wrong value; of metrics, and where it is too deep, its smallest group.
 
-        That is its span, or else its scope's or resource's spans, or the document; where the
+        That is its record, or else its scope's or resource's records, or the document; where the
         group itself is the wrong value, only that. What was written of it is taken back; its
         open brackets become ones to be skipped.
         """
@@ -455,6 +458,10 @@ class _Reader:
             )
             state[k.S_ROW] = -1
             if whole:
+                return
+            if self.by_field and code != k.NESTED:
+                if frames[-1][k.F_FLAGS] & k.ANY_VALUE:  # the attempt overwrote an earlier member
+                    state[k.S_OUT] = frames[-1][k.F_BODY]
                 return
         group = max(
             i
@@ -569,7 +576,7 @@ def to_wire(
 
     `lines`: one document a line, else one document, an object or a list of requests. A
     message may be without records (`{}`, or other signals only: `signals` counts those). With
-    `keep_going`, spans of the wrong form, broken lines, and what follows a break in a single
+    `keep_going`, fields of the wrong form, broken lines, and what follows a break in a single
     document are left out and listed. Raises TraceError, or LimitError for depth. Linear;
     takes as much memory again as the messages, which are shorter than the text.
     """
@@ -586,7 +593,7 @@ def to_wire(
             n_before, line = len(left_out), reader.line
         if code >= k.WRONG_TYPE:
             left_out.append(error)
-            reader.leave_out()
+            reader.leave_out(code)
         elif lines:
             left_out[n_before:] = [error]  # the whole line goes, what was wrong in it too
             reader.next_line()

@@ -9,13 +9,21 @@ from __future__ import annotations
 
 import struct
 from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from decimal import Decimal
+from typing import Final
 
 import numpy as np
 
 from spanproof.arrays import Bytes, Int64
 from spanproof.errors import TraceError
 from spanproof.table.values import varint
+
+Pairs = Iterable[tuple[str, object]]
+"""Attributes, their values as Python has them."""
+
+_DEPTH_MAX: Final = 20  # of values; three messages a level are within what the decoder takes
 
 
 @dataclass(slots=True, kw_only=True)
@@ -99,3 +107,37 @@ def key_value(field: int, key: str, value: str | bool | float | bytes) -> bytes:
         case bytes():
             member = block(7, value)
     return block(field, text(1, key) + block(2, member))
+
+
+def attributes(field: int, pairs: Pairs, depth: int = 0) -> bytes:
+    """KeyValue fields with values of any shape; what OTLP has no type for becomes text."""
+    return b"".join(
+        block(field, _lenient(1, key) + block(2, _any_value(value, depth))) for key, value in pairs
+    )
+
+
+def _any_value(value: object, depth: int) -> bytes:
+    match value:
+        case bool():
+            member = number(2, value)
+        case int() if -(2**63) <= value < 2**63:
+            member = number(3, value)
+        case float() | Decimal():
+            member = double(4, float(value))
+        case bytes():
+            member = block(7, value)
+        case str() | None:
+            member = b"" if value is None else _lenient(1, value)
+        case Mapping() | Sequence() if depth >= _DEPTH_MAX:
+            member = text(1, "…")
+        case Mapping():
+            member = block(6, attributes(1, value.items(), depth + 1))
+        case Sequence():
+            member = block(5, b"".join(block(1, _any_value(item, depth + 1)) for item in value))
+        case _:
+            member = _lenient(1, value)
+    return member
+
+
+def _lenient(field: int, value: object) -> bytes:
+    return block(field, str(value).encode(errors="replace"))

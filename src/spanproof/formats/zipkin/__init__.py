@@ -1,1 +1,1 @@
-"""Zipkin's JSON, version 2."""
+"""Zipkin's JSON, versions 1 and 2."""

@@ -1,4 +1,4 @@
-"""Zipkin v2 JSON as OTLP: a list of spans, lists of traces, or a span a line.
+"""Zipkin's JSON as OTLP: a list of spans, lists of traces, or a span a line.
 
 Decides where each of Zipkin's fields goes: times in microseconds become nanoseconds, the
 local endpoint the resource, the remote endpoint `peer.service` and `network.peer.*`,
@@ -18,6 +18,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 from collections.abc import Set as AbstractSet
+from functools import partial
 from typing import Any, Final
 
 import numpy as np
@@ -46,8 +47,11 @@ from spanproof.formats.json_values import (
     text_of,
     truth_of,
 )
-from spanproof.formats.otlp.wire import Wire, block, fixed64, text
+from spanproof.formats.listed import spans_in
+from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.timestamps import micros_ns, unix_ns
+from spanproof.formats.zipkin.packed import event_in, take_link
+from spanproof.formats.zipkin.version1 import halves, is_version1
 from spanproof.table import Table, views
 from spanproof.table.identity import identify
 from spanproof.vocabulary.attributes import LOCAL_ADDRESS, SERVICE_NAME
@@ -61,8 +65,13 @@ _FIELDS: Final = frozenset(
     {
         "traceId", "parentId", "id", "kind", "name", "timestamp", "duration", "debug", "shared",
         "localEndpoint", "remoteEndpoint", "annotations", "tags",
+        "timestamp_millis", "_q",  # what Elasticsearch's index has beside them
     }
 )  # fmt: skip
+TELLING: Final = frozenset(
+    {"localEndpoint", "binaryAnnotations", "annotations", "duration", "parentId", "kind", "name"}
+)
+"""A span has one of these beside its ids; a line of a log with the same ids has none."""
 _ENDPOINT: Final = frozenset({"serviceName", "ipv4", "ipv6", "port"})
 _ENDPOINTS: Final = {
     "localEndpoint": {
@@ -81,15 +90,20 @@ _ANNOTATION: Final = frozenset({"timestamp", "value"})
 
 
 def looks_like(keys: AbstractSet[str]) -> bool:
-    """Whether an object with these keys is a Zipkin v2 span, and not one of version 1."""
-    return {"traceId", "id"} <= keys and not keys & {"binaryAnnotations", "spanId", "spanID"}
+    """Whether an object with these keys is a Zipkin span."""
+    return {"traceId", "id"} <= keys and not keys & {"spanId", "spanID"}
+
+
+def format_of(keys: AbstractSet[str]) -> str:
+    """The format's name, by the keys of a span and of what is in it."""
+    return "zipkin-v1" if keys & {"binaryAnnotations", "endpoint"} else FORMAT
 
 
 def to_wire(data: Any, *, keep_going: bool = False) -> Wire:
-    """Every span of a Zipkin v2 JSON text (bytes-like), as one TracesData message.
+    """Every span of a Zipkin JSON text (bytes-like), as one TracesData message.
 
     Raises TraceError with a path ("[3].timestamp", "line 3, tags") or, where the text is no
-    JSON, a byte or line. With `keep_going`, a span of wrong types and a line that is no JSON
+    JSON, a byte or line. With `keep_going`, a field of a wrong type and a line that is no JSON
     are left out and named in `left_out`; a broken document is an error all the same.
     O(bytes) time; beside the result, memory for one span and a pointer for each.
     """
@@ -128,25 +142,19 @@ class _Reader:
 
     def document(self, document: Any) -> None:
         """A list of spans, a list of such lists, or one span."""
-        for path, part in self._spans(document):
+        for path, part in spans_in(self._source, document):
             with self._gaps.at(path):
-                self._span(self._source.fields(part))
+                fields = self._source.fields(part)
+                if self._gaps.line and not path and not looks_like(fields.keys()):
+                    raise TraceError("not a span: it has no `traceId`, or no `id`")
+                self._gaps.by_field(self._take, fields)
 
-    def _spans(self, document: Any) -> Iterator[tuple[str, Any]]:
-        source = self._source
-        if source.opening(document) != "[":
-            yield "", document
-            return
-        for i, item in enumerate(source.items(document)):
-            if source.opening(item) == "[":
-                for j, inner in enumerate(source.items(item)):
-                    yield f"[{i}][{j}]", inner
-            else:
-                yield f"[{i}]", item
+    def _take(self, fields: Fields) -> None:
+        spans = halves(fields) if is_version1(fields) else [fields]
+        for resource, span in list(map(self._span, spans)):  # all, or none
+            self.grouped.add(resource, span.scope(), span.encoded())
 
-    def _span(self, fields: Fields) -> None:
-        if "binaryAnnotations" in fields:
-            raise TraceError("Zipkin's version 1 is not read", "", "convert it to Zipkin v2 JSON")
+    def _span(self, fields: Fields) -> tuple[bytes, Span]:
         span = Span(name=text_of(fields, "name"))
         span.trace_id = span.id(text_of(fields, "traceId"), TRACE_ID_BYTES)
         span.span_id = span.id(text_of(fields, "id"), SPAN_ID_BYTES)
@@ -160,34 +168,25 @@ class _Reader:
             self.notes["unknown_kind"] += 1
         if truth_of(fields, "shared"):
             span.dialect |= Dialect.SHARED_ID
-        take_tags(span, self._tags(object_of(fields, "tags")), error_has_text=True)
+        take_tags(span, self._tags(span, object_of(fields, "tags")), error_has_text=True)
         for name, value in self._endpoint(fields, "remoteEndpoint"):
             span.tell(name, value)
         if truth_of(fields, "debug"):
             span.tell("zipkin.debug", True)
         for key in sorted(fields.keys() - _FIELDS):
             span.tell(f"zipkin.{key}", scalar(fields[key]))
-        span.events = each(fields, "annotations", self._event)
-        self.grouped.add(self._resource(fields), span.scope(), span.encoded())
+        each(fields, "annotations", partial(_take_event, span))
+        return self._resource(fields), span
 
-    def _tags(self, tags: Fields) -> Iterator[tuple[str, Value]]:
+    def _tags(self, span: Span, tags: Fields) -> Iterator[tuple[str, Value]]:
         for key, value in tags.items():
+            if key.startswith("otlp.link.") and take_link(span, key, value):
+                continue
             if type(value) is str:
                 yield key, value
             else:
                 self.notes["tag_of_another_type"] += 1
                 yield key, scalar(value)
-
-    def _event(self, annotation: Fields) -> bytes:
-        at = annotation.get("timestamp")
-        time = 0 if at is None else micros_ns(at, ".timestamp")
-        more = [
-            attribute(3, f"zipkin.{key}", scalar(annotation[key]))
-            for key in sorted(annotation.keys() - _ANNOTATION)
-        ]
-        name = text_of(annotation, "value")
-        content = fixed64(1, unix_ns(time, ".timestamp")) + text(2, name) + b"".join(more)
-        return block(11, content)
 
     def _resource(self, fields: Fields) -> bytes:
         """The Resource message of a span's own endpoint; told once, as most spans share few."""
@@ -219,6 +218,15 @@ class _Reader:
             raise below(error, f".{key}") from None
         for other in sorted(endpoint.keys() - _ENDPOINT):
             yield f"zipkin.{key}.{other}", scalar(endpoint[other])
+
+
+def _take_event(span: Span, annotation: Fields) -> None:
+    at = annotation.get("timestamp")
+    time = 0 if at is None else unix_ns(micros_ns(at, ".timestamp"), ".timestamp")
+    name, pairs, n_dropped = event_in(text_of(annotation, "value"))
+    for key in sorted(annotation.keys() - _ANNOTATION):
+        pairs[f"zipkin.{key}"] = scalar(annotation[key])
+    span.event(time, name, pairs.items(), n_dropped)
 
 
 def _take_times(span: Span, fields: Fields) -> None:

@@ -1,0 +1,79 @@
+"""The finished spans of OpenTelemetry's Python SDK as OTLP, without importing it.
+
+Whatever has the attributes of a `ReadableSpan` is one. Source: opentelemetry-python, `sdk.trace`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+from spanproof.formats.foreign import (
+    SPAN_ID_BYTES,
+    TRACE_ID_BYTES,
+    Grouped,
+    Span,
+    remoteness,
+)
+from spanproof.formats.otlp.wire import attributes
+from spanproof.vocabulary.otlp import SpanKind, StatusCode
+
+FORMAT: Final = "python-sdk"
+_NEEDED: Final = ("context", "parent", "name", "start_time", "end_time", "resource", "events")
+
+
+def is_span(thing: object) -> bool:
+    """Whether it can be read as a span."""
+    return all(hasattr(thing, name) for name in _NEEDED)
+
+
+def request_of(spans: Iterable[Any]) -> bytes:
+    """One TracesData message. O(spans)."""
+    grouped = Grouped()
+    resources: dict[int, tuple[object, bytes]] = {}  # kept alive, so that no id is used again
+    for each in spans:
+        if id(resource := each.resource) not in resources:
+            resources[id(resource)] = resource, attributes(1, _pairs(resource))
+        span = _span(each)
+        grouped.add(resources[id(resource)][1], span.scope(), span.encoded())
+    return b"".join(grouped.messages())
+
+
+def _span(read: Any) -> Span:
+    span = Span(name=_text(read.name), start_ns=read.start_time or 0, end_ns=read.end_time or 0)
+    if read.context is not None:
+        span.trace_id, span.span_id, span.trace_state = _context(read.context)
+        span.flags = int(read.context.trace_flags) & 0xFF
+    if read.parent is not None:
+        span.parent_span_id = _context(read.parent)[1]
+        span.flags |= remoteness(read.parent.is_remote)
+    span.kind = SpanKind[read.kind.name]
+    span.code = StatusCode[read.status.status_code.name]
+    span.message = _text(read.status.description)
+    if scope := getattr(read, "instrumentation_scope", None):
+        span.scope_name, span.scope_version = _text(scope.name), _text(scope.version)
+    span.attributes.append(attributes(9, _pairs(read)))
+    for event in read.events:
+        span.event(event.timestamp, _text(event.name), _pairs(event), _dropped(event))
+    for link in read.links:
+        span.link(*_context(link.context), _pairs(link), _dropped(link))
+    for what in ("attributes", "events", "links"):
+        span.drop(what, _dropped(read, what))
+    return span
+
+
+def _context(context: Any) -> tuple[bytes, bytes, str]:
+    state = context.trace_state.to_header() if context.trace_state else ""
+    return context.trace_id.to_bytes(TRACE_ID_BYTES), context.span_id.to_bytes(SPAN_ID_BYTES), state
+
+
+def _pairs(owner: Any) -> Iterable[tuple[str, Any]]:
+    return dict(getattr(owner, "attributes", None) or {}).items()
+
+
+def _dropped(owner: Any, what: str = "attributes") -> int:
+    return int(getattr(owner, f"dropped_{what}", 0))
+
+
+def _text(text: object) -> str:
+    return str(text or "").encode(errors="replace").decode()

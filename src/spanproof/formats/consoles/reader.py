@@ -1,0 +1,260 @@
+"""What the console exporters of the Python, JavaScript and Go SDKs print, as OTLP.
+
+Decides where each of their fields goes. It takes JSON: `printed/` finds the spans among other
+output, and makes JSON of Node's notation. Events and links that Node did not print (`[Object]`)
+count as dropped.
+
+Source: `ReadableSpan.to_json` of opentelemetry-python, `ConsoleSpanExporter` of opentelemetry-js
+(1.x and 2.x), `tracetest.SpanStub` of opentelemetry-go, which `stdouttrace` prints.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from collections.abc import Set as AbstractSet
+from decimal import Decimal
+from typing import Any, Final
+
+from spanproof.formats.foreign import SPAN_ID_BYTES, TRACE_ID_BYTES, Span, remoteness
+from spanproof.formats.json_values import (
+    Fields,
+    each,
+    integer_of,
+    object_of,
+    text_of,
+    truth_of,
+    within,
+    wrong,
+)
+from spanproof.formats.listed import read_spans
+from spanproof.formats.otlp.wire import Wire, attributes
+from spanproof.formats.timestamps import micros_ns, rfc3339_ns, unix_ns
+from spanproof.vocabulary.dialects import Dialect
+from spanproof.vocabulary.otlp import SpanKind, StatusCode
+
+PYTHON: Final = "python-console"
+JAVASCRIPT: Final = "javascript-console"
+GO: Final = "go-console"
+
+_STATE: Final = re.compile(r"\{key=([^,{]*+), value=([^{}]*+)\}")  # in the repr of a TraceState
+_GO_CODES: Final = {"0": "UNSET", "1": "ERROR", "2": "OK"}  # not in OTLP's order
+_NOT_FINITE: Final = frozenset({"NaN", "Infinity", "-Infinity"})
+
+
+def format_of(keys: AbstractSet[str]) -> str:
+    """Whose span an object with these keys is; "" if nobody's."""
+    if {"context", "start_time", "parent_id"} <= keys:
+        return PYTHON
+    if {"SpanContext", "StartTime"} <= keys:
+        return GO
+    if {"traceId", "id", "timestamp", "attributes"} <= keys and keys & {"status", "events"}:
+        return JAVASCRIPT
+    return ""
+
+
+def to_wire(data: Any, name: str, *, keep_going: bool = False) -> Wire:
+    """The spans of that format in JSON text, as `read_spans` reads and raises."""
+    return read_spans(data, _SPANS[name], keep_going=keep_going)
+
+
+def _time(fields: Fields, key: str) -> int:
+    at = fields.get(key)
+    return 0 if at is None else unix_ns(rfc3339_ns(at, f".{key}"), f".{key}")
+
+
+def _kind(fields: Fields, key: str, first: int) -> SpanKind:
+    """The kind of a number, where INTERNAL is `first`."""
+    if fields.get(key) is None:
+        return SpanKind.UNSPECIFIED
+    number = integer_of(fields, key) - first + SpanKind.INTERNAL
+    if not SpanKind.UNSPECIFIED <= number <= SpanKind.CONSUMER:
+        raise wrong(fields[key], "a span's kind", f".{key}")
+    return SpanKind(number)
+
+
+def _code(name: str, place: str) -> StatusCode:
+    if (name := name.upper() or "UNSET") not in StatusCode.__members__:
+        raise wrong(name, "a status code", place)
+    return StatusCode[name]
+
+
+def _pairs(fields: Fields) -> Iterator[tuple[str, Any]]:
+    """Of `attributes`. What is not finite has become text on its way into JSON."""
+    for key, value in object_of(fields, "attributes").items():
+        yield key, float(value) if type(value) is str and value in _NOT_FINITE else value
+
+
+# -- Python
+
+
+def _python(fields: Fields) -> tuple[bytes, Span]:
+    span = Span(name=text_of(fields, "name"), dialect=int(Dialect.MICROSECONDS))
+
+    def context(of: Fields) -> tuple[bytes, bytes, str]:
+        state = ",".join(map("=".join, _STATE.findall(text_of(of, "trace_state"))))
+        return hex_id(of, "trace_id", TRACE_ID_BYTES), hex_id(of, "span_id", SPAN_ID_BYTES), state
+
+    def hex_id(of: Fields, key: str, n_bytes: int) -> bytes:
+        return span.id(text_of(of, key).removeprefix("0x"), n_bytes)
+
+    def status(of: Fields) -> None:
+        span.code = _code(text_of(of, "status_code"), ".status_code")
+        span.message = text_of(of, "description")
+
+    span.trace_id, span.span_id, span.trace_state = within(fields, "context", context)
+    span.parent_span_id = hex_id(fields, "parent_id", SPAN_ID_BYTES)
+    kind = text_of(fields, "kind").removeprefix("SpanKind.") or "UNSPECIFIED"
+    if kind not in SpanKind.__members__:
+        raise wrong(kind, "a span's kind", ".kind")
+    span.kind = SpanKind[kind]
+    span.start_ns, span.end_ns = _time(fields, "start_time"), _time(fields, "end_time")
+    within(fields, "status", status)
+    span.attributes.append(attributes(9, _pairs(fields)))
+    each(
+        fields, "events", lambda e: span.event(_time(e, "timestamp"), text_of(e, "name"), _pairs(e))
+    )
+    each(fields, "links", lambda k: span.link(*within(k, "context", context), _pairs(k)))
+    resource = object_of(fields, "resource")  # its attributes themselves, before version 1.12
+    pairs = _pairs(resource if "attributes" in resource else {"attributes": resource})
+    return attributes(1, pairs), span
+
+
+# -- JavaScript
+
+
+def _javascript(fields: Fields) -> tuple[bytes, Span]:
+    span = Span(name=text_of(fields, "name"), dialect=int(Dialect.MICROSECONDS))
+
+    def context(of: Fields) -> tuple[bytes, bytes, str]:
+        trace_id = span.id(text_of(of, "traceId"), TRACE_ID_BYTES)
+        return trace_id, span.id(text_of(of, "spanId"), SPAN_ID_BYTES), ""
+
+    def parent(of: Fields) -> bytes:
+        span.flags = remoteness(truth_of(of, "isRemote")) if "isRemote" in of else 0
+        return context(of)[1]
+
+    def status(of: Fields) -> None:
+        code = integer_of(of, "code")
+        span.code = _code({0: "UNSET", 1: "OK", 2: "ERROR"}.get(code, str(code)), ".code")
+        span.message = text_of(of, "message")
+
+    def scope(of: Fields) -> None:
+        span.scope_name = text_of(of, "name") or span.scope_name
+        span.scope_version = text_of(of, "version") or span.scope_version
+
+    def event(of: Fields) -> None:
+        dropped = integer_of(of, "droppedAttributesCount")
+        span.event(_hr_time(of.get("time")), text_of(of, "name"), _pairs(of), dropped)
+
+    span.trace_id = span.id(text_of(fields, "traceId"), TRACE_ID_BYTES)
+    span.span_id = span.id(text_of(fields, "id"), SPAN_ID_BYTES)
+    named = text_of(fields, "parentId") or text_of(fields, "parentSpanId")
+    span.parent_span_id = within(fields, "parentSpanContext", parent) or span.id(
+        named, SPAN_ID_BYTES
+    )
+    span.trace_state, span.kind = text_of(fields, "traceState"), _kind(fields, "kind", 0)
+    if fields.get("timestamp") is not None:
+        span.start_ns = unix_ns(_micros(fields, "timestamp"), ".timestamp")
+        if fields.get("duration") is not None:
+            span.end_ns = unix_ns(span.start_ns + _micros(fields, "duration"), ".duration")
+    within(fields, "status", status)
+    within(fields, "instrumentationLibrary", scope)
+    within(fields, "instrumentationScope", scope)
+    span.attributes.append(attributes(9, _pairs(fields)))
+    each(_printed(span, fields, "events"), "events", event)
+    links = _printed(span, fields, "links")
+    each(links, "links", lambda k: span.link(*within(k, "context", context), _pairs(k)))
+    return within(fields, "resource", lambda of: attributes(1, _pairs(of))), span
+
+
+def _printed(span: Span, fields: Fields, key: str) -> Fields:
+    """The events or links without those that Node left out, which the span counts as dropped."""
+    items = fields.get(key)
+    if type(items) is not list:
+        return fields
+    span.drop(key, items.count(None))
+    return {key: [item for item in items if item is not None]}
+
+
+def _micros(fields: Fields, key: str) -> int:
+    """Nanoseconds of a double of microseconds, whose last digits are those of its rounding."""
+    value = fields[key]
+    if type(value) is Decimal and value.adjusted() < 20:
+        value = round(value, 3)
+    return micros_ns(value, f".{key}")
+
+
+def _hr_time(time: object) -> int:
+    match time:
+        case None:
+            return 0
+        case [int(seconds), int(nanos)] if abs(seconds) + abs(nanos) < 2**64:
+            return unix_ns(seconds * 10**9 + nanos, ".time")
+    raise wrong(time, "seconds and nanoseconds", ".time")
+
+
+# -- Go
+
+
+def _go(fields: Fields) -> tuple[bytes, Span]:
+    span = Span(name=text_of(fields, "Name"), kind=_kind(fields, "SpanKind", 1))
+
+    def context(of: Fields) -> tuple[bytes, bytes, str]:
+        trace_id = span.id(text_of(of, "TraceID"), TRACE_ID_BYTES)
+        return trace_id, span.id(text_of(of, "SpanID"), SPAN_ID_BYTES), text_of(of, "TraceState")
+
+    def parent(of: Fields) -> None:
+        if any(span_id := context(of)[1]):
+            span.parent_span_id, span.flags = span_id, remoteness(truth_of(of, "Remote"))
+
+    def status(of: Fields) -> None:
+        code = str(of.get("Code") or "")
+        span.code = _code(_GO_CODES.get(code, code), ".Code")
+        span.message = text_of(of, "Description")
+
+    def scope(of: Fields) -> None:
+        span.scope_name = text_of(of, "Name") or span.scope_name
+        span.scope_version = text_of(of, "Version") or span.scope_version
+
+    def event(of: Fields) -> None:
+        dropped = integer_of(of, "DroppedAttributeCount")
+        span.event(_time(of, "Time"), text_of(of, "Name"), _key_values(of), dropped)
+
+    def link(of: Fields) -> None:
+        dropped = integer_of(of, "DroppedAttributeCount")
+        span.link(*within(of, "SpanContext", context), _key_values(of), dropped)
+
+    span.trace_id, span.span_id, span.trace_state = within(fields, "SpanContext", context)
+    within(fields, "Parent", parent)
+    span.start_ns, span.end_ns = _time(fields, "StartTime"), _time(fields, "EndTime")
+    within(fields, "Status", status)
+    within(fields, "InstrumentationLibrary", scope)
+    within(fields, "InstrumentationScope", scope)
+    span.attributes.append(attributes(9, _key_values(fields)))
+    each(fields, "Events", event)
+    each(fields, "Links", link)
+    for what in ("attributes", "events", "links"):
+        span.drop(what, integer_of(fields, f"Dropped{what.title()}"))
+    return attributes(1, _key_values(fields, "Resource")), span
+
+
+def _key_values(fields: Fields, key: str = "Attributes") -> list[tuple[str, Any]]:
+    return each(fields, key, lambda pair: (text_of(pair, "Key"), within(pair, "Value", _go_value)))
+
+
+def _go_value(typed: Fields) -> Any:
+    """Go writes the double 2.0 as 2."""
+    value = typed.get("Value")
+    if not text_of(typed, "Type").startswith("FLOAT64"):
+        return value
+    if type(value) is list:
+        return [Decimal(item) if type(item) is int else item for item in value]
+    return Decimal(value) if type(value) is int else value
+
+
+_SPANS: Final[dict[str, Callable[[Fields], tuple[bytes, Span]]]] = {
+    PYTHON: _python,
+    JAVASCRIPT: _javascript,
+    GO: _go,
+}

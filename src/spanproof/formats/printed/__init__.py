@@ -1,0 +1,1 @@
+"""Traces within other text: logs, Markdown, answers of search engines, JSON that is not quite."""

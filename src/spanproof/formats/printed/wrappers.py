@@ -1,0 +1,110 @@
+"""A JSON value → the traces in it, each with the name of its format.
+
+Decides which keys only wrap (Jaeger's `result`, Elasticsearch's `hits`, GraphQL's `data`), and
+which format an object is in, by its keys. Refuses to check it: that format's reader does.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any, Final
+
+import msgspec
+
+from spanproof.formats.consoles import reader as consoles
+from spanproof.formats.jaeger import reader as jaeger
+from spanproof.formats.skywalking import reader as skywalking
+from spanproof.formats.zipkin import reader as zipkin
+
+OTLP: Final = "otlp-json"
+
+Members = dict[str, msgspec.Raw]
+Found = tuple[str, bytes]
+"""A format's name, and JSON in that format."""
+
+_WRAPPERS: Final = (
+    "result", "hits", "_source", "responses", "rawResponse", "docs",
+    "data", "trace", "traces", "queryTrace", "queryTraces", "spans",
+)  # fmt: skip
+_USUAL: Final = frozenset({"data", "trace", "spans"})  # parts of formats: not worth a note
+_DEPTH_MAX: Final = 8
+_REQUEST: Final = re.compile(r"resource_?(?:spans|metrics|logs)", re.IGNORECASE)
+_RESOURCE: Final = re.compile(
+    r"(?:scope|instrumentation_?library)_?(spans|metrics|logs)", re.IGNORECASE
+)
+_OPENED: Final = msgspec.json.Decoder(Members | list[msgspec.Raw])
+
+
+def traces_in(value: Any, notes: Counter[str], depth: int = 0) -> Iterator[Found]:
+    """Nothing for a value without traces. Reads each byte once a level, eight at most."""
+    opened = _opened(value) if depth < _DEPTH_MAX else None
+    if isinstance(opened, list):
+        if opened and isinstance(first := _opened(opened[0]), dict) and (name := _format(first)):
+            yield name, bytes(value)  # whole: its reader tells of items that are wrong
+            return
+        found = [list(traces_in(item, notes, depth + 1)) for item in opened]
+        notes["other_records"] += found.count([]) if any(found) else 0
+        yield from (each for of_item in found for each in of_item)
+    elif opened is not None:
+        yield from _in_object(value, opened, notes, depth)
+
+
+def _in_object(value: Any, members: Members, notes: Counter[str], depth: int) -> Iterator[Found]:
+    if name := _format(members):
+        yield name, bytes(value)
+    elif request := _request_around(bytes(value), members):
+        notes["part_of_request"] += 1
+        yield OTLP, request
+    else:
+        for key in filter(members.__contains__, _WRAPPERS):
+            found = list(traces_in(members[key], notes, depth + 1))
+            if found and key not in _USUAL:
+                notes["envelope"] = 1
+                notes["more_hits"] += _more_hits(members) if key == "hits" else 0
+            yield from found
+
+
+def _opened(value: Any) -> Members | list[msgspec.Raw] | None:
+    try:
+        opened: Members | list[msgspec.Raw] = _OPENED.decode(value)
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        return None
+    return opened
+
+
+def _format(members: Members) -> str:
+    keys = members.keys()
+    if any(map(_REQUEST.fullmatch, keys)) or isinstance(_opened(members.get("batches", b"")), list):
+        return OTLP
+    if name := consoles.format_of(keys):
+        return name
+    if skywalking.looks_like(keys):
+        return skywalking.FORMAT
+    if zipkin.looks_like(keys) and keys & zipkin.TELLING:
+        return zipkin.format_of(keys)
+    if jaeger.looks_like(keys) and len(keys) > 1:
+        return jaeger.format_of(keys | ({"traceId"} if "processMap" in keys else set()))
+    return ""
+
+
+def _request_around(part: bytes, members: Members) -> bytes | None:
+    """The request that a ResourceSpans, a ScopeSpans or a Span is the only content of."""
+    for key in members:
+        if signal := _RESOURCE.fullmatch(key):
+            return b'{"resource%b":[%b]}' % (signal[1].title().encode(), part)
+    if {"scope", "spans"} <= members.keys():
+        return b'{"resourceSpans":[{"scopeSpans":[%b]}]}' % part
+    if {"traceId", "spanId", "startTimeUnixNano"} <= members.keys():
+        return b'{"resourceSpans":[{"scopeSpans":[{"spans":[%b]}]}]}' % part
+    return None
+
+
+def _more_hits(members: Members) -> int:
+    """How many hits a search has beyond those that it returned."""
+    total, hits = members.get("total", b""), _opened(members["hits"])
+    if isinstance(counted := _opened(total), dict):
+        total = counted.get("value", b"")
+    digits = bytes(total)[:18]
+    return max(int(digits) - len(hits), 0) if digits.isdigit() and isinstance(hits, list) else 0

@@ -1,0 +1,101 @@
+"""What a caller hands over in place of paths → the bytes that a file of it would hold.
+
+Decides what is a document (bytes, parsed JSON, the SDK's spans) and what is a mistake.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from decimal import Decimal
+from typing import Any, Final, Protocol
+
+from spanproof.errors import UsageError
+from spanproof.recording.files import Paths
+
+_JSON: Final = re.compile(r'[\s\[]*+\{\s*+"')
+_TAKEN: Final = (
+    "give a path, the bytes of a trace, its parsed JSON, a Table, or the SDK's finished spans"
+)
+
+
+class FinishedSpan(Protocol):
+    """A `ReadableSpan` of OpenTelemetry's SDK."""
+
+    @property
+    def start_time(self) -> int | None: ...
+
+
+class Exporter(Protocol):
+    """An `InMemorySpanExporter` of OpenTelemetry's SDK."""
+
+    def get_finished_spans(self) -> Iterable[FinishedSpan]: ...
+
+
+Given = (
+    bytes | bytearray | memoryview | Mapping[str, Any] | Sequence[Any]
+    | FinishedSpan | Iterable[FinishedSpan] | Exporter
+)  # fmt: skip
+"""A file's content, as it is or parsed; or spans of the SDK."""
+
+
+@dataclass(frozen=True, slots=True)
+class Document:
+    """A file that is in memory. `name` stands for its path; `format` is "" unless it is known."""
+
+    name: str
+    data: bytes = field(repr=False)
+    format: str = ""
+
+
+def paths_or_document(source: Any) -> Paths | Document:
+    """Paths as they are, anything else as it is now. Raises UsageError for what is neither."""
+    if isinstance(source, str) and _JSON.match(source):
+        raise UsageError("this is JSON text, not a path", "give its bytes: text.encode()")
+    if isinstance(source, str | os.PathLike):
+        return source
+    if isinstance(source, bytes | bytearray | memoryview):
+        return Document("bytes", bytes(source))
+    if isinstance(source, Mapping):
+        return _parsed(source)
+    for method, instead in (("read", "its bytes"), ("SerializeToString", "SerializeToString()")):
+        if hasattr(source, method):
+            raise UsageError(f"a {type(source).__name__} is no trace", f"give {instead}")
+    if hasattr(source, "get_finished_spans"):
+        return _spans(list(source.get_finished_spans()))
+    items = list(source) if isinstance(source, Iterable) else [source]
+    if not items:
+        raise UsageError("no file is named, and no span is given", _TAKEN)
+    if isinstance(items[0], str | os.PathLike):
+        return items
+    return _parsed(items) if isinstance(items[0], Mapping | list) else _spans(items)
+
+
+def _parsed(document: object) -> Document:
+    def plain(value: object) -> object:
+        if isinstance(value, Mapping):
+            return dict(value)
+        if isinstance(value, Decimal):
+            return int(value) if value == value.to_integral_value() else float(value)
+        raise TypeError(f"it holds a {type(value).__name__}")
+
+    try:
+        return Document("document", json.dumps(document, default=plain).encode())
+    except (TypeError, ValueError, ArithmeticError, RecursionError) as error:
+        raise UsageError(f"the document is no JSON: {error}", _TAKEN) from None
+
+
+def _spans(spans: list[Any]) -> Document:
+    from spanproof.formats.consoles import objects
+
+    if not spans:
+        raise UsageError("the exporter has no spans", "end them, and flush: provider.force_flush()")
+    if strange := [span for span in spans if not objects.is_span(span)]:
+        raise UsageError(f"a {type(strange[0]).__name__} is no path and no trace", _TAKEN)
+    try:
+        return Document("spans", objects.request_of(spans), objects.FORMAT)
+    except (AttributeError, TypeError, KeyError, ValueError, OverflowError) as error:
+        raise UsageError(f"these are not the SDK's finished spans: {error}", _TAKEN) from None
