@@ -9,6 +9,7 @@ import re
 import pytest
 from tests.printed_spans import CHILD, DEBUG, GIST, REQUESTS, ROOT, TEXTS, TRACE, gist, lines, read
 
+import spanproof
 from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats.printed.relaxed import parse
 from spanproof.formats.printed.sifting import sift
@@ -38,6 +39,7 @@ def in_parts(text: str) -> str:
 CARRIERS = {
     "nothing": lambda text: text,
     "windows": lambda text: "\ufeff" + text.replace("\n", "\r\n"),
+    "returns": lambda text: text.replace("\n", "\r"),
     "markdown": lambda text: f"It prints:\n\n```json\n{text}```\nWhy?\n",
     "quoted": lambda text: each_line(text, "> {line}"),
     "compose": lambda text: each_line(text, "\x1b[36mweb-1  | \x1b[0m{line}"),
@@ -215,6 +217,13 @@ def test_other_formats_are_named(text, name):
 def test_a_torn_request_is_not_named_after_its_attributes():
     with pytest.raises(TraceError, match="cut off"):
         read(FIRST.replace("service.name", "dt.entity.host")[:-9])
+
+
+def test_prose_beside_traces_is_passed_over(tmp_path):
+    (tmp_path / "README.md").write_text(CARRIERS["markdown"](TEXTS["otlp"]))
+    (tmp_path / "notes.txt").write_text(f"It began with {FIRST[:40]}")
+    (tmp_path / "traces.log").write_text(TEXTS["python"])
+    assert gist(spanproof.read(tmp_path)) == gist(spanproof.read(tmp_path / "README.md")) == GIST
 
 
 def test_no_damage_is_a_traceback():

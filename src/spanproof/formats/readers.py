@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, Self
 
 import numpy as np
 
-from spanproof.errors import LimitError, TraceError
+from spanproof.errors import LimitError, NotATraceError, TraceError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.otlp import frames
 from spanproof.formats.otlp.protobuf_reader import collect
@@ -26,6 +26,7 @@ from spanproof.formats.recognition import LOG, STD, UTF8_BOM, may_be_text, recog
 from spanproof.formats.source import MAX_BYTES, Source, open_source, source_of
 from spanproof.table import Table
 from spanproof.table.batches import Batches
+from spanproof.table.identity import raw_ids
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 from spanproof.table.mixed import Mixed
@@ -146,7 +147,9 @@ def _sifted(source: Source, tried: str, how: How) -> Reading | None:
         raise other
     if not sifted.is_news(tried):
         return None
-    if sifted.broken and not (how.keep_going and sifted.pieces):
+    if not sifted.pieces:  # prose may quote a part of a trace
+        raise NotATraceError(sifted.broken[0].found, sifted.broken[0].place)
+    if sifted.broken and not how.keep_going:
         raise sifted.broken[0]
     parts, left_out = [], list(sifted.broken)
     for text in sifted.texts():
@@ -195,11 +198,12 @@ def _otlp_json(source: Source, name: str, how: How) -> Reading:
             wires[signal] = wire
     name = name if name != "otlp-json" else "otlp-jsonl" if lines else name
     read = _decoded(source, name, wires, how)
-    if not read.table.residue.num_rows:
+    parents = raw_ids(read.table, "spans", "parent_span_id")
+    if not (zeros := {row: text for row, text in parents.items() if set(text) == set(b"0")}):
         return read
     from spanproof.formats.otlp.zero_parents import without_zero_parents
 
-    table, n = without_zero_parents(read.table)
+    table, n = without_zero_parents(read.table, zeros)
     return replace(read, table=table, notes=read.notes + Counter(zero_parent=n))
 
 

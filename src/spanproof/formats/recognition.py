@@ -149,11 +149,12 @@ def _json(text: bytes) -> str:
     outer = next((keys for keys in levels if keys), set())
     if any(_OTLP.match(key) for key in outer) or outer & {"batches", "trace"}:
         return "otlp-json"
-    from spanproof.formats.jaeger import reader as jaeger
     from spanproof.formats.zipkin import reader as zipkin  # not needed, and not loaded, for OTLP
 
     if zipkin.looks_like(outer):
         return zipkin.format_of(outer if "localEndpoint" in outer else set[str]().union(*levels))
+    from spanproof.formats.jaeger import reader as jaeger
+
     if "data" in outer and outer & {"total", "errors"}:
         return jaeger.FORMAT  # an answer of Jaeger's API, if an empty one
     if "data" in outer or jaeger.looks_like(outer):

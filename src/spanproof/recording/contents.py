@@ -6,10 +6,10 @@ Recordings that differ in their assumptions alone share one `Contents`.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
-from dataclasses import replace
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple, Protocol
 
 import numpy as np
 
@@ -17,7 +17,6 @@ from spanproof.arrays import Int64
 from spanproof.formats.how import How
 from spanproof.formats.readers import Reading, read_bytes
 from spanproof.order import Order
-from spanproof.recording.documents import Document, Given
 from spanproof.recording.files import Paths, read_files
 from spanproof.recording.inputs import Input, described
 from spanproof.recording.names import read_names, renamed
@@ -27,6 +26,36 @@ from spanproof.table.identity import Identity, identify
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 from spanproof.table.mixed import Mixed
+
+
+class FinishedSpan(Protocol):
+    """A `ReadableSpan` of OpenTelemetry's SDK."""
+
+    @property
+    def start_time(self) -> int | None: ...
+
+
+class Exporter(Protocol):
+    """An `InMemorySpanExporter` of OpenTelemetry's SDK."""
+
+    def get_finished_spans(self) -> Iterable[FinishedSpan]: ...
+
+
+Given = (
+    bytes | bytearray | memoryview | Mapping[str, Any] | Sequence[Any]
+    | FinishedSpan | Iterable[FinishedSpan] | Exporter
+)  # fmt: skip
+"""A file's content, as it is or parsed; or spans of the SDK."""
+
+
+@dataclass(frozen=True, slots=True)
+class Document:
+    """A file that is in memory. `name` stands for its path; `format` is "" unless it is known."""
+
+    name: str
+    data: bytes = field(repr=False)
+    format: str = ""
+
 
 InColumns = Table | Metrics | Logs | Mixed | Order
 Held = Paths | Given | Document | InColumns

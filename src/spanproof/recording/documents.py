@@ -7,56 +7,23 @@ from __future__ import annotations
 
 import json
 import os
-import re
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping
 from decimal import Decimal
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from spanproof.errors import UsageError
+from spanproof.recording.contents import Document
 from spanproof.recording.files import Paths
 
-_JSON: Final = re.compile(r'[\s\[]*+\{\s*+"')
 _TAKEN: Final = (
     "give a path, the bytes of a trace, its parsed JSON, a Table, or the SDK's finished spans"
 )
 
 
-class FinishedSpan(Protocol):
-    """A `ReadableSpan` of OpenTelemetry's SDK."""
-
-    @property
-    def start_time(self) -> int | None: ...
-
-
-class Exporter(Protocol):
-    """An `InMemorySpanExporter` of OpenTelemetry's SDK."""
-
-    def get_finished_spans(self) -> Iterable[FinishedSpan]: ...
-
-
-Given = (
-    bytes | bytearray | memoryview | Mapping[str, Any] | Sequence[Any]
-    | FinishedSpan | Iterable[FinishedSpan] | Exporter
-)  # fmt: skip
-"""A file's content, as it is or parsed; or spans of the SDK."""
-
-
-@dataclass(frozen=True, slots=True)
-class Document:
-    """A file that is in memory. `name` stands for its path; `format` is "" unless it is known."""
-
-    name: str
-    data: bytes = field(repr=False)
-    format: str = ""
-
-
 def paths_or_document(source: Any) -> Paths | Document:
-    """Paths as they are, anything else as it is now. Raises UsageError for what is neither."""
-    if isinstance(source, str) and _JSON.match(source):
+    """Of what is not `plainly_paths`, as it is now. Raises UsageError for what is neither."""
+    if isinstance(source, str):
         raise UsageError("this is JSON text, not a path", "give its bytes: text.encode()")
-    if isinstance(source, str | os.PathLike):
-        return source
     if isinstance(source, bytes | bytearray | memoryview):
         return Document("bytes", bytes(source))
     if isinstance(source, Mapping):

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
+import re
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from glob import glob, has_magic
 from pathlib import Path
-from typing import TypeVar
+from typing import TypeGuard, TypeVar
 
 from spanproof.errors import NotATraceError, SpanproofError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How
@@ -19,6 +20,14 @@ T = TypeVar("T")
 OnePath = str | os.PathLike[str]
 Paths = OnePath | Iterable[OnePath]
 """One path (a file, a directory, a glob, "-") or several."""
+
+
+def plainly_paths(source: object) -> TypeGuard[Paths]:
+    """Whether it is a path, or a list that begins with one; JSON text is none."""
+    if isinstance(source, str):
+        return not re.match(r'[\s\[]*+\{\s*+"', source)
+    first = source[0] if isinstance(source, list | tuple) and source else source
+    return isinstance(first, str | os.PathLike)
 
 
 def expand(paths: Paths) -> list[str]:
@@ -35,11 +44,18 @@ def each_alone(paths: Paths, ask: Callable[[str], T]) -> Iterator[T]:
     files = _expanded(paths)
     for path, found in files:
         try:
+            _refuse_prose(path, found=found)
             yield ask(path)
         except NotATraceError as error:
             skipped.append(error)
             if not found or len(skipped) == len(files):
                 raise
+
+
+def _refuse_prose(path: str, *, found: bool) -> None:
+    """The example in a README is no part of the run that lies beside it."""
+    if found and path.lower().endswith(".md"):
+        raise NotATraceError("not a trace: Markdown", "", "name the file to read it", path)
 
 
 def _expanded(paths: Paths) -> list[tuple[str, bool]]:
@@ -83,7 +99,7 @@ def read_files(paths: Paths, how: How = AS_USUAL) -> list[Reading]:
     files = _expanded(paths)
     readings: list[Reading] = []
     errors: list[TraceError] = []
-    attempts = _attempts([path for path, _found in files], how)
+    attempts = _attempts(files, how)
     with closing(attempts):  # not when it is collected, which one of its own threads may do
         for (path, found), result in zip(files, attempts, strict=True):
             if isinstance(result, Reading):
@@ -100,23 +116,25 @@ def read_files(paths: Paths, how: How = AS_USUAL) -> list[Reading]:
     return readings
 
 
-def _attempts(paths: Sequence[str], how: How) -> Generator[Reading | SpanproofError]:
-    """What reading each path gives, in order, several at a time; one needs no threads."""
+def _attempts(files: Sequence[tuple[str, bool]], how: How) -> Generator[Reading | SpanproofError]:
+    """What reading each file gives, in order, several at a time; one needs no threads."""
 
-    def attempt(path: str) -> Reading | SpanproofError:
+    def attempt(file: tuple[str, bool]) -> Reading | SpanproofError:
+        path, found = file
         try:
+            _refuse_prose(path, found=found)
             return read_file(path, how)
         except SpanproofError as error:
             return error
 
-    if len(paths) == 1:
-        yield attempt(paths[0])
+    if len(files) == 1:
+        yield attempt(files[0])
         return
     from concurrent.futures import ThreadPoolExecutor
 
-    pool = ThreadPoolExecutor(max_workers=min(len(paths), os.cpu_count() or 1, 8) or 1)
+    pool = ThreadPoolExecutor(max_workers=min(len(files), os.cpu_count() or 1, 8) or 1)
     try:
-        yield from pool.map(attempt, paths)
+        yield from pool.map(attempt, files)
     finally:
         pool.shutdown(cancel_futures=True)
 

@@ -19,8 +19,8 @@ from spanproof.order import Order, build
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed
-from spanproof.recording.contents import Contents, Held, InColumns, readings_of
-from spanproof.recording.documents import Document, paths_or_document
+from spanproof.recording.contents import Contents, Document, Held, InColumns, readings_of
+from spanproof.recording.files import plainly_paths
 from spanproof.recording.inputs import Input
 from spanproof.recording.rules import Touched
 from spanproof.recording.settings import settings
@@ -63,7 +63,9 @@ class Recording:
         names: str | Literal[False] | None = None,
         **options: Unpack[Options],
     ) -> None:
-        if not isinstance(source, InColumns | Document):
+        if not (isinstance(source, InColumns | Document) or plainly_paths(source)):
+            from spanproof.recording.documents import paths_or_document
+
             source = paths_or_document(source)
         self.source, self.names, self.how = source, names, How(**options)
         given = source if isinstance(source, Order) else None

@@ -12,15 +12,11 @@ from spanproof.vocabulary.otlp import Message
 _PARENT_FIELD = 4
 
 
-def without_zero_parents(table: Table) -> tuple[Table, int]:
+def without_zero_parents(table: Table, zeros: dict[int, bytes]) -> tuple[Table, int]:
     """The table, and how many spans became roots. Where a span has the id "0", it is meant.
 
-    An odd number of digits is no hex, so such an id is text. O(ids that are not of their length).
+    `zeros` are the parents' ids, by row: an odd number of digits is no hex, so they are text.
     """
-    parents = raw_ids(table, "spans", "parent_span_id")
-    zeros = {row: text for row, text in parents.items() if text and not text.strip(b"0")}
-    if not zeros:
-        return table, 0
     span_ids, trace_ids = (raw_ids(table, "spans", of) for of in ("span_id", "trace_id"))
     taken = set(span_ids.values())
     rows = [row for row, text in zeros.items() if text not in taken]

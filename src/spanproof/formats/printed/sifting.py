@@ -113,6 +113,8 @@ def sift(text: bytes) -> Sifted:
     sifted, text = Sifted(), text.removeprefix(UTF8_BOM)
     if not _WORTH_IT.search(text) or (_is_json(text) and sifted.add(text, 1)):
         return sifted
+    if b"\r" in text and b"\n" not in text:
+        text, sifted.rearranged = text.replace(b"\r", b"\n"), True
     for stream in streams_of(text, sifted.notes):
         _Sieve(stream, sifted).run()
     sifted.pieces.sort(key=lambda piece: piece.line)
