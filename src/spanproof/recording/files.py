@@ -26,6 +26,8 @@ def plainly_paths(source: object) -> TypeGuard[Paths]:
     """Whether it is a path, or a list that begins with one; JSON text is none."""
     if isinstance(source, str):
         return not re.match(r'[\s\[]*+\{\s*+"', source)
+    if isinstance(source, list) and not source:
+        return True  # no files, which is told when they are read
     first = source[0] if isinstance(source, list | tuple) and source else source
     return isinstance(first, str | os.PathLike)
 
