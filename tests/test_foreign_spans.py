@@ -8,6 +8,7 @@ import json
 import pytest
 from tests.printed_spans import AT_NS, CHILD, REQUESTS, ROOT, TRACE, gist, lines, read
 
+import spanproof
 from spanproof.formats.jaeger.writer import write_jaeger
 from spanproof.table.identity import NO_PARENT, identify
 
@@ -127,3 +128,18 @@ def test_a_root_with_a_link_is_a_root_after_a_round_trip():
     table = read(lines(REQUESTS).replace('"parentSpanId": ""', link)).table
     again = read(as_jaeger(table)).table
     assert (gist(again), again.links.num_rows) == (gist(table), 1)
+
+
+@pytest.mark.parametrize(("reference", "waited"), [("CHILD_OF", True), ("FOLLOWS_FROM", False)])
+def test_a_follower_is_not_waited_for(reference, waited):
+    def span(span_id, kind, start, **more):
+        tags = [{"key": "span.kind", "value": kind}]
+        ids = {"traceID": TRACE, "spanID": span_id, "operationName": kind}
+        return ids | {"startTime": AT_US + start, "duration": 5000, "tags": tags} | more
+
+    references = [{"refType": reference, "traceID": TRACE, "spanID": ROOT}]
+    spans = [span(ROOT, "client", 0), span(CHILD, "server", 1000, references=references)]
+    outlives = bool(spanproof.check(spans).counts)
+    spans[1]["duration"] = 3000
+    path = {row.operation[1] for row in spanproof.critical_path(spans).by_operation}
+    assert ("server" in path, outlives) == (waited, waited)

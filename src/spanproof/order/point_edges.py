@@ -161,6 +161,7 @@ def _ends(
     identity: Identity, points: Points, relation: Relation, above: Mask, below: Mask
 ) -> Edges:
     edges = parent_edges(identity)
+    below = below & ~recorded.followers(identity.table)
     there = below[edges.effect] & above[edges.cause]
     cause, effect = points.end[edges.effect[there]], points.end[edges.cause[there]]
     ended = points.timed[cause] | ~points.timed[effect]

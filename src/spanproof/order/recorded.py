@@ -11,7 +11,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.table import Table, views
-from spanproof.vocabulary.attributes import VECTOR_CLOCK
+from spanproof.vocabulary.attributes import FOLLOWS_FROM, REF_TYPE, VECTOR_CLOCK
 
 _DIGITS = 18  # of a text that is read as a number: always an int64
 
@@ -72,6 +72,14 @@ def texts(table: Table, key: str) -> tuple[Int32, list[str]]:
     code, distinct = _texts(batch)
     found[views.values(batch.column("parent_id"))] = code
     return found, distinct
+
+
+def followers(table: Table) -> Mask:
+    """bool[n]: spans that their parent set off and did not wait for (Jaeger's FOLLOWS_FROM)."""
+    codes, said = texts(table, REF_TYPE)
+    if FOLLOWS_FROM not in said:
+        return np.zeros(len(table), np.bool_)
+    return np.asarray(codes == said.index(FOLLOWS_FROM))
 
 
 def has_clocks(table: Table) -> bool:

@@ -18,6 +18,7 @@ import numpy.typing as npt
 
 from spanproof.arrays import Bytes, Int32, Mask, Nanoseconds
 from spanproof.order.edges import dated_back, link_edges, linked_early
+from spanproof.order.recorded import followers
 from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
 from spanproof.table import Table
 from spanproof.table.facts import parent_cycles, started
@@ -232,7 +233,7 @@ def _synchronous(table: Table, above: Int32, child: Int32) -> Mask:
     kind = table.numbers("spans", "kind")
     failed = table.numbers("spans", "status_code") == StatusCode.ERROR
     client = (kind == SpanKind.CLIENT) & ~failed
-    return client[above] & (kind == SpanKind.SERVER)[child]
+    return client[above] & ((kind == SpanKind.SERVER) & ~followers(table))[child]
 
 
 def _single(cause: Int32, effect: Int32, doubt: Mask) -> tuple[Int32, Int32, Mask]:

@@ -6,7 +6,8 @@ Decides which of the two a file is, and says how spans became operations.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterator
+from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -24,7 +25,7 @@ from spanproof.history.recorded import Mapping, Recorded, histories
 from spanproof.history.recorded.sessions import overlaps
 from spanproof.order.names import Names
 from spanproof.recording import Options, Recording, Source
-from spanproof.recording.files import Paths, expand
+from spanproof.recording.files import Paths, expand, plainly_paths
 from spanproof.recording.history_mappings import read_mappings
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.real_time import aligned
@@ -103,17 +104,18 @@ def histories_in(
     if mapping and not mappings:
         raise UsageError(f"{mapping} describes no history", "it begins with [history.NAME]")
     mappings = [_changed(each, kind, initial) for each in mappings]
-    if not isinstance(source, str | os.PathLike | Iterable):
-        recording = Recording.of(source, **options).in_spans
+    given: Source = list(source) if isinstance(source, Iterator | AbstractSet) else source
+    if not plainly_paths(given):
+        recording = Recording.of(given, **options).in_spans
         if not mappings:
-            mappings = source.mappings if isinstance(source, Recording) else read_mappings()
+            mappings = given.mappings if isinstance(given, Recording) else read_mappings()
         path = ", ".join(read.path for read in recording.inputs)
         yield from _recorded(path, recording, mappings, initial, known)
         return
     traces: dict[str, NotATraceError | None] = {}
     max_bytes = options.get("max_bytes")
     with pipes_kept():  # what is no history is read once more, as a trace
-        for name in _named(source):
+        for name in _named(given):
             traces[name] = None
             if not mappings:
                 try:

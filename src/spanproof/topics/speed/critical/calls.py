@@ -16,6 +16,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask, Nanoseconds
+from spanproof.order.recorded import followers
 from spanproof.table.facts import parent_cycles, started
 from spanproof.table.identity import MISSING, Identity
 from spanproof.table.schema import TIME_MAX
@@ -137,6 +138,7 @@ def calls_of(identity: Identity) -> Calls:
     callers(
         identity.parent, cycle, usable.view(np.uint8), start, end, *kinds, above, parent, rank
     )  # every edge of a cycle is cut: none of them is to be preferred
+    parent[followers(table)] = -1
     return Calls(identity, usable, above, parent, rank)
 
 
