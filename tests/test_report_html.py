@@ -9,12 +9,12 @@ from html.parser import HTMLParser
 import pytest
 from tests import samples
 
-from spanproof.drawing.waterfall import figure
+from spanproof.drawing.waterfall import figure, sketch
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.report import html
 from spanproof.report.model import Report
 
-VOID = {"meta", "br"}  # elements of SVG close themselves, or are closed
+VOID = {"meta", "br", "input"}  # elements of SVG close themselves, or are closed
 
 
 class Page(HTMLParser):
@@ -83,7 +83,7 @@ def test_every_anchor_leads_somewhere() -> None:
 def test_hostile_names_stay_text() -> None:
     text = html.render(samples.report())
     page = Page(text)
-    assert len(page.all("script")) == 1
+    assert len(page.all("script")) == 2  # the data, and what shows it
     assert not re.search("[\x00-\x09\x0b-\x1f\x7f\u202a-\u202e]", text)
     said = "".join(data for _, data in page.said)
     assert "</script><b>[red]x[/red]\\x1b[31m" in said
@@ -98,26 +98,20 @@ def test_the_page_is_well_formed(report: Report) -> None:
 
 
 def test_the_traces_are_drawn() -> None:
-    page = shown(samples.report())
-    traces = page.all("details", "trace")
-    assert ["open" in t for t in traces] == [True, True]
-    assert len(page.all("rect", "back")) == 10
-    # Bars of the sample: 6 with both times in the first trace, 2 in the second, 1 open, 1
-    # without a start; 2 more in the lens.
-    assert len(page.all("rect", "bar")) == 8 + 1 + 1 + 2
-    assert len(page.all("rect", "nowhere")) == 1
-    assert len(page.all("rect", "open")) == 1
-    assert len(page.all("rect", "dash")) == 1
-    assert len(page.all("path", "fail")) == 1
-    assert len(page.all("figure", "lens")) == 1
-    (edge,) = (line for line in page.all("line", "slant") if line["y1"] != "24")
-    assert float(edge["x2"].rstrip("%")) < float(edge["x1"].rstrip("%"))
+    page = shown(dataclasses.replace(samples.report(), findings=(), counts={}))
+    assert len(page.all("details", "trace")) == 2
+    assert len(page.all("div", "row")) == 10
+    assert len(page.all("i", "bar")) == 10 + 2  # and two in the lens
+    assert [len(page.all("i", kind)) for kind in ("nowhere", "open", "failed")] == [1, 1, 1]
+    assert len(page.all("figure", "sketch")) == 1
+    (arrow,) = page.all("line", "slant")
+    assert float(arrow["x2"].rstrip("%")) < float(arrow["x1"].rstrip("%"))
     titles = [data for tag, data in page.said if tag == "title"]
     assert (
         "causality.reversed_edge\ncart · GetCart\nstarts 21 µs before its parent\n"
         "frontend · cart.GetCart"
     ) in titles
-    assert any("drawn: 2 of 2" in data for _, data in page.said)
+    assert "1,000 more spans of this trace not drawn" in [data for _, data in page.said]
 
 
 def test_traces_with_findings_stand_first_and_open() -> None:
@@ -130,7 +124,7 @@ def test_traces_with_findings_stand_first_and_open() -> None:
     report = dataclasses.replace(report, drawings=(quiet, *report.drawings), n_traces=900)
     page = shown(report)
     assert ["open" in t for t in page.all("details", "trace")] == [True, True, False]
-    assert any("drawn: 3 of 900" in data for _, data in page.said)
+    assert any("3 of 900 are on this page" in data for _, data in page.said)
 
 
 def test_a_finding_leads_to_its_span_by_id_where_the_line_differs() -> None:
@@ -152,7 +146,7 @@ def test_a_page_lists_so_many_findings_and_says_where_the_others_are() -> None:
     assert "finding 499" in " ".join(said)
     assert "finding 500" not in " ".join(said)
     assert "… 500 more: --format json --all lists them" in said
-    assert "… 9,900 more: --all shows them" in [d for _, d in shown(samples.report()).said]
+    assert "… 9,900 more: --all lists them" in [d for _, d in shown(samples.report()).said]
 
 
 # -- geometry
@@ -171,7 +165,7 @@ def drawing(*spans: tuple[int | None, int | None], length_ns: int, early_ns: int
 
 def test_bars_lie_in_per_cent_of_the_length() -> None:
     drawn = figure.figure(drawing((250, 500), (0, 1000), length_ns=1000), 0, {})
-    assert [(r.left, r.width, r.told_side) for r in drawn.rows] == [
+    assert [(r.place.left, r.place.width, r.told_side) for r in drawn.rows] == [
         (25.0, 50.0, "right"),
         (0.0, 100.0, "inside"),
     ]
@@ -184,27 +178,48 @@ def test_bars_lie_in_per_cent_of_the_length() -> None:
 def test_what_cannot_be_seen_has_a_least_width_and_a_lens() -> None:
     """21 µs in 700 s: the bars coincide, the lens tells the starts apart."""
     n = 700 * 10**9
-    drawn = figure.figure(drawing((n, 1), (n - 21_000, 5_000), length_ns=n, early_ns=21_000), 0, {})
-    for row in drawn.rows:
-        assert row.width > 0
-        assert 0 <= row.left <= row.left + row.width <= 100
-    (lens,) = drawn.lenses
-    assert lens.early == "21 µs"
-    assert lens.x_cause - lens.x_effect > 30
-    # The effect ends after 5 of its 21 µs, to scale; the cause's nanosecond is a sliver.
-    assert lens.w_effect == pytest.approx((lens.x_cause - lens.x_effect) * 5 / 21, rel=1e-3)
-    assert 0 < lens.w_cause < 1
+    both = drawing((n, n), (n - 21_000, 7_000), length_ns=2 * n, early_ns=21_000)
+    for row in figure.figure(both, 0, {}).rows:
+        assert 0 <= row.place.left < row.place.left + row.place.width <= 100
+    lens = sketch.conflict("parent_start", *both.bars)
+    assert lens is not None
+    assert lens.gap == (33.3333, 33.3333, "starts 21 µs before its parent")
+    assert lens.axis == "zoomed in: 63 µs of 11 min 40 s"
+    parent, child = lens.lines
+    assert (parent.place, parent.runs_on) == (("bar", 66.6667, 33.3333), (False, True))
+    assert (child.place, child.runs_on) == (("bar", 33.3333, 11.1111), (False, False))
+
+
+def test_a_late_end_is_marked_below_its_caller_and_a_kept_order_not_at_all() -> None:
+    caller, server = drawing((0, 600), (200, 800), length_ns=1000).bars
+    late = sketch.conflict("sync_end", server, caller)
+    assert late is not None
+    assert [line.role for line in late.lines] == ["caller", "server"]
+    assert late.gap == (60.0, 40.0, "ends 400 ns after its caller")
+    assert sketch.conflict("parent_start", caller, server) is None
+    assert sketch.conflict("of_another_kind", server, caller) is None
+
+
+def test_a_long_path_keeps_its_root_and_its_last_steps() -> None:
+    bars = drawing(*((at, 10) for at in range(9)), length_ns=20).bars
+    lines = sketch.path(bars).lines
+    assert [line.span for line in lines] == [bars[0].span, None, *(b.span for b in bars[5:])]
+    assert lines[1].name == "… 4 spans in between"
 
 
 def test_times_that_are_missing_or_outside_still_draw() -> None:
-    drawn = figure.figure(drawing((None, None), (5, None), (-9, 1), (99, 99), length_ns=10), 0, {})
-    assert [row.shape for row in drawn.rows] == ["nowhere", "open", "bar", "bar"]
-    assert all(0 <= row.left <= 100 and row.left + row.width <= 100 for row in drawn.rows)
-    assert drawn.slants == ()  # its cause has no start to draw it from
+    odd = drawing((None, None), (5, None), (-9, 1), (99, 99), length_ns=10)
+    drawn = figure.figure(odd, 0, {})
+    for lines in (drawn.rows, sketch.together(odd.bars, 4).lines):
+        places = [line.place for line in lines if line.place]
+        assert [at.shape for at in places] == ["nowhere", "open", "bar", "bar"]
+        assert all(0 <= at.left <= at.left + at.width <= 100 for at in places)
+    assert drawn.slants == ()  # its parent has no start to draw it from
 
 
 def test_lenses_are_limited() -> None:
     many = drawing((5, 1), (0, 1), length_ns=10)
     many = dataclasses.replace(many, arrows=many.arrows * 20)
-    drawn = figure.figure(many, 0, {})
-    assert (len(drawn.slants), len(drawn.lenses), drawn.n_lenses_left_out) == (20, 12, 8)
+    page = shown(dataclasses.replace(samples.holding(), drawings=(many,)))
+    assert (len(page.all("line", "slant")), len(page.all("figure", "sketch"))) == (20, 12)
+    assert ("span", "12 of 20") in page.said

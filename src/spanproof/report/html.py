@@ -1,213 +1,176 @@
-"""The report as one self-contained page, the traces drawn.
+"""The report as one self-contained page: the causes first, how sure it is, then the traces.
 
-Decides what stands on the page and in which order; page.html.j2 is its markup, waterfall/figure.py
-its geometry. Loads nothing from anywhere, and its content policy forbids that it could. Every text
-goes through `printable` and Jinja's escaping.
+Decides what stands on the page and in which order; its markup, style and script are in markup/.
+Loads nothing from anywhere, and its content policy forbids that it could. Every text goes through
+`printable`, and through Jinja's escaping or, for the script, JSON's.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from importlib.resources import files
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from spanproof.drawing.json_text import written
 from spanproof.drawing.spacetime.style import STYLE
-from spanproof.drawing.span_line import SpanLine
-from spanproof.drawing.waterfall.figure import ROW_PX, Figure, figure, service_name
+from spanproof.drawing.waterfall.figure import Figure, figure, service_name, timed_arrows, worst
 from spanproof.drawing.waterfall.model import Drawing
-from spanproof.findings.durations import count, duration, moment, plural
+from spanproof.drawing.waterfall.sketch import Sketch, conflict
+from spanproof.findings import Severity, Verdict
+from spanproof.findings.durations import count, plural, unread
 from spanproof.findings.printable import label, printable, words
 from spanproof.recording.inputs import Input
-from spanproof.report.groups import Group, groups, headline, met
-from spanproof.report.model import NamedFinding, Report
+from spanproof.report.groups import groups, headline, met, outcome
+from spanproof.report.model import Report
+from spanproof.report.page_causes import MESSAGE_MAX, Card, cards, numbered
+from spanproof.report.page_spans import Drawn
 from spanproof.topics.threads.pictures.style import BOTH
 
 if TYPE_CHECKING:
     from spanproof.topics.threads.pictures.model import Picture
 
 # Told apart with any kind of colour vision (after Okabe and Ito, 2008, whose vermilion is
-# left to violations, and Tol); beyond, they come again, striped.
+# left to errors, and Tol); beyond, they come again, striped.
 _N_COLOURS: Final = 9
-_OPEN_MAX: Final = 8  # traces with findings that are open from the start
-_ROWS_OPEN_MAX: Final = 1000  # longer ones stay closed: a page should open at once
-_ENTRIES_MAX: Final = 500  # findings of one code; the JSON report holds all that were asked for
-_SPANS_MAX: Final = 20  # named per finding
-_MESSAGE_MAX: Final = 1000
+_OPEN_MAX: Final = 3  # traces that are open from the start
+_ROWS_OPEN_MAX: Final = 300  # longer ones stay closed, but for the first
+_LENSES_MAX: Final = 12  # of one trace; every early span has its arrow all the same
+_SENTENCE_MAX: Final = 300
 _DIAGRAM_PX: Final = 1278
 _THREADS_PX: Final = 940  # pictures of threads scale with the page
 _THREADS_NARROW_PX: Final = 480
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Entry:
-    """A finding on the page: its number and where its spans are drawn, if they are."""
+class Shown(NamedTuple):
+    """A picture of threads with its heading, drawn for wide and for narrow pages."""
 
-    number: int
-    message: str
-    trace_id: str
-    spans: tuple[tuple[str, str, str], ...]  # text, id, the anchor of its row or ""
-    n_spans_more: int
-    anchor: str
-    evidence: tuple[tuple[str, str], ...]
-    raw: str
+    title: str
+    about: str
+    wide: str
+    narrow: str
 
 
 def render(report: Report) -> str:
     """The page. O(findings + bars); imports Jinja."""
-    from jinja2 import Environment, StrictUndefined
+    from jinja2 import Environment, FunctionLoader, StrictUndefined
 
-    source = files(__package__).joinpath("page.html.j2").read_text("utf-8")
     environment = Environment(
-        autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True
+        loader=FunctionLoader(_markup),
+        autoescape=True,
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
     )
-    return environment.from_string(source).render(page(report)).rstrip() + "\n"
+    return environment.get_template("page.html.j2").render(page(report)).rstrip() + "\n"
+
+
+def _markup(name: str) -> str:
+    return files(__package__).joinpath(f"markup/{name}").read_text("utf-8")
 
 
 def page(report: Report) -> dict[str, Any]:
     """What the template is filled with: text that is safe to show, and geometry."""
-    drawings = sorted(report.drawings, key=lambda d: not _has_findings(d))
-    told_groups = groups(report)
-    numbers = {id(told): i for i, told in enumerate(_told(told_groups))}
-    found = _findings_by_trace(report, numbers)
-    figures = [figure(d, i, found.get(d.trace_id, {})) for i, d in enumerate(drawings)]
-    anchors = _anchors(drawings)
+    drawings = sorted(report.drawings, key=lambda d: not any(bar.codes for bar in d.bars))
+    drawn, told = Drawn(drawings), groups(report)
+    causes, numbers = cards(told, drawn), numbered(told)
+    figures = [figure(drawing, i, numbers) for i, drawing in enumerate(drawings)]
+    colours = _colours(figures)
+    on_cards, threads = _threads(report.threads, causes)
     return {
         "verdict": report.verdict.value,
+        "tone": _tone(report, causes),
+        "outcome": outcome(report).capitalize(),
+        "sentence": _sentence(report, causes, on_cards),
         "headline": headline(report),
-        "inputs": [_input(read) for read in report.inputs],
+        "caveats": _caveats(report),
+        "causes": causes,
+        "on_cards": on_cards,
+        "threads": threads,
+        "drawn": drawn,
+        "drawings": figures,
+        "lenses": [_lenses(drawing) for drawing in drawings],
+        "diagrams": _diagrams(drawings, colours),
+        "open": _open(figures, causes),
+        "n_traces": max(report.n_traces, len(figures)),
         "checks": [
             {
                 "name": printable(result.check),
-                "question": printable(result.question, _MESSAGE_MAX),
-                "verdict": result.verdict.value,
-                "reason": printable(result.reason, _MESSAGE_MAX),
-                "sound": printable(result.sound),
-                "complete": printable(result.complete),
+                "question": printable(result.question, MESSAGE_MAX),
+                "verdict": result.verdict,
+                "reason": printable(result.reason, MESSAGE_MAX),
+                "sound": printable(result.sound, MESSAGE_MAX),
+                "complete": printable(result.complete, MESSAGE_MAX),
                 "covered": words(met(result)),
             }
             for result in report.checks
         ],
-        "groups": [
-            {
-                "code": printable(group.code),
-                "severity": group.severity.label,
-                "about": group.about,
-                "n": f"{group.n:,}",
-                "left_out": _left_out(group),
-                "entries": [
-                    _entry(told, numbers[id(told)], anchors)
-                    for told in group.findings[:_ENTRIES_MAX]
-                ],
-            }
-            for group in told_groups
-        ],
+        "inputs": [_input(read) for read in report.inputs],
         "normalisation": [(printable(label(k)), n) for k, n in report.normalisation.items()],
         "figures_told": [(printable(k), words(v, k)) for k, v in report.figures.items()],
-        "drawings": figures,
-        "diagrams": _diagrams(drawings, _colours(figures)),
-        "threads": _threads(report.threads),
-        "diagram_style": BOTH if report.threads else STYLE,
-        "open": _open(figures),
-        "n_traces": max(report.n_traces, len(figures)),
-        "colours": _colours(figures),
-        "row_px": ROW_PX,
+        "style": _markup("page.css")
+        + (BOTH if report.threads else STYLE if any(d.spacetime for d in drawings) else ""),
+        "script": _markup("page.js"),
+        "colours": colours,
         "plural": plural,
     }
 
 
-def _told(told_groups: list[Group]) -> list[NamedFinding]:
-    """The findings that the page lists, in its order."""
-    return [told for group in told_groups for told in group.findings[:_ENTRIES_MAX]]
-
-
-def _left_out(group: Group) -> str:
-    n = group.n - min(len(group.findings), _ENTRIES_MAX)
-    if not n:
-        return ""
-    if len(group.findings) > _ENTRIES_MAX:
-        return f"… {n:,} more: --format json --all lists them"
-    return f"… {n:,} more: --all shows them"
-
-
-def _has_findings(drawing: Drawing) -> bool:
-    return bool(drawing.arrows) or any(bar.codes for bar in drawing.bars)
-
-
-def _findings_by_trace(
-    report: Report, numbers: dict[int, int]
-) -> dict[str, dict[tuple[str, str], int]]:
-    """Trace id → (span id, code) → number of the first such finding that names the span."""
-    found: dict[str, dict[tuple[str, str], int]] = {}
-    for told in report.findings:
-        of_trace = found.setdefault(told.trace_id, {})
-        for span in told.spans:
-            if id(told) in numbers:
-                of_trace.setdefault((span.span_id, told.code), numbers[id(told)])
-    return found
-
-
-def _anchors(drawings: list[Drawing]) -> dict[tuple[str, SpanLine | str], str]:
-    """(trace id, span) → the id of its row on the page; (trace id, span id) → the first such."""
-    anchors: dict[tuple[str, SpanLine | str], str] = {}
-    for i, drawing in enumerate(drawings):
-        for j, bar in enumerate(drawing.bars):
-            anchors.setdefault((drawing.trace_id, bar.span), f"t{i}r{j}")
-            anchors.setdefault((drawing.trace_id, bar.span.span_id), f"t{i}r{j}")
-    return anchors
-
-
-def _anchor(
-    told: NamedFinding, span: SpanLine, anchors: dict[tuple[str, SpanLine | str], str]
-) -> str:
-    """The row of the span itself, else of its id, else nothing."""
-    of_id = anchors.get((told.trace_id, span.span_id), "")
-    return anchors.get((told.trace_id, span), of_id)
-
-
-def _entry(
-    told: NamedFinding, number: int, anchors: dict[tuple[str, SpanLine | str], str]
-) -> Entry:
-    spans = tuple(
-        (_span(span), printable(span.span_id), _anchor(told, span, anchors))
-        for span in told.spans[:_SPANS_MAX]
+def _tone(report: Report, causes: list[Card]) -> str:
+    """A pass is green, unless there is more than notes."""
+    warned = report.verdict is Verdict.HOLDS and any(
+        card.severity > Severity.NOTE for card in causes
     )
-    drawn = [anchor for _, _, anchor in spans if anchor]
-    return Entry(
-        number=number,
-        message=printable(told.message, _MESSAGE_MAX),
-        trace_id=printable(told.trace_id),
-        spans=spans,
-        n_spans_more=max(0, len(told.spans) - _SPANS_MAX),
-        anchor=drawn[0] if drawn else "",
-        evidence=tuple(
-            (printable(label(str(key))), words(value, str(key)))
-            for key, value in told.evidence.items()
-        ),
-        raw=_raw(told),
-    )
+    return "warning" if warned else report.verdict.value
 
 
-def _raw(told: NamedFinding) -> str:
-    """The evidence as it stands in the JSON report, a line at a time made safe to show."""
-    lines = written(told.evidence).rstrip().split("\n")
-    return "\n".join(printable(line, 10_000) for line in lines[:400])
+def _sentence(report: Report, causes: list[Card], on_cards: dict[str, Shown]) -> str:
+    """What a colleague would say: the first cause by its example, or why there is no answer.
+
+    Under --fail-on a note may stand before the cause that failed the check.
+    """
+    causes = sorted(causes, key=lambda card: card.severity < report.fail_on)
+    said = [on_cards[card.own.code].title for card in causes[:1] if card.own.code in on_cards]
+    said += [card.example.message if card.example else card.heading for card in causes]
+    said += [result.reason for result in report.checks if result.verdict is Verdict.UNKNOWN]
+    new = "new " * bool(report.known)
+    other = " beyond what is ignored" * bool(report.ignored)
+    return printable(said[0], _SENTENCE_MAX) if said else f"the checks found no {new}problem{other}"
 
 
-def _span(span: SpanLine) -> str:
-    told = [span.kind] if span.kind else []
-    if span.duration_ns is not None:
-        told.append(duration(span.duration_ns))
-    if span.start_ns is not None:
-        told.append(f"from {moment(span.start_ns)}")
-    named = f"{service_name(span.service)} · {printable(span.name)}"
-    return f"{named} ({', '.join(told)})" if told else named
+def _caveats(report: Report) -> list[tuple[str, str, str]]:
+    """(tone, a word, the rest) of what the outcome does not cover: nobody should have to dig."""
+    reasons: dict[str, list[str]] = {}
+    for result in report.checks:
+        if result.verdict is Verdict.UNKNOWN:
+            reasons.setdefault(result.reason, []).append(result.check)
+    found = [("unknown", "unknown", f"{', '.join(of)}: {why}") for why, of in reasons.items()]
+    if n_unread := sum(len(read.left_out) for read in report.inputs):
+        found.append(("warning", "left out", f"{unread(n_unread)}: see Inputs"))
+    for word, counts in (("ignored", report.ignored), ("in the baseline", report.known)):
+        if counts:
+            found.append(("plain", word, ", ".join(f"{n:,} {code}" for code, n in counts.items())))
+    return [(tone, word, printable(rest, MESSAGE_MAX)) for tone, word, rest in found]
+
+
+def _lenses(drawing: Drawing) -> list[tuple[str, Sketch]]:
+    """(severity, picture) of the first spans that start too early."""
+    bars = drawing.bars
+    return [
+        (worst([arrow.code], drawing.legend), lens)
+        for arrow in timed_arrows(drawing)[:_LENSES_MAX]
+        if (lens := conflict(f"{arrow.kind}_start", bars[arrow.cause], bars[arrow.effect]))
+    ]
+
+
+def _open(figures: list[Figure], causes: list[Card]) -> set[int]:
+    """The numbers of the traces that are open from the start: the first examples, or the first."""
+    examples = {card.example.trace_id for card in causes[:_OPEN_MAX] if card.example}
+    few = [f.number for f in figures if f.trace_id in examples and len(f.rows) <= _ROWS_OPEN_MAX]
+    return set(few or [f.number for f in figures[:1]])
 
 
 def _input(read: Input) -> dict[str, Any]:
     return {
-        "path": printable(read.path, _MESSAGE_MAX),
+        "path": printable(read.path, MESSAGE_MAX),
         "format": read.format + (f", {read.compression}" if read.compression else ""),
         "bytes": count(read.bytes),
         "spans": count(read.spans),
@@ -219,14 +182,8 @@ def _input(read: Input) -> dict[str, Any]:
         ],
         "notes": [f"{printable(label(k))}: {n:,}" for k, n in read.notes.items()]
         + [f"{count(n)} {printable(label(k))}" for k, n in read.signals.items()],
-        "left_out": [printable(sentence, _MESSAGE_MAX) for sentence in read.left_out],
+        "left_out": [printable(sentence, MESSAGE_MAX) for sentence in read.left_out],
     }
-
-
-def _open(figures: list[Figure]) -> set[int]:
-    """The numbers of the traces that are open from the start."""
-    few = [f.number for f in figures if f.n_found and len(f.rows) <= _ROWS_OPEN_MAX][:_OPEN_MAX]
-    return set(few or [f.number for f in figures[:1]])
 
 
 def _diagrams(drawings: list[Drawing], colours: dict[str, str]) -> dict[int, str]:
@@ -247,25 +204,29 @@ def _diagrams(drawings: list[Drawing], colours: dict[str, str]) -> dict[int, str
     return found
 
 
-def _threads(pictures: Sequence[Picture]) -> list[dict[str, str]]:
-    """Each picture of threads with its heading, drawn for wide and for narrow pages."""
+def _threads(
+    pictures: Sequence[Picture], causes: list[Card]
+) -> tuple[dict[str, Shown], list[Shown]]:
+    """(by code, the picture of threads that stands on a cause's card; the others)."""
     from markupsafe import Markup
 
     from spanproof.topics.threads.pictures.sentences import heading
     from spanproof.topics.threads.pictures.svg import svg
 
-    return [
-        {
-            "title": title,
-            "about": about,
-            **{
-                name: Markup(svg([picture], width=width, standalone=False))  # noqa: S704 - as above
-                for name, width in (("wide", _THREADS_PX), ("narrow", _THREADS_NARROW_PX))
-            },
-        }
-        for picture in pictures
-        for title, about in [heading(picture)]
-    ]
+    on_cards: dict[str, Shown] = {}
+    others: list[Shown] = []
+    wanted = {card.own.code for card in causes}
+    for picture in pictures:
+        wide, narrow = (
+            Markup(svg([picture], width=width, standalone=False))  # noqa: S704 - as above
+            for width in (_THREADS_PX, _THREADS_NARROW_PX)
+        )
+        shown, code = Shown(*heading(picture), wide, narrow), getattr(picture, "code", "")
+        if code in wanted - on_cards.keys():
+            on_cards[code] = shown
+        else:
+            others.append(shown)
+    return on_cards, others
 
 
 def _colours(figures: list[Figure]) -> dict[str, str]:

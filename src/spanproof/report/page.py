@@ -12,38 +12,70 @@ from spanproof.drawing.spacetime.model import SpaceTime
 from spanproof.drawing.waterfall.bars import Drawer
 from spanproof.drawing.waterfall.model import Drawing
 from spanproof.findings import Finding
+from spanproof.table.views import values
 from spanproof.topics.speed.critical import Calls, calls_of, critical_rows
 from spanproof.topics.speed.critical.paths import Segment
+from spanproof.vocabulary.otlp import StatusCode
 
-BARS_MAX: Final = 3000  # in one page: what a browser draws as SVG without a pause
+BARS_MAX: Final = 3000  # in one page: what a browser draws without a pause
 BARS_A_TRACE_MAX: Final = 1000
 STAYS_MAX: Final = 500  # spans in space-time diagrams: each costs a kilobyte of the page, or more
 STAYS_A_TRACE_MAX: Final = 150
+_ERRORS_MAX: Final = 50  # that a trace keeps where it is cut
 
 
 def drawings(drawer: Drawer, findings: Sequence[Finding]) -> tuple[Drawing, ...]:
-    """The traces with findings, then others, as many as a page can hold.
+    """As many traces as a page can hold: those with the example of a cause, with other findings,
+    with errors, then the rest.
 
-    A trace that is cut keeps the spans that findings name and the spans above them. Traces with
-    findings in which anything went from one process to another are space-time diagrams too.
+    A trace that is cut keeps the spans that findings name, errors, and the spans above them. Traces
+    with findings in which anything went from one process to another are space-time diagrams too.
     """
+    from spanproof.drawing.waterfall.contents import SpanContents  # `draw` needs only `along`
+
+    trace_of = drawer.order.identity.trace
     by_trace: dict[int, list[Finding]] = defaultdict(list)
     for finding in findings:
-        for trace in {int(drawer.order.identity.trace[row]) for row in finding.rows}:
+        for trace in dict.fromkeys(int(trace_of[row]) for row in finding.rows):
             by_trace[trace].append(finding)
-    wanted = [*by_trace, *(trace for trace in drawer.numbers if trace not in by_trace)]
+    examples: dict[int, list[int]] = defaultdict(list)
+    for row in _examples(findings):
+        examples[int(trace_of[row])].append(row)
+    failed = values(drawer.order.table.spans.column("status_code")) == StatusCode.ERROR
+    marked = failed.copy()
+    marked[[row for finding in findings for row in finding.rows]] = True
+    contents = SpanContents(drawer.order.table, marked)
     diagrams = _Diagrams(drawer) if by_trace else None
     drawn: list[Drawing] = []
     room = BARS_MAX
-    for trace in wanted:
+    for trace in dict.fromkeys([*examples, *by_trace, *trace_of[failed].tolist(), *drawer.numbers]):
         if room <= 0:
             break
-        drawing = drawer.draw(trace, by_trace[trace], min(room, BARS_A_TRACE_MAX))
+        rows = drawer.rows(trace)[0]
+        n_shares = max(len(examples) - len(drawn), 0) + 1  # each example to come, and the rest
+        drawing = drawer.draw(
+            trace,
+            by_trace[trace],
+            min(max(room // n_shares, 1), BARS_A_TRACE_MAX),
+            above_all=[*examples.get(trace, ()), *rows[failed[rows]][:_ERRORS_MAX].tolist()],
+            contents=contents,
+        )
         if diagrams is not None and by_trace[trace]:
             drawing = replace(drawing, spacetime=diagrams.draw(trace, by_trace[trace]))
         drawn.append(drawing)
         room -= len(drawing.bars)
     return tuple(drawn)
+
+
+def _examples(findings: Sequence[Finding]) -> list[int]:
+    """The first rows of the first finding of each cause: what its small picture shows."""
+    from spanproof.drawing.waterfall.sketch import LINES_MAX
+
+    first: dict[str, Finding] = {}
+    for finding in findings:
+        if not finding.explained_by:
+            first.setdefault(finding.code, finding)
+    return [row for finding in first.values() for row in finding.rows[:LINES_MAX]]
 
 
 class _Diagrams:

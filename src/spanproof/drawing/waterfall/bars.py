@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import chain
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
 from spanproof.drawing.spans import SpanLines
-from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
+from spanproof.drawing.waterfall.model import Arrow, Bar, Contents, Drawing
 from spanproof.errors import UsageError
 from spanproof.findings import Code, Finding
 from spanproof.order import Order
@@ -104,11 +105,23 @@ class Drawer:
         end = begins[at + 1] if at + 1 < begins.size else walk.size
         return walk[begins[at] : end], depth
 
-    def draw(self, trace: int, findings: Sequence[Finding], room: int | None = None) -> Drawing:
-        """One trace; at most `room` bars. A reversed edge that `skew` judges is told by that."""
+    def draw(
+        self,
+        trace: int,
+        findings: Sequence[Finding],
+        room: int | None = None,
+        *,
+        above_all: Sequence[int] = (),
+        contents: Callable[[int], Contents] | None = None,
+    ) -> Drawing:
+        """One trace; at most `room` bars. A reversed edge that `skew` judges is told by that.
+
+        Where the trace is cut, the rows `above_all` are kept first. `contents` is asked of each.
+        """
         findings = _told_once(findings)
         whole, depth = self.rows(trace)
-        rows = self._cut(whole, findings, room) if room and whole.size > room else whole
+        named = chain(above_all, *(finding.rows for finding in findings))
+        rows = self._cut(whole, named, room) if room and whole.size > room else whole
         order = self.order
         first, length = self.lines.extent(whole)
         lines = [self.lines(row) for row in rows.tolist()]
@@ -127,6 +140,7 @@ class Drawer:
                 missing_parent=bool(order.identity.parent[row] == MISSING),
                 error=status[row].as_py() == StatusCode.ERROR,
                 codes=tuple(codes[row]),
+                contents=contents(row) if contents else None,
             )
             for row, line in zip(rows.tolist(), lines, strict=True)
         )
@@ -152,16 +166,15 @@ class Drawer:
             legend=self.legend,
         )
 
-    def _cut(self, whole: Int32, findings: Sequence[Finding], room: int) -> Int32:
-        """The rows that findings name with those above them, then the first ones, in order."""
+    def _cut(self, whole: Int32, named: Iterator[int], room: int) -> Int32:
+        """The named rows with those above them, then the first ones, in order."""
         parent = self.order.identity.parent
         keep: set[int] = set()
-        for finding in findings:
-            for named in finding.rows:
-                row = named
-                while row >= 0 and row not in keep and len(keep) < room:
-                    keep.add(row)
-                    row = int(parent[row])
+        for lowest in named:
+            row = lowest
+            while row >= 0 and row not in keep and len(keep) < room:
+                keep.add(row)
+                row = int(parent[row])
         rows = whole.tolist()
         keep &= set(rows)
         for row in rows:

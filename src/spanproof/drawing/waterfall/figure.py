@@ -1,87 +1,88 @@
-"""A drawing as geometry: what the page's SVG is made from.
+"""A drawing as geometry: what the page's waterfalls are made from.
 
-Decides where everything lies: rows in pixels, times in per cent of the drawing's length, so
-that a figure fits any width without a script. Refuses to know colours and markup.
-
-A violation of microseconds in a trace of seconds is narrower than a line: each reversed edge
-gets a lens, its two starts drawn at their own scale.
+Decides where everything lies, in per cent of the drawing's length and height, so that a figure
+fits any width without a script. Refuses to know colours and markup.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
-from spanproof.findings import Code, Severity
+from spanproof.findings import Code
 from spanproof.findings.durations import duration, moment, ticks
-from spanproof.findings.printable import printable
+from spanproof.findings.printable import label, printable
 from spanproof.findings.verdicts import UNLISTED
 
-ROW_PX: Final = 24
-HEAD_PX: Final = 26
-LENSES_MAX: Final = 12  # of one drawing; every arrow is told under its span all the same
 DEPTH_MAX: Final = 24  # indented this far; deeper rows stand below each other
+MISSING_PARENT: Final = "structure.missing_parent"
 _TICKS: Final = 6
-_WIDTH_MIN: Final = 0.05  # per cent; the stroke makes it visible
-# A lens shows 2.4 times the reversed length: half of it before the effect, 0.9 after the cause.
-_LENS_BEFORE: Final = 0.5
-_LENS_LENGTH: Final = 2.4
+_WIDTH_MIN: Final = 0.05  # per cent; the page gives it some pixels
+_RELATIVES: Final = {"parent": "its parent", "link": "the span that it links to"}
+_FLAGS: Final = {
+    MISSING_PARENT: "parent missing",
+    "causality.reversed_edge": "starts early",
+    "skew.explained": "clock offset",
+    "skew.rounded": "rounded time",
+    "skew.impossible": "impossible time",
+    "skew.contradiction": "times conflict",
+    "status.origin": "origin",
+    "deadlock.actual": "deadlock",
+    "deadlock.predicted": "possible deadlock",
+}
+# Of other codes the second half says it, but for these checks: "schedulable" is no flag.
+_FLAGS_OF_CHECKS: Final = {"race": "data race", "consistency": "consistency"}
+
+Numbers = Mapping[tuple[SpanLine, str], int]
+"""(span, code) → the number on the page of a finding that names the span."""
 
 
 class Mark(NamedTuple):
     """A flag at a span's label; `finding` is its number on the page, -1 where it has none."""
 
     told: str
+    code: str
     severity: str
     finding: int
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Row:
-    """A span: its label and its bar. `shape` is "bar", "open" (no end) or "nowhere"."""
+class Place(NamedTuple):
+    """Where a span lies on an axis. `shape` is "bar", "open" (no end) or "nowhere"."""
 
-    number: int
-    top_px: float
-    indent: int
-    service: str
-    name: str
     shape: str
     left: float
     width: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Row:
+    """A span: its label and its bar."""
+
+    number: int
+    indent: int
+    service: str
+    name: str
+    place: Place
     told: str  # beside the bar
     told_side: str  # "right", "left" or "inside"
     title: str
-    missing_parent: bool
     error: bool
-    severity: str  # of the worst finding, or empty
     marks: tuple[Mark, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Slant:
-    """A violating edge, from the cause's start to the effect's."""
+    """From a parent's start to that of its early child."""
 
     x1: float
     y1: float
     x2: float
     y2: float
     title: str
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Lens:
-    """Two starts at their own scale; x in per cent of the lens."""
-
-    cause: Row
-    effect: Row
-    early: str
-    title: str
-    x_cause: float
-    x_effect: float
-    w_cause: float
-    w_effect: float
+    severity: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -94,27 +95,24 @@ class Figure:
     length: str
     n_spans: int
     n_left_out: int
-    n_found: int  # spans in findings
-    severity: str  # of the worst of them, or empty
-    height_px: int
+    n_errors: int  # spans whose status says so
+    severity: str  # of the worst finding, or empty
+    marks: tuple[Mark, ...]  # the first of each code
     rows: tuple[Row, ...]
     ticks: tuple[tuple[float, str], ...]
     slants: tuple[Slant, ...]
-    lenses: tuple[Lens, ...]
-    n_lenses_left_out: int
     services: tuple[str, ...] = ()
 
 
-def figure(drawing: Drawing, number: int, findings: dict[tuple[str, str], int]) -> Figure:
-    """Lay a drawing out. `findings` is (span id, code) → number of the finding on the page.
-
-    O(bars + arrows).
-    """
+def figure(drawing: Drawing, number: int, findings: Numbers) -> Figure:
+    """Lay a drawing out. O(bars + arrows)."""
     length_ns = max(drawing.length_ns, 1)
     rows = tuple(
         _row(bar, i, length_ns, findings, drawing.legend) for i, bar in enumerate(drawing.bars)
     )
-    arrows = [a for a in drawing.arrows if _has_starts(drawing, a)]
+    marks: dict[str, Mark] = {}
+    for mark in (mark for row in rows for mark in row.marks):
+        marks.setdefault(mark.told, mark)
     n_spans = max(drawing.n_spans, len(rows))
     return Figure(
         number=number,
@@ -123,22 +121,22 @@ def figure(drawing: Drawing, number: int, findings: dict[tuple[str, str], int]) 
         length=duration(drawing.length_ns),
         n_spans=n_spans,
         n_left_out=n_spans - len(rows),
-        n_found=sum(bool(bar.codes) for bar in drawing.bars),
-        severity=max((r.severity for r in rows if r.severity), key=_worse, default=""),
-        height_px=HEAD_PX + ROW_PX * len(rows),
+        n_errors=sum(bar.error for bar in drawing.bars),
+        severity=worst((code for bar in drawing.bars for code in bar.codes), drawing.legend),
+        marks=tuple(marks.values()),
         rows=rows,
         ticks=tuple(
-            (100 * at / length_ns, duration(at)) for at in ticks(drawing.length_ns, _TICKS)
+            (percent(at, length_ns), duration(at)) for at in ticks(drawing.length_ns, _TICKS)
         ),
-        slants=tuple(_slant(drawing, rows, arrow) for arrow in arrows),
-        lenses=tuple(_lens(drawing, rows, arrow) for arrow in arrows[:LENSES_MAX]),
-        n_lenses_left_out=max(0, len(arrows) - LENSES_MAX),
+        slants=tuple(_slant(drawing, rows, arrow) for arrow in timed_arrows(drawing)),
         services=tuple(dict.fromkeys(row.service for row in rows)),
     )
 
 
-def _worse(severity: str) -> int:
-    return Severity[severity.upper()].value
+def worst(codes: Iterable[str], legend: Mapping[str, Code]) -> str:
+    """The highest severity of these codes, or "" of none."""
+    severities = [legend.get(code, UNLISTED).severity for code in codes]
+    return max(severities).label if severities else ""
 
 
 def service_name(service: str) -> str:
@@ -146,152 +144,87 @@ def service_name(service: str) -> str:
     return printable(service) or "(no service)"
 
 
-def _row(
-    bar: Bar,
-    number: int,
-    length_ns: int,
-    findings: dict[tuple[str, str], int],
-    legend: Mapping[str, Code],
-) -> Row:
-    span = bar.span
-    shape, left, width = "nowhere", 0.0, 100.0
-    if bar.offset_ns is not None:
-        left = _percent(bar.offset_ns, length_ns)
-        shape, width = "open", 0.0
-        if span.duration_ns is not None:
-            shape = "bar"
-            width = max(_percent(bar.offset_ns + span.duration_ns, length_ns) - left, _WIDTH_MIN)
-            left = min(left, 100 - width)
-    severities = [legend.get(code, UNLISTED).severity for code in bar.codes]
-    told = _told(bar)
-    return Row(
-        number=number,
-        top_px=HEAD_PX + ROW_PX * number,
-        indent=min(bar.depth, DEPTH_MAX),
-        service=service_name(span.service),
-        name=printable(span.name) or "(no name)",
-        shape=shape,
-        left=left,
-        width=width,
-        told=told,
-        told_side=_side(shape, left, left + width),
-        title=_title(bar, told),
-        missing_parent=bar.missing_parent,
-        error=bar.error,
-        severity=max(severities).label if severities else "",
-        marks=_marks(bar, findings, legend),
-    )
+def span_name(name: str) -> str:
+    """What the page calls an operation."""
+    return printable(name) or "(no name)"
 
 
-def _marks(
-    bar: Bar, findings: dict[tuple[str, str], int], legend: Mapping[str, Code]
-) -> tuple[Mark, ...]:
-    codes = dict.fromkeys(bar.codes)
-    if bar.missing_parent:
-        codes.setdefault("structure.missing_parent")
-    return tuple(
-        Mark(
-            told="parent missing"
-            if code == "structure.missing_parent"
-            else "✗ " + printable(code.partition(".")[2] or code),
-            severity=legend.get(code, UNLISTED).severity.label,
-            finding=findings.get((bar.span.span_id, code), -1),
-        )
-        for code in codes
-    )
+def place(offset_ns: int | None, duration_ns: int | None, length_ns: int) -> Place:
+    """A span on an axis from 0 to `length_ns`; what lies beyond its ends is cut off."""
+    if offset_ns is None:
+        return Place("nowhere", 0.0, 100.0)
+    left = percent(offset_ns, length_ns)
+    if duration_ns is None:
+        return Place("open", left, round(100 - left, 4))
+    width = round(max(percent(offset_ns + duration_ns, length_ns) - left, _WIDTH_MIN), 4)
+    return Place("bar", min(left, round(100 - width, 4)), width)
 
 
-def _percent(ns: int, length_ns: int) -> float:
+def percent(ns: int, length_ns: int) -> float:
     return round(min(max(100 * ns / length_ns, 0.0), 100.0), 4)
 
 
-def _side(shape: str, left: float, right: float) -> str:
-    if shape == "nowhere":
-        return "inside"
-    if right < 86:
-        return "right"
-    return "left" if left > 14 else "inside"
-
-
-def _told(bar: Bar) -> str:
-    if bar.offset_ns is None:
+def lasted(bar: Bar) -> str:
+    """Its duration, or why it has none."""
+    if bar.span.start_ns is None:
         return "no start time"
     if bar.span.duration_ns is not None:
         return duration(bar.span.duration_ns)
     return "ends before it starts" if "structure.end_before_start" in bar.codes else "no end"
 
 
-def _title(bar: Bar, told: str) -> str:
-    """The tooltip: everything known of the span, a line each."""
+def timed_arrows(drawing: Drawing) -> list[Arrow]:
+    """Those between two bars that both have a start."""
+    timed = {i for i, bar in enumerate(drawing.bars) if bar.offset_ns is not None}
+    return [a for a in drawing.arrows if a.cause != a.effect and {a.cause, a.effect} <= timed]
+
+
+def _row(
+    bar: Bar, number: int, length_ns: int, findings: Numbers, legend: Mapping[str, Code]
+) -> Row:
     span = bar.span
-    lines = [f"{service_name(span.service)} · {printable(span.name)}"]
-    lines.append(f"{span.kind or 'span'} {printable(span.span_id)}")
-    if bar.offset_ns is not None:
-        lines.append(f"starts at {duration(bar.offset_ns)}, {told}")
-    else:
-        lines.append(told)
-    if span.start_ns is not None:
-        lines.append(moment(span.start_ns))
-    if bar.missing_parent:
-        lines.append("its parent is not in the data")
-    if bar.error:
-        lines.append("status: error")
-    return "\n".join([*lines, *(printable(code) for code in bar.codes)])
-
-
-def _has_starts(drawing: Drawing, arrow: Arrow) -> bool:
-    n = len(drawing.bars)
-    return (
-        0 <= arrow.cause < n
-        and 0 <= arrow.effect < n
-        and arrow.cause != arrow.effect
-        and drawing.bars[arrow.cause].offset_ns is not None
-        and drawing.bars[arrow.effect].offset_ns is not None
+    at = place(bar.offset_ns, span.duration_ns, length_ns)
+    codes = dict.fromkeys([*bar.codes, *[MISSING_PARENT] * bar.missing_parent])
+    service, name = service_name(span.service), span_name(span.name)
+    return Row(
+        number=number,
+        indent=min(bar.depth, DEPTH_MAX),
+        service=service,
+        name=name,
+        place=at,
+        told=lasted(bar),
+        told_side=_side(at),
+        title=f"{service} · {name}\n{span.kind or 'span'} {printable(span.span_id)}",
+        error=bar.error,
+        marks=tuple(
+            Mark(
+                _flag(code), printable(code), worst([code], legend), findings.get((span, code), -1)
+            )
+            for code in codes
+        ),
     )
 
 
-def _arrow_title(rows: tuple[Row, ...], arrow: Arrow) -> str:
-    cause, effect = rows[arrow.cause], rows[arrow.effect]
-    relation = {"parent": "its parent", "link": "the span it links to"}.get(arrow.kind, "its cause")
-    return (
-        f"{printable(arrow.code)}\n{effect.service} · {effect.name}\n"
-        f"starts {duration(arrow.early_ns)} before {relation}\n{cause.service} · {cause.name}"
-    )
+def _flag(code: str) -> str:
+    check, _, name = code.partition(".")
+    return _FLAGS.get(code) or _FLAGS_OF_CHECKS.get(check) or printable(label(name or code))
+
+
+def _side(at: Place) -> str:
+    if at.left + at.width < 82:
+        return "right"
+    return "left" if at.left > 18 else "inside"
 
 
 def _slant(drawing: Drawing, rows: tuple[Row, ...], arrow: Arrow) -> Slant:
-    length_ns = max(drawing.length_ns, 1)
-    down = 1 if arrow.effect > arrow.cause else -1
-    # From the middle of the cause's bar to just inside the effect's: neighbours are only a
-    # row apart, and an arrow between their edges would be all head.
+    parent, child = rows[arrow.cause], rows[arrow.effect]
+    relative = _RELATIVES.get(arrow.kind, "a span that must come first")
     return Slant(
-        x1=_percent(drawing.bars[arrow.cause].offset_ns or 0, length_ns),
-        x2=_percent(drawing.bars[arrow.effect].offset_ns or 0, length_ns),
-        y1=rows[arrow.cause].top_px + ROW_PX / 2,
-        y2=rows[arrow.effect].top_px + ROW_PX / 2 - down * 2,
-        title=_arrow_title(rows, arrow),
-    )
-
-
-def _lens(drawing: Drawing, rows: tuple[Row, ...], arrow: Arrow) -> Lens:
-    early_ns = max(arrow.early_ns, 1)
-    x_effect = 100 * _LENS_BEFORE / _LENS_LENGTH
-    x_cause = 100 * (_LENS_BEFORE + 1) / _LENS_LENGTH
-
-    def width(bar: Bar, x: float) -> float:
-        """To the right edge, or to the bar's end where that comes first."""
-        if bar.span.duration_ns is None:
-            return 100 - x
-        ratio = min(bar.span.duration_ns, 10 * early_ns) / early_ns
-        return round(max(min(100 * ratio / _LENS_LENGTH, 100 - x), 0.6), 4)
-
-    return Lens(
-        cause=rows[arrow.cause],
-        effect=rows[arrow.effect],
-        early=duration(arrow.early_ns),
-        title=_arrow_title(rows, arrow),
-        x_cause=round(x_cause, 4),
-        x_effect=round(x_effect, 4),
-        w_cause=width(drawing.bars[arrow.cause], x_cause),
-        w_effect=width(drawing.bars[arrow.effect], x_effect),
+        x1=parent.place.left,
+        x2=child.place.left,
+        y1=percent(2 * arrow.cause + 1, 2 * len(rows)),
+        y2=percent(2 * arrow.effect + 1, 2 * len(rows)),
+        title=f"{printable(arrow.code)}\n{child.service} · {child.name}\n"
+        f"starts {duration(arrow.early_ns)} before {relative}\n{parent.service} · {parent.name}",
+        severity=worst([arrow.code], drawing.legend),
     )

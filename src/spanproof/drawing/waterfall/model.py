@@ -4,13 +4,47 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from spanproof.drawing.span_line import SpanLine
 from spanproof.findings import Code
 
 if TYPE_CHECKING:  # it knows the order's relations, and with them NumPy
     from spanproof.drawing.spacetime.model import SpaceTime
+
+
+class Attributes(NamedTuple):
+    """Keys and values, safe to show, and how many more there are."""
+
+    pairs: tuple[tuple[str, str], ...] = ()
+    n_more: int = 0
+
+
+class Event(NamedTuple):
+    name: str
+    time_ns: int  # Unix; 0: it has none
+    attributes: Attributes
+
+
+class Link(NamedTuple):
+    trace_id: str
+    span_id: str
+    attributes: Attributes
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Contents:
+    """What a span carries beside its name and times, as far as there was room. Safe to show."""
+
+    parent_id: str = ""
+    message: str = ""  # of its status
+    scope: str = ""  # the instrumentation that made it
+    attributes: Attributes = field(default_factory=Attributes)
+    resource: Attributes = field(default_factory=Attributes)
+    events: tuple[Event, ...] = ()
+    n_events_more: int = 0
+    links: tuple[Link, ...] = ()
+    n_links_more: int = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,6 +57,7 @@ class Bar:
     missing_parent: bool = False
     error: bool = False  # status is ERROR
     codes: tuple[str, ...] = ()  # findings this span takes part in
+    contents: Contents | None = None  # only a page asks for them
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
