@@ -1,6 +1,6 @@
 """The causal order of a million spans: built, violations counted, clocks solved, asked.
 
-    python benchmarks/run.py order graphs
+    python benchmarks/run.py order causes graphs
 
 Baselines: the same in plain Python loops, networkx, rustworkx, and comparing all pairs.
 """
@@ -98,6 +98,29 @@ def order(n_spans: int, repeats: int) -> None:
     )
     _peak(n)
     _questions(calls(1, n, 64), repeats)
+
+
+def causes(n_spans: int, repeats: int) -> None:
+    """What it costs to name causes, where every clock is off and one span in six starts early."""
+    from measuring import Ratio, cpu, row
+    from tables import calls
+
+    import spanproof
+    from spanproof.order.skew import solve
+
+    table = calls(1, max(n_spans, SPANS), 64)
+
+    def verdict_alone():
+        recording = spanproof.Recording(table)
+        return spanproof.check(recording, only="causality,structure"), solve(recording.identity)
+
+    r = Ratio(lambda: cpu(lambda: spanproof.check(table)), lambda: cpu(verdict_alone), repeats)
+    row(
+        f"`check` with causes, {len(table):,} spans in memory, 64 clocks that are all off",
+        f"{r.piece:.2f} s; baseline {r.baseline:.2f} s",
+        f"{r.of(lambda a, b: a / b)} × the time of the same checks without causes",
+        "≤ 1.2",
+    )
 
 
 def _peak(n: int) -> None:
@@ -274,4 +297,4 @@ def pairs(_n_spans: int, repeats: int) -> None:
     )
 
 
-PARTS = {"order": order, "graphs": graphs, "pairs": pairs}
+PARTS = {"order": order, "causes": causes, "graphs": graphs, "pairs": pairs}

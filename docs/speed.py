@@ -26,7 +26,7 @@ CHAPTERS: Final = (
         ("protobuf", "json", "signals", "memory", "start", "first_run", "large", "kernel_call"),
         "Whole processes write their text to no terminal; on one, rich is loaded as well.",
     ),
-    Chapter("The causal order", ("order", "graphs", "pairs", "critical_path")),
+    Chapter("The causal order", ("order", "causes", "graphs", "pairs", "critical_path")),
     Chapter(
         "Recording",
         ("recording", "encoding", "fastotel", "locks", "contention"),
@@ -89,25 +89,10 @@ CHAPTERS: Final = (
 )
 
 README: Final = (  # part, which of its rows
-    ("protobuf", 0),
-    ("json", 0),
-    ("memory", 0),
     ("start", 0),
+    ("protobuf", 0),
     ("order", 0),
-    ("races", 0),
-    ("deadlocks", 1),
-    ("recording", 0),
-    ("linear_logs", 0),
     ("linear_register", 0),
-    ("isolation", 0),
-    ("minimisation", 21),
-    ("refinement", 1),
-    ("conformance", 0),
-    ("consensus", 0),
-    ("simulation", 0),
-    ("store", 0),
-    ("turing", 0),
-    ("metric_groups", 0),
 )
 
 HEAD: Final = "| work | measured | ratio: median (least to most) | goal |\n|---|---|---|---|\n"

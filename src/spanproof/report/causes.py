@@ -59,7 +59,9 @@ def folded(judgements: Sequence[Judgement]) -> Folded:
         code, why = findings[free[0]].code, findings[place]
         if code == _RESET:
             why = _went_away(why, [findings[at].evidence for at in free])
-        findings[place] = replace(why, explains=why.explains | {code: len(free)})
+        findings[place] = replace(
+            why, explains=why.explains | {code: why.explains.get(code, 0) + len(free)}
+        )
         explained[code][why.code] += len(free)
         for at in free:
             findings[at] = replace(findings[at], explained_by=why.code)
@@ -83,7 +85,7 @@ def _joined(findings: list[Finding]) -> Iterator[Join]:
     places: dict[str, list[int]] = {}
     for at, finding in enumerate(findings):
         places.setdefault(finding.code, []).append(at)
-    for join in (_cycles, _steps, _resets):
+    for join in (_cycles, _steps, _deadlocks, _resets):
         yield from join(findings, places)
 
 
@@ -122,6 +124,27 @@ def _steps(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Jo
                 if told["clock"] == step["clock"] and (least is None or told["by_ns"] <= -least)
             ],
         )
+
+
+def _deadlocks(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:
+    """A deadlock explains the opposite order of its locks; one that happened, its predictions."""
+
+    def asks(at: int, *keys: str) -> frozenset[tuple[object, ...]]:
+        told = findings[at].evidence
+        return frozenset(
+            (one.get("asks_for") or one.get("waits_for"), *map(one.get, keys))
+            for one in told.get("asks") or told.get("waits", ())
+        )
+
+    actual = {asks(at, "place"): at for at in reversed(places.get("deadlock.actual", ()))}
+    for at in places.get("deadlock.predicted", ()):
+        if (cause := actual.get(asks(at, "place"))) is not None:
+            yield cause, [at]
+    sure = (*places.get("deadlock.actual", ()), *places.get("deadlock.predicted", ()))
+    by_locks = {asks(at): at for at in reversed(sure)}
+    for at in places.get("deadlock.lock_order", ()):
+        if "also" in findings[at].evidence and asks(at) in by_locks:
+            yield by_locks[asks(at)], [at]
 
 
 def _resets(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:

@@ -15,6 +15,7 @@ from spanproof.findings import Finding
 from spanproof.table.views import values
 from spanproof.topics.speed.critical import Calls, calls_of, critical_rows
 from spanproof.topics.speed.critical.paths import Segment
+from spanproof.topics.speed.critical.waits import waits_of
 from spanproof.vocabulary.otlp import StatusCode
 
 BARS_MAX: Final = 3000  # in one page: what a browser draws without a pause
@@ -84,7 +85,7 @@ class _Diagrams:
     def __init__(self, drawer: Drawer) -> None:
         self._drawer, self._room = drawer, STAYS_MAX
         self._of = SpaceTimes(drawer)
-        self._calls: Calls = calls_of(drawer.order.identity)
+        self._calls: Calls = waits_of(calls_of(drawer.order.identity)).calls
 
     def draw(self, trace: int, findings: Sequence[Finding]) -> SpaceTime | None:
         if self._room <= 0:

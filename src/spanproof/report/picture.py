@@ -18,7 +18,8 @@ from spanproof.report.causes import folded
 from spanproof.report.page import along
 from spanproof.report.run import judged
 from spanproof.topics.registry import CHECKS, CODES
-from spanproof.topics.speed.critical import Until, critical_rows
+from spanproof.topics.speed.critical import Until, calls_of, critical_rows
+from spanproof.topics.speed.critical.waits import waits_of
 
 
 def draw(
@@ -43,7 +44,9 @@ def draw(
     drawer, findings = _judged(Recording.of(source, **options))
     chosen, mine = _one_trace(drawer, findings, trace_id)
     identity = drawer.order.identity
-    path = critical_rows(identity, chosen, until=critical_path) if critical_path else []
+    path = []
+    if critical_path:
+        path = critical_rows(waits_of(calls_of(identity)).calls, chosen, until=critical_path)
     diagram = SpaceTimes(drawer).draw(
         *drawer.rows(chosen), mine, axis=axis, spans_max=spans_max, path=along(path)
     )
