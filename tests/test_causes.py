@@ -26,6 +26,7 @@ from tests.field_worlds import (
     planted,
 )
 from tests.notation import table_of
+from tests.shop_runs import RECORDED
 
 import spanproof
 from spanproof import Severity, Verdict
@@ -126,6 +127,13 @@ def test_a_cycle_of_parents_is_one_cause():
         {"causality.cycle": 1, REVERSED: 1},
     )
     assert [finding.explained_by for finding in rest] == [first.code] * 2
+
+
+def test_a_deadlock_explains_what_else_is_found_of_its_locks():
+    report = spanproof.check(RECORDED / "deadlock.jsonl.gz", only="deadlock")
+    first, *rest = report.findings
+    assert first.explains == {"deadlock.predicted": 6, "deadlock.lock_order": 7}
+    assert {finding.explained_by for finding in rest} == {"deadlock.actual"}
 
 
 def test_one_fault_does_not_hide_another():

@@ -127,6 +127,7 @@ def test_generated_pages_are_fresh() -> None:
     by_hand = {path.name for path in REFERENCE.iterdir()} - generated.PAGES.keys()
     assert by_hand == {
         "conformance.md",
+        "formats.md",
         "consensus-events.md",
         "cspm.md",
         "experiments.md",

@@ -27,7 +27,7 @@ def parser() -> argparse.ArgumentParser:
         "The verdict is passed, failed or unknown; every finding comes with its evidence.",
         "try:\n"
         "  spanproof check traces.json\n"
-        "  curl -s localhost:16686/api/traces/TRACE_ID | spanproof check -\n"
+        "  curl -s jaeger:16686/api/v3/traces/TRACE_ID | spanproof check -\n"
         "  spanproof check traces.json -o report.html\n"
         "  spanproof check traces/ --baseline known.json -o findings.sarif\n\n"
         "[check] in spanproof.toml sets trust, distrust, same-clock, ignore, baseline, fail-on\n"

@@ -127,24 +127,20 @@ def _steps(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Jo
 
 
 def _deadlocks(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:
-    """A deadlock explains the opposite order of its locks; one that happened, its predictions."""
+    """Of findings about the same locks at the same places, the surest explains the others."""
 
-    def asks(at: int, *keys: str) -> frozenset[tuple[object, ...]]:
+    def places_of(at: int) -> frozenset[tuple[str, str]]:
         told = findings[at].evidence
-        return frozenset(
-            (one.get("asks_for") or one.get("waits_for"), *map(one.get, keys))
-            for one in told.get("asks") or told.get("waits", ())
-        )
+        asks = {(one["asks_for"], one.get("place")) for one in told.get("asks", ())}
+        waits = ((one.get("waits_for"), one.get("since_place")) for one in told.get("waits", ()))
+        return frozenset(asks).union(waits)
 
-    actual = {asks(at, "place"): at for at in reversed(places.get("deadlock.actual", ()))}
-    for at in places.get("deadlock.predicted", ()):
-        if (cause := actual.get(asks(at, "place"))) is not None:
-            yield cause, [at]
-    sure = (*places.get("deadlock.actual", ()), *places.get("deadlock.predicted", ()))
-    by_locks = {asks(at): at for at in reversed(sure)}
-    for at in places.get("deadlock.lock_order", ()):
-        if "also" in findings[at].evidence and asks(at) in by_locks:
-            yield by_locks[asks(at)], [at]
+    first: dict[frozenset[tuple[str, str]], int] = {}
+    for code in ("deadlock.actual", "deadlock.predicted", "deadlock.lock_order"):
+        for at in places.get(code, ()):
+            cause = first.setdefault(places_of(at), at)
+            if findings[cause].code != code and places_of(at):
+                yield cause, [at]
 
 
 def _resets(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:

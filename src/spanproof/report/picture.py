@@ -77,6 +77,7 @@ def _judged(recording: Recording) -> tuple[Drawer, list[Finding]]:
     """What draws its traces, and every finding about spans, causes first."""
     recording = recording.in_spans
     checks = [n for n, row in CHECKS.items() if row.signal == "traces" and row.concerns(recording)]
+    checks = [name for name in checks if name != "status"]  # pictures mark errors themselves
     findings = [f for f in folded([*judged(recording, checks, None)]).findings if f.rows]
     return Drawer(recording.order, CODES, len(recording.left_out)), findings
 

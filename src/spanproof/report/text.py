@@ -140,7 +140,8 @@ def _paragraph(group: Group, *, verbose: bool) -> Iterator[Line]:
             yield Line(2, "also: " * led + printable(told.message, _MESSAGE_MAX) + like)
         if not nth:
             indent = 2 if led else 4
-            yield from (Line(indent, printable(one, _MESSAGE_MAX)) for one in told.details)
+            details = told.details or _meaning(group, told)
+            yield from (Line(indent, printable(one, _MESSAGE_MAX)) for one in details)
             if verbose or group.severity > Severity.NOTE or not group.about.cause:  # else harmless
                 yield from _where(told, indent, like * led, spans=verbose)
     if more := group.n - sum(n if exact else 1 for _told, n in shown):
@@ -148,6 +149,14 @@ def _paragraph(group: Group, *, verbose: bool) -> Iterator[Line]:
     if verbose and group.about.why:
         yield Line(2, group.about.why)
     yield from _help(group)
+
+
+def _meaning(group: Group, told: NamedFinding) -> tuple[str, ...]:
+    """What the code stands for, where the message names only the instance."""
+    title = group.about.title
+    if group.about.many or told.subject or "cone" in told.evidence:
+        return ()
+    return (f"{title[:1].upper()}{title[1:]}.",)
 
 
 def _listing(group: Group) -> Iterator[Line]:

@@ -110,7 +110,7 @@ class SpaceTimes:
         codes: dict[int, dict[str, None]] = defaultdict(dict)
         for finding in findings:
             for row in finding.rows:
-                codes[row][finding.code] = None
+                codes[row][finding.explained_by or finding.code] = None
         columns, identity = self._columns, self._order.identity
         parent, trace = identity.parent, identity.trace
         numbers: dict[tuple[str, str], int] = {}  # processes, as they first appear

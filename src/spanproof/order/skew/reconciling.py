@@ -217,7 +217,9 @@ class Reconciled:
         rows = np.flatnonzero(shared[found.source] | shared[found.target])
         kept = np.ones(len(found), np.bool_)
         kept[rows[~self._local(rows)]] = False
-        skew = Judged(setting, found.keep(kept)).skew()
+        weight = np.where(shared, 0, setting.weight)
+        reference = setting.reference if self.system.reference_named else int(weight.argmax())
+        skew = Judged(setting._replace(weight=weight, reference=reference), found.keep(kept)).skew()
         unknown = {"offset_ns": None, "definite_offset_ns": None, "corrected_ns": None}
         domains = (
             replace(domain, **unknown) if several else domain  # type: ignore[arg-type] # fields by name

@@ -65,6 +65,7 @@ class System(NamedTuple):
     vouched: Vouched
     setting: Setting
     constraints: Constraints
+    reference_named: bool
 
 
 def system_of(
@@ -103,7 +104,7 @@ def system_of(
         model=Model.DRIFT if vouched.drifting else Model.CONSTANT,
         resolution=resolution,
     )
-    return System(clocks, vouched, setting, found)
+    return System(clocks, vouched, setting, found, reference is not None)
 
 
 def _reference(names: list[str], n_spans: Integers, named: str | None) -> int:

@@ -116,7 +116,7 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
     trusted = bool(found.definite[row])
     question = f"{call}. Does {server} work on after it has answered? Then this is harmless."
     edges = [edge]
-    evidence: dict[str, Any] = {"violations": scene.by_kind(rows), "late_ns": int(by.max())}
+    evidence: dict[str, Any] = {"violations": scene.by_kind(rows), "early_ns": int(by.max())}
     if found.source[row] != found.target[row]:  # the proof: a call's two edges, whatever the offset
         start = found.identity.table.numbers("spans", "start_time_unix_nano")
         longest = scene.edge(int(rows[sure.argmax()]))
@@ -129,6 +129,7 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
             evidence |= {
                 "grade": DEFINITE if trusted else "assumed",
                 "weight_ns": int(slack) + longest.slack_ns,
+                "drift": {"explains": False},
             }
     clocks = [scene.clocks.names[scene.clocks.of[one.cause]] for one in edges]
     evidence["clocks"] = list(dict.fromkeys(clocks))
