@@ -57,7 +57,7 @@ def test_a_check_is_added_as_the_page_says(tmp_path: Path) -> None:
     python(generate)
     python(rewrite, status=1)
     said = (tmp_path / "tests/transcripts/code-attempts.many.txt").read_text("utf-8")
-    assert "warning attempts.many: a call was sent three times or more, once" in said
+    assert "warning attempts.many: this is the third attempt" in said
     for name in ("README.md", "docs/reference/checks.md", "docs/reference/findings.md"):
         assert "`attempts" in (tmp_path / name).read_text("utf-8"), name
     assert "**`attempts/`**" in (tmp_path / "docs/architecture.md").read_text("utf-8")

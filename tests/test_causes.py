@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import pickle
+import random
+import re
 from collections import Counter
 from dataclasses import replace
 
@@ -60,6 +62,9 @@ def codes(world, **options):
 def assert_no_false_error(seed):
     report = spanproof.check(field_world(seed).table, limit=None)
     assert report.verdict is Verdict.HOLDS, (seed, str(report))
+    if seed % 8 == 0:
+        wary = spanproof.check(field_world(seed).table, distrust="service-clock,sync-end")
+        assert "Passed" in wary.html()
     explains = Counter()
     for finding in report.findings:
         explains[finding.code] += finding.explains.get(REVERSED, 0)
@@ -85,6 +90,38 @@ def test_worlds_give_no_false_error_and_planted_faults_come_first(n):
     named = sum(map(is_named_first, range(n)))
     print(f"\n{n:,} worlds without a false error; {named:,} of {n:,} faults named first")
     assert named >= 0.95 * n
+
+
+def tangle(seed):
+    """Spans at random: any kinds, parents, links and times, on any sort of clock."""
+    world = World(seed)
+    chance = world.chance
+    machines = [host("a"), host("b"), Machine("c"), Machine("d"), Machine("e", rounds=True)]
+    machines.append(Machine("f", {"telemetry.sdk.language": "webjs", "session.id": "1"}))
+    unit = chance.choice([US, MS, 30 * MS])
+    for _nth in range(chance.randint(2, 16)):
+        start = T0 + chance.randint(0, 20 * unit)
+        parent, link = (chance.choice([None] * n + world.spans) for n in (1, 12))
+        end = start + chance.randint(0, 9 * unit)
+        world.span(
+            chance.choice(machines), "op", chance.randint(1, 5), start, end, parent, link=link
+        )
+    return world
+
+
+@pytest.mark.parametrize("n", [40, pytest.param(3000, marks=pytest.mark.long)])
+def test_any_tangle_is_explained_whole_whatever_is_assumed(n):
+    for seed in range(n):
+        chance, table = random.Random(seed), tangle(seed).table
+        kinds = chance.sample(["sync-end", "link-start", "service-clock"], 3)
+        assumed = {"trust": kinds[: seed % 2], "distrust": kinds[1 : 1 + seed % 3]}
+        report = spanproof.check(table, **assumed, limit=None)
+        assert all(f.explained_by for f in report.findings if f.code == REVERSED), seed
+        assert sum(f.explains.get(REVERSED, 0) for f in report.findings) == report.counts.get(
+            REVERSED, 0
+        )
+        assert spanproof.check(table, **assumed, limit=1).counts == report.counts
+        assert spanproof.skew(table, **assumed).verdict is report.verdict
 
 
 # -- folding
@@ -179,6 +216,46 @@ def test_rounding_explains_less_than_its_unit_and_no_more():
     assert codes(world) == ["skew.rounded"]
     server.on.offset_ns = -5 * MS
     assert codes(world) == ["skew.explained"]
+
+
+def test_a_service_may_round_some_of_its_starts():
+    world, exact = World(), host("web")
+    parent = world.span(exact, "a", SERVER, T0 + 300 * US, T0 + S)
+    world.span(replace(exact, rounds=True), "b", INTERNAL, T0 + 400 * US, T0 + MS, parent)
+    assert codes(world) == ["skew.rounded"]
+
+
+@pytest.mark.parametrize("offset_ns", [-3 * S, 3 * S])
+def test_a_clock_is_found_behind_replicas_and_they_are_not_blamed_for_it(offset_ns):
+    cart, replicas_ = (
+        host("cart", offset_ns=offset_ns),
+        [Machine("gate", offset_ns=ns * MS) for ns in (-30, 30)],
+    )
+    off, shared = causes(calls(*((gate, cart) for gate in replicas_)))
+    assert re.match(
+        r"the clock of cart-1 \(cart\) is about [23][.\d]* s .* machines of gate", off.message
+    )
+    assert shared.code == "skew.shared_name"
+    cart.offset_ns = 0
+    assert codes(calls(*((gate, cart) for gate in replicas_))) == ["skew.shared_name"]
+
+
+def test_more_spans_do_not_move_the_blame():
+    cart = host("cart", offset_ns=-3 * S)
+    world = calls((host("web"), cart))
+    for nth in range(20):
+        world.span(cart, "tidy", INTERNAL, T0 + nth, T0 + S)
+    assert causes(world)[0].evidence["clock"] == "cart-1"
+
+
+def test_a_clock_that_was_stepped_is_not_corrected():
+    web = host("web")
+    world = World()
+    for nth in range(20):
+        world.call(web, host("cart", offset_ns=-2 * S * (nth > 9)), T0 + nth * 5 * S)
+    table, told = without_skew(world.table, None, NOTHING)
+    assert table.spans.equals(world.table.spans)
+    assert told[-1] == "not corrected: no offset fits cart-1"
 
 
 # -- assumptions

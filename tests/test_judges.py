@@ -388,7 +388,7 @@ def test_structure_names_its_spans():
     found = the("a@x 1-2; b=a@x 1-3; c=a@y 1-4", "structure.duplicate_span_id")
     assert (found.rows, found.evidence) == ((0, 1, 2), {"span_id": a, "spans": 3})
     found = the("a@x 9-2", "structure.end_before_start")
-    assert found.evidence == {"start_ns": 9, "end_ns": 2, "by_ns": 7}
+    assert found.evidence == {"start_ns": 9, "end_ns": 2, "by_ns": 7, "clock": "x"}
     assert "7 ns" in found.message
 
 

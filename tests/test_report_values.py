@@ -127,7 +127,7 @@ def test_groups_stand_worst_first() -> None:
     assert [(g.code, g.n, g.n_left_out) for g in found] == [
         ("causality.cycle", 1, 0),
         ("causality.reversed_edge", 9_901, 9_900),
-        ("structure.invalid_id", 1, 0),
         ("structure.missing_parent", 1, 0),
+        ("structure.invalid_id", 1, 0),
     ]
     assert groups.severities(samples.report()) == [(Severity.ERROR, 1), (Severity.WARNING, 9_903)]

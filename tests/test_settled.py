@@ -61,6 +61,11 @@ def test_what_an_ignored_cause_explains_goes_with_it():
         assert report.ignored == {"skew.explained": 1, REVERSED: 130}
 
 
+def test_ignoring_a_caller_hides_no_clock_that_it_calls():
+    report = spanproof.check(build(1, late=["db"]), ignore="skew:web")
+    assert [f.evidence["services"] for f in report.findings if not f.explained_by] == [["db"]]
+
+
 def test_a_baseline_knows_a_fault_in_a_later_build_and_no_other():
     assert len(baseline(build(1, "a", late=["db"], times=120))) == 2
     later = spanproof.check(build(2, "a", late=["db"], times=130), baseline="known.json")

@@ -200,7 +200,7 @@ def test_the_demo_is_a_contradiction_and_not_impossible():
     early = [v for v in auto.violations(how=How.RESOLUTION) if v.kind is Relation.PARENT_START]
     assert len(early) == auto.raw_violations["parent_start"] == 30
     assert auto.left_out["missing_parents"] == 1
-    check_proofs(given, auto)
+    check_proofs(given, face)
 
 
 def test_early_children_of_a_coarse_clock():

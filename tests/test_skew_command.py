@@ -144,7 +144,7 @@ def test_what_an_offset_explains_is_one_finding():
     assert found.evidence["early_ns"] == 30
     assert found.evidence["offset_ns"] == [None, -30]
     assert [(c["from_span"], c["to_span"]) for c in found.evidence["constraints"]] == [(a, d)]
-    assert found.message == "the clock of web is at least 30 ns ahead of that of db"
+    assert found.message == "the clock of db is at least 30 ns behind that of web"
     assert found.details == (
         (
             "That explains 2 spans that start before their parent and 1 that starts before its "
@@ -284,7 +284,7 @@ def test_a_spent_budget_is_no_answer_and_no_error(monkeypatch):
 
 def test_nobody_with_times_is_no_pass():
     judgement = judged("a@x 0-0; b@x 0-0 <a")
-    assert judgement.lacking == "none of 1 edge could be judged: no span has times"
+    assert judgement.lacking == "no parent or link could be checked: each has a span without times"
 
 
 # -- the two checks together
@@ -304,7 +304,9 @@ def test_one_that_it_does_not_judge_stays():
     )
     link = Finding(code="causality.reversed_edge", evidence={"edge": "link", "early_ns": 1}, **rows)
     said = Finding(
-        code="skew.explained", evidence={"constraints": [{"kind": "parent_start"}]}, **rows
+        code="skew.explained",
+        evidence={"constraints": [{"kind": "parent_start"}], "early_ns": 1},
+        **rows,
     )
     assert drawing._told_once([fact, link, said]) == [link, said]
 
@@ -357,7 +359,8 @@ def test_recorded_intervals():
 def test_a_cluster_whose_clocks_differ_is_feasible(name):
     found = spanproof.skew(shared(f"otel/nezha/{name}.jsonl.gz"))
     assert found.verdict is Verdict.HOLDS
-    assert found.told_apart["explained"] in (1, 14)
+    apart = found.told_apart  # TrainTicket's one early span starts on a whole millisecond
+    assert (apart["explained"], apart["resolution"]) in {(14, 0), (0, 1)}
 
 
 @pytest.mark.compiled

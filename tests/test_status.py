@@ -10,6 +10,7 @@ from tests.field_worlds import CLIENT, INTERNAL, MS, SERVER, T0, S, World, host
 from tests.shared import shared
 
 import spanproof
+from spanproof.report.known import fingerprint
 from spanproof.table.identity import identify
 from spanproof.table.mixed import Mixed
 from spanproof.topics.status.origins import deepest
@@ -66,9 +67,24 @@ def test_messages_that_differ_in_ids_alone_are_one_cause():
     ):
         failing(world, WEB, error, nth)
     assert [finding.message for finding in found(world)] == [
-        "2 spans of web · GET fail from 20:26:40 UTC on: order 17 of /a/b not found",
+        "2 spans of web · GET fail, the first at 20:26:40 UTC: order 17 of /a/b not found",
         "1 span of web · GET fails at 20:26:42 UTC: no stock",
     ]
+
+
+def test_numbers_make_no_cause_of_their_own_unless_they_are_a_status():
+    world = World()
+    for nth in range(4):
+        failing(world, WEB, f"user {nth + 10} missing", nth, f"GET /users/{nth}")
+        failing(world, PAY, f"status {500 + nth % 2}", nth)
+    assert [finding.evidence["spans"] for finding in found(world)] == [4, 2, 2]
+
+
+def test_a_new_address_is_the_same_fault():
+    worlds = World(), World()
+    for world, address in zip(worlds, ("10.0.0.7", "10.0.3.9"), strict=True):
+        failing(world, WEB, f"dial {address}: connection refused", server_address=address)
+    assert len({fingerprint(found(world)[0]) for world in worlds}) == 1
 
 
 def test_a_callee_that_is_not_reached_is_one_cause_whoever_calls():
@@ -81,7 +97,8 @@ def test_a_callee_that_is_not_reached_is_one_cause_whoever_calls():
     answered.attributes["http.response.status_code"] = 500
     gone, other = found(world)
     assert gone.message == (
-        "2 calls to cart-service fail from 20:26:40 UTC on: connection refused, then name not "
+        "2 calls to cart-service fail, the first at 20:26:40 UTC: connection refused, then name "
+        "not "
         "resolved"
     )
     assert gone.details == ("Called by web, pay · GET, Get.",)
@@ -152,6 +169,6 @@ def test_the_demo_on_one_screen():
     lines = report.text().splitlines()
     assert len(lines) <= 25
     assert lines[0] == "passed with warnings: 547 spans, 141 traces, 8 services"
-    assert "cartservice went away: 18 calls to it fail from 12:24:14" in lines[2]
+    assert "cartservice went away: 18 calls to it fail, the first at 12:24:14" in lines[2]
     assert "3 CPU counters of container cart-service fell to 0" in lines[4]
     assert report.explained["causality.reversed_edge"] == {"skew.rounded": 30}

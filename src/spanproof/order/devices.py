@@ -53,6 +53,9 @@ def on_devices(identity: Identity) -> Mask:
         serves[service[(kind == SpanKind.SERVER) | (kind == SpanKind.CONSUMER)]] = True
         hosts = zip(*(table.attribute("resources", key) for key in _HOSTS), strict=True)
         found &= ~serves[service] & ~np.array([*map(any, hosts)], np.bool_)[identity.resource]
+    own, texts = recorded.texts(table, SDK_LANGUAGE)  # Zipkin knows no resources
+    if _BROWSER_SDK in texts:
+        found |= own == texts.index(_BROWSER_SDK)
     return found | browser[identity.resource] if browser.any() else found
 
 

@@ -29,7 +29,7 @@ def without_skew(table: Table, reference: str | None, vouched: Vouched) -> tuple
     that is all of them, and where a time would leave what OTLP can write.
     """
     system = system_of(identify(table), vouched, reference=reference)
-    skew = _closely(system, Reconciled(system).skew)
+    skew = _closely(system, Reconciled(system).correction)
     if skew.domains and all(domain.corrected_ns is None for domain in skew.domains):
         raise TraceError(
             "no clock offsets fit these timestamps: nothing is corrected",
@@ -45,7 +45,7 @@ def _closely(system: System, skew: Skew) -> Skew:
     if not (found.resolution[moves[found.domain]] >= MILLISECOND_NS).any():
         return skew
     exact = found.read_to(np.where(moves[found.domain], 0, found.resolution))
-    closer = Reconciled(system._replace(constraints=exact)).skew
+    closer = Reconciled(system._replace(constraints=exact)).correction
     pairs = list(zip(skew.domains, closer.domains, strict=True))
     lost = any((a.corrected_ns is None) != (b.corrected_ns is None) for a, b in pairs)
     if lost or closer.feasible_all != skew.feasible_all:
@@ -58,19 +58,19 @@ def _told(skew: Skew) -> Iterator[str]:
         (domain for domain in skew.domains if domain.corrected_ns),
         key=lambda domain: -abs(domain.corrected_ns or 0),
     )
+    stay = [printable(domain.name) for domain in skew.domains if domain.corrected_ns is None]
     for domain in moved[:_CLOCKS_TOLD]:
         yield f"corrected: {_moved(domain, skew.reference)}"
     if len(moved) > _CLOCKS_TOLD:
         yield f"corrected: {plural(len(moved) - _CLOCKS_TOLD, 'more clock')}, as the spans say"
     if not moved:
-        fits = ": an offset of 0 fits them all" if skew.feasible_all else ""
+        fits = ": an offset of 0 fits them all" if skew.feasible_all and not stay else ""
         yield f"corrected: no clock{fits}"
     if not skew.feasible_all:
         yield (
             "not corrected: some times still contradict each other, whatever the offsets; "
             "spanproof skew says which"
         )
-    stay = [printable(domain.name) for domain in skew.domains if domain.corrected_ns is None]
     if stay:
         more = f" and {len(stay) - _CLOCKS_TOLD:,} others" if len(stay) > _CLOCKS_TOLD else ""
         yield f"not corrected: no offset fits {', '.join(stay[:_CLOCKS_TOLD])}{more}"

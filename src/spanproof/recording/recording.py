@@ -106,6 +106,11 @@ class Recording:
         return self._contents.inputs
 
     @property
+    def formats(self) -> set[str]:
+        """Internal: those of the inputs."""
+        return {read.format for read in self._contents.readings}
+
+    @property
     def left_out(self) -> tuple[TraceError, ...]:
         """What `keep_going` passed over."""
         return tuple(error for read in self._contents.readings for error in read.left_out)

@@ -27,6 +27,7 @@ _NAMING: Final = (
     "location", "lock", "locks", "channel", "actor", "supervisor", "child", "history", "level",
     "metric", "program", "monitor",
 )  # fmt: skip
+_SPANS_OF: Final = {"structure.missing_parent": 1}  # it is known by its first child, not by all
 _VARYING: Final = re.compile(
     r"(?<![^\W_])(?:(?=[a-f-]{0,36}\d)[\da-f-]{8,}|\d+)(?![^\W_])", re.IGNORECASE
 )
@@ -37,7 +38,10 @@ def subject(told: NamedFinding) -> str:
     """What a finding concerns, without the numbers and ids that differ from run to run."""
     if told.subject:
         return told.subject
-    spans = {f"{span.service} · {_VARYING.sub('#', span.name[:200])}" for span in told.spans}
+    spans = {
+        f"{span.service} · {_VARYING.sub('#', span.name[:200])}"
+        for span in told.spans[: _SPANS_OF.get(told.code)]
+    }
     named = [
         _VARYING.sub("#", str(value)[:200])
         for key in _NAMING
@@ -85,7 +89,7 @@ class Known(NamedTuple):
         return {*self.of, *self.baseline.values()} - self.codes
 
     def ignores(self, told: NamedFinding) -> bool:
-        """A finding that sums up several services is ignored only if each of them is."""
+        """A finding that says whose fault it is, is ignored only if each of those services is."""
         if told.code in self.codes:
             return True
         ignored = self.of.get(told.code, set())

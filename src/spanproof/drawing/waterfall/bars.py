@@ -186,7 +186,9 @@ class Drawer:
 
 def _edge(finding: Finding) -> str:
     """ "parent" or "link" where a finding is about one reversed edge between starts, else ""."""
-    if "edge" in finding.evidence and "early_ns" in finding.evidence:
+    if "early_ns" not in finding.evidence:
+        return ""
+    if "edge" in finding.evidence:
         return str(finding.evidence["edge"])
     constraints = finding.evidence.get("constraints") or []
     return _BETWEEN_STARTS.get(constraints[0]["kind"], "") if len(constraints) == 1 else ""

@@ -210,8 +210,26 @@ class Reconciled:
     @cached_property
     def skew(self) -> Skew:
         """All constraints decided together, without those of names that are not one clock."""
+        return self._without(self.shared)
+
+    @property
+    def correction(self) -> Skew:
+        """The same without the clocks that were stepped, or that no offset comes near to fit."""
+        clocks, unfit = self.system.clocks, self.shared.copy()
+        for conflict in self.conflicts:
+            cycle = conflict.cycle
+            if cycle is None or conflict.why is not Why.CYCLE:
+                continue
+            later = any(c.kind is Relation.LINK_START for c in cycle.constraints)
+            if conflict.step is not None:
+                unfit[clocks.names.index(conflict.step.domain)] = True
+            elif cycle.grade == DEFINITE or (cycle.weight_ns < -LATE_NS and not later):
+                unfit[clocks.of[[c.cause for c in cycle.constraints]]] = True
+        return self._without(unfit)
+
+    def _without(self, clocks: Mask) -> Skew:
         found, setting = self.system.constraints, self.system.setting
-        shared = self.shared | self._unsteady_devices()
+        shared = clocks | self._unsteady_devices()
         if not shared.any():
             return Judged(setting, found).skew()
         rows = np.flatnonzero(shared[found.source] | shared[found.target])

@@ -11,7 +11,7 @@ from spanproof.arrays import Int32, Integers
 from spanproof.errors import UsageError
 from spanproof.order.clocks import Clocks, clocks_of, domain_number
 from spanproof.order.relations import Relation
-from spanproof.order.resolution import resolution_ns, suspected_ns
+from spanproof.order.resolution import MILLISECOND_NS, resolution_ns, suspected_ns
 from spanproof.order.skew.answer import Model, Skew
 from spanproof.order.skew.constraints import Constraints, clocked, constraints
 from spanproof.order.skew.decision import Judged
@@ -87,6 +87,7 @@ def system_of(
         suspected = suspected_ns(identity, fine)
         if suspected is not fine:
             found = found.read_to(np.where(suspected > 1, suspected, 0))
+        found = _with_cut_starts(found)
     n_spans = np.bincount(clocks.of, minlength=len(clocks.names))
     weight = np.where(clocks.device, 0, n_spans)
     zero = _reference(clocks.names, weight, reference)
@@ -105,6 +106,21 @@ def system_of(
         resolution=resolution,
     )
     return System(clocks, vouched, setting, found, reference is not None)
+
+
+def _with_cut_starts(found: Constraints) -> Constraints:
+    """A start on a whole millisecond, less than one before a time that is none, was cut.
+
+    One service may have instrumentation of both kinds.
+    """
+    starts = (found.kind == Relation.PARENT_START) | (found.kind == Relation.LINK_START)
+    rows = np.flatnonzero(starts & (found.slack_ns < 0) & (found.face_ns > -MILLISECOND_NS))
+    rows = rows[(found.effect_ns[rows] % MILLISECOND_NS == 0) & (found.effect_ns[rows] > 0)]
+    if not rows.size:
+        return found
+    resolution = found.resolution.copy()
+    resolution[found.effect[rows]] = MILLISECOND_NS
+    return found.read_to(resolution)
 
 
 def _reference(names: list[str], n_spans: Integers, named: str | None) -> int:

@@ -77,5 +77,4 @@ def _lacking(order: Order) -> str:
     edges = [edges for edges in order.edges if len(edges)]
     if not edges or any((order.timed[e.cause] & order.timed[e.effect]).any() for e in edges):
         return ""
-    n = sum(map(len, edges))
-    return f"none of {plural(n, 'edge')} could be judged: their spans have no start"
+    return "no parent or link could be checked: each has a span without a start"

@@ -21,7 +21,7 @@ from spanproof.order.skew.reconciling import Conflict, Reconciled, Why
 from spanproof.table.schema import TIME_MAX
 from spanproof.topics.clocks import conflicts, offsets
 from spanproof.topics.clocks.adjusted import Moved
-from spanproof.topics.clocks.blame import off_first
+from spanproof.topics.clocks.blame import beyond_replicas, off_first
 from spanproof.topics.clocks.codes import CODES
 from spanproof.topics.clocks.scene import Scene
 
@@ -62,16 +62,15 @@ class Causes:
         self._reversed = starts & (
             start[found.effect] < start[found.cause] if moved else self._wrong
         )
-        causes = sorted([*self._conflicts(), *self._off()], key=self._rank)
+        causes = sorted([*self._off(), *self._conflicts()], key=self._rank)
         self._causes = [*self._adjusted(moved), *causes, *self._visitors(), *self._rounded()]
 
     def _rank(self, cause: Cause) -> tuple[bool, int]:
         """Of warnings the largest first; shared names last, since they prove the least."""
         if cause.code == conflicts.IMPOSSIBLE:
             return False, -TIME_MAX
-        return cause.code == "skew.shared_name", int(
-            self._found.slack_ns[cause.rows].min(initial=0)
-        )
+        worst_ns = int(self._found.slack_ns[cause.rows].min(initial=0))
+        return cause.code == "skew.shared_name", worst_ns
 
     # -- what there is to tell
 
@@ -155,9 +154,9 @@ class Causes:
                         )
                 case Why.SHARED:
                     rows = self._taken(rows)
-                    yield Cause(
-                        "skew.shared_name", rows, partial(conflicts.shared, scene, conflict, rows)
-                    )
+                    tell = partial(conflicts.shared, scene, conflict, rows)
+                    if rows.size or conflict.proof or conflict.cycle:
+                        yield Cause("skew.shared_name", rows, tell)
                 case Why.CYCLE:
                     rows = self._taken(rows if conflict.step else rows[found.slack_ns[rows] < 0])
                     code = conflicts.code_of(conflict)
@@ -201,18 +200,20 @@ class Causes:
 
     def _off(self) -> Iterator[Cause]:
         """A cause for each clock that is off; it explains its slight violations too."""
-        found, grade = self._found, self._reconciled.fitting
-        rows = np.flatnonzero(self._open & self._reconciled.left & (found.source != found.target))
+        found, reconciled = self._found, self._reconciled
+        suspect, theirs = beyond_replicas(reconciled)
+        rows = np.flatnonzero(
+            self._open & (reconciled.left | theirs) & (found.source != found.target)
+        )
         if not (found.slack_ns[rows] < 0).any():
             return
-        turn = off_first(grade)
+        turn = off_first(reconciled, suspect)
         first = np.minimum(turn[found.source[rows]], turn[found.target[rows]])
         clock = np.argsort(turn, kind="stable")
         for part in self._parts(self._taken(rows[first < turn.size]), first[first < turn.size]):
             blamed = int(clock[min(turn[found.source[part[0]]], turn[found.target[part[0]]])])
-            yield Cause(
-                "skew.explained", part, partial(offsets.off, self._scene, grade, blamed, part)
-            )
+            tell = partial(offsets.off, self._scene, reconciled, blamed, part)
+            yield Cause("skew.explained", part, tell)
 
     def _visitors(self) -> Iterator[Cause]:
         """A cause for each service whose visitors' clocks are off."""

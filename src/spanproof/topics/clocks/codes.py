@@ -29,7 +29,7 @@ CODES: Final[dict[str, Code]] = {
         "a clock offset explains spans in the wrong order",
         "The two clocks show different times: latencies between their spans are wrong by the "
         "offset.",
-        "Synchronise the clocks (NTP, PTP); spanproof convert --correct-skew corrects this file.",
+        "Synchronise the clocks (NTP, PTP); spanproof skew shows every offset.",
         cause=True,
     ),
     "skew.rounded": Code(

@@ -116,7 +116,11 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
     trusted = bool(found.definite[row])
     question = f"{call}. Does {server} work on after it has answered? Then this is harmless."
     edges = [edge]
-    evidence: dict[str, Any] = {"violations": scene.by_kind(rows), "early_ns": int(by.max())}
+    evidence: dict[str, Any] = {
+        "violations": scene.by_kind(rows),
+        "early_ns": int(by.max()),
+        "services": [server],
+    }
     if found.source[row] != found.target[row]:  # the proof: a call's two edges, whatever the offset
         start = found.identity.table.numbers("spans", "start_time_unix_nano")
         longest = scene.edge(int(rows[sure.argmax()]))
@@ -173,8 +177,7 @@ def _linked_later(scene: Scene, rows: Integers) -> Finding:
         details=(
             (
                 f"{scene.names(edge.effect)} links to {scene.names(edge.cause)}. Does {service} "
-                "add "
-                "links while a span runs? Then this is harmless."
+                "add links while a span runs? Then this is harmless."
             ),
         ),
         advice=sentences.settle([label]),
@@ -187,9 +190,10 @@ def shared(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
     names = [scene.clocks.names[domain] for domain in conflict.domains]
     shown = [*names[:_NAMED_MAX], "others"] if len(names) > _NAMED_MAX else names
     who = sentences.either(shown)
-    edges = [scene.edge(row) for row in conflict.proof or [scene.worst(rows)]]
     if conflict.cycle is not None:
         edges = list(conflict.cycle.constraints)
+    else:
+        edges = [scene.edge(row) for row in conflict.proof or [scene.worst(rows)]]
     evidence: dict[str, Any] = {
         "names": names,
         "violations": scene.by_kind(rows),
@@ -197,7 +201,10 @@ def shared(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
         "clocks": [scene.clocks.names[scene.clocks.of[edge.cause]] for edge in edges],
         "assumes": [SERVICE_CLOCK],
     }
-    details = [f"Their clocks can explain {scene.effects(rows)}."] * bool(rows.size)
+    details = []
+    if rows.size:
+        worst = scene.early(scene.worst(rows))
+        details.append(f"Their clocks can explain {scene.effects(rows)}; the worst: {worst}.")
     expected = scene.vouched.service_clock is False
     if expected:
         message = f"{who} runs on machines whose clocks differ, and names none of them"
@@ -212,7 +219,7 @@ def shared(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
         edges,
         message,
         evidence,
-        details=(" ".join(details),),
+        details=tuple(details),
         subject=" ".join(sorted(names)),
     )
     return replace(finding, severity=Severity.NOTE) if expected else finding

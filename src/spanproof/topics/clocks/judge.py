@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from spanproof.errors import LimitError
 from spanproof.findings import Judgement
-from spanproof.findings.durations import plural
 from spanproof.order.clocks import Clocks
 from spanproof.order.skew.constraints import Constraints
 from spanproof.order.skew.reconciling import Reconciled
@@ -82,4 +81,4 @@ def _unjudged(found: Constraints) -> str:
         return "there are no spans"
     if any(found.n.values()) or not found.left_out["untimed"]:
         return ""
-    return f"none of {plural(found.left_out['untimed'], 'edge')} could be judged: no span has times"
+    return "no parent or link could be checked: each has a span without times"

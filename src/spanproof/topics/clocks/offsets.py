@@ -11,7 +11,7 @@ from spanproof.findings import Finding
 from spanproof.findings.durations import compared, duration, plural
 from spanproof.order.resolution import from_script
 from spanproof.order.skew import Interval
-from spanproof.order.skew.grades import Grade
+from spanproof.order.skew.reconciling import Reconciled
 from spanproof.topics.clocks import sentences
 from spanproof.topics.clocks.adjusted import JAEGER, Moved
 from spanproof.topics.clocks.codes import CODES
@@ -27,30 +27,39 @@ _UNITS: Final = {10**3: "microsecond", 10**6: "millisecond", 10**9: "second"}
 _NAMED_MAX: Final = 4
 
 
-def off(scene: Scene, grade: Grade, clock: int, rows: Integers) -> Finding:
-    """One clock's offset, against the clock at the other end of its worst violation."""
-    found, row = scene.found, scene.worst(rows)
-    edge = scene.edge(row)
-    interval = grade.offsets.between(int(found.source[row]), int(found.target[row]))
-    own, other = (
-        (edge.effect, edge.cause) if found.target[row] == clock else (edge.cause, edge.effect)
-    )
+def off(scene: Scene, reconciled: Reconciled, clock: int, rows: Integers) -> Finding:
+    """One clock's offset, against the clock at the other end of its worst violation.
+
+    Against the machines of a shared name there is no interval, only the usual violation.
+    """
+    found = scene.found
+    bounded = rows[reconciled.left[rows] & (found.slack_ns[rows] < 0)]
+    row = scene.worst(bounded if bounded.size else rows)
+    edge, behind = scene.edge(row), found.target[row] == clock
+    own, other = (edge.effect, edge.cause) if behind else (edge.cause, edge.effect)
+    interval = reconciled.fitting.offsets.between(int(found.source[row]), int(found.target[row]))
     evidence: dict[str, Any] = {
         "clock": scene.clocks.names[clock],
+        "services": [scene.service(own)],
         "violations": scene.by_kind(rows),
-        "offset_ns": interval_data(interval),
+        "offset_ns": interval_data(interval if bounded.size else None),
     }
-    message, advice = f"the clocks of {scene.clock(own)} and {scene.clock(other)} drift apart", ""
-    if interval is not None:
+    message, zone = f"the clocks of {scene.clock(own)} and {scene.clock(other)} drift apart", 0
+    if not bounded.size:
+        by_ns = -int(np.median(found.face_ns[rows]))
+        how = f"about {duration(by_ns)} {'behind' if behind else 'ahead of'}"
+        message = f"the clock of {scene.clock(own)} is {how} the machines of {scene.clock(other)}"
+        zone = _zone_ns((None, -by_ns if behind else by_ns))
+    elif interval is not None:
         low, high = interval
-        mine = interval if own == edge.effect else (high and -high, low and -low)
+        mine = interval if behind else (high and -high, low and -low)
         message = (
             f"the clock of {scene.clock(own)} is {compared(mine)} that of {scene.clock(other)}"
         )
-        if zone := _zone_ns(mine):
-            message += ": that looks like a time zone"
-            evidence["time_zone_ns"] = zone
-            advice = f"check whether {scene.service(own)} takes local time for UTC"
+        zone = _zone_ns(mine)
+    if zone:
+        message += ": that looks like a time zone"
+        evidence["time_zone_ns"] = zone
     sure = rows[found.slack_ns[rows] < 0]
     if not found.definite[sure].any():
         evidence["assumes"] = [kind.replace("_", "-") for kind in scene.by_kind(sure)]
@@ -61,8 +70,8 @@ def off(scene: Scene, grade: Grade, clock: int, rows: Integers) -> Finding:
         message,
         evidence,
         details=(_explains(scene, rows, row),),
-        advice=advice,
-        subject=scene.service(own),
+        advice=f"check whether {scene.service(own)} takes local time for UTC" if zone else "",
+        subject=scene.service(own) + " in another time zone" * bool(zone),
     )
 
 
@@ -95,7 +104,7 @@ def visitors(scene: Scene, rows: Integers) -> Finding:
         EXPLAINED,
         row,
         message,
-        {"devices": n, "violations": scene.by_kind(rows)},
+        {"devices": n, "services": [service], "violations": scene.by_kind(rows)},
         details=(_explains(scene, rows, row),),
         advice="expect this of browsers and phones; spanproof convert --correct-skew corrects "
         "each by its own clock",
@@ -138,7 +147,7 @@ def rounded(scene: Scene, rows: Integers) -> Finding:
         "skew.rounded",
         row,
         f"{who} rounds start times down to the {_UNITS[unit_ns]}",
-        {"service": service, "resolution_ns": unit_ns, "violations": scene.by_kind(rows)},
+        {"services": [service], "resolution_ns": unit_ns, "violations": scene.by_kind(rows)},
         details=(
             (
                 f"That alone can explain {plural(n, 'span')} that {what}, by "

@@ -10,11 +10,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any, Final
 
 import numpy as np
 
-from spanproof.findings import Finding, Judgement
+from spanproof.findings import Finding, Judgement, Severity
 from spanproof.findings.durations import count, duration, plural
 from spanproof.recording import Recording
 from spanproof.table.metrics import Metrics
@@ -103,7 +104,11 @@ def _finding(labels: Labels, stream: Stream, code: str, places: tuple[int, ...],
     }
     if code == _SILENT_RESET:
         evidence["source"] = labels.source(stream.batch, row)
-    return Finding.of(CODES, code, f"{name}: {_sentence(code, told)}{more}", (), evidence)
+    finding = Finding.of(CODES, code, f"{name}: {_sentence(code, told)}{more}", (), evidence)
+    if len(told) > 1 and stream.temporality and not all(one["start_unix_ns"] for one in told):
+        # They may have counted different stretches.
+        return replace(finding, severity=min(finding.severity, Severity.WARNING))
+    return finding
 
 
 def _sentence(code: str, points: list[dict[str, Any]]) -> str:

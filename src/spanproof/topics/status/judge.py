@@ -18,7 +18,7 @@ from spanproof.order import Order
 from spanproof.recording import Recording
 from spanproof.topics.status.codes import CODES
 from spanproof.topics.status.origins import Origin, deepest, origins
-from spanproof.topics.status.reasons import alike, without_particulars
+from spanproof.topics.status.reasons import alike, is_address, without_numbers, without_particulars
 
 CODE: Final = "status.origin"
 _MESSAGE_MAX: Final = 120
@@ -48,7 +48,11 @@ def _key(origin: Origin) -> tuple[str, ...]:
     callee = alike(origin.callee)
     if origin.reason and callee:
         return (callee,)
-    return origin.service, callee or origin.operation, without_particulars(origin.message)
+    return (
+        origin.service,
+        callee or without_numbers(origin.operation),
+        without_particulars(origin.message),
+    )
 
 
 def _finding(order: Order, cause: list[Origin]) -> Finding:
@@ -64,11 +68,12 @@ def _finding(order: Order, cause: list[Origin]) -> Finding:
     if several:  # of "shop.Cart/Get", the method
         operations = [*dict.fromkeys(_METHOD.sub("", name) for name in operations)]
     who = f"{_some(callers)} · {_some(operations)}".removeprefix(" · ")
+    several = several and bool(callee)
     which = f"to {callee}" if several else f"{who} → {callee}" if callee else f"of {who}"
     message = f"{plural(n, 'call' if callee or unreached else 'span')} {which} fail{'s' * (n == 1)}"
     if order.timed[first]:
         time = _time(int(start[first]))
-        message += f" at {time}" if n == 1 else f" from {time} on"
+        message += f" at {time}" if n == 1 else f", the first at {time}"
     said = _said(cause)
     evidence = {
         "spans": n,
@@ -95,8 +100,15 @@ def _finding(order: Order, cause: list[Origin]) -> Finding:
         evidence,
         details=(f"Called by {who}.",) * several,
         advice=f"check that {callee} runs, and read its logs" if callee and unreached else "",
-        subject=" ".join(_key(cause[0])),
+        subject=_subject(cause[0]),
     )
+
+
+def _subject(origin: Origin) -> str:
+    """Addresses are given out anew with every deployment: then the caller is what stays."""
+    if not is_address(origin.callee):
+        return " ".join(_key(origin))
+    return " ".join(_key(origin._replace(callee="", message=origin.reason or origin.message)))
 
 
 def _said(cause: list[Origin]) -> str:

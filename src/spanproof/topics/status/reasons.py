@@ -27,7 +27,8 @@ _HOST: Final = re.compile(
 )
 _ADDRESS: Final = re.compile(r"(?:localhost|[\d.]+|\[.*\])(?::\d+)?")
 _INSIDE: Final = frozenset({"svc", "local", "internal", "consul"})
-_STATUS: Final = re.compile(r"[1-5]\d\d|\d\d?")
+_STATUS: Final = re.compile(r"(?:http|status|code)\W? \d{1,3}\W?", re.IGNORECASE)
+_NUMBER: Final = re.compile(r"(?<![^\W_])(?:[\da-f-]{16,}|\d+)(?![^\W_])", re.IGNORECASE)
 
 
 def reason_of(message: str) -> str:
@@ -39,11 +40,15 @@ def reason_of(message: str) -> str:
 def without_particulars(message: str) -> str:
     """Without the ids, times and paths in which messages of one cause differ; status codes stay."""
     words = message[:_READ_MAX].split()
-    coded = len(words) < 4
     return " ".join(
-        word if _PARTICULAR.search(word) is None or (coded and _STATUS.fullmatch(word)) else "#"
-        for word in words
+        "#" if _PARTICULAR.search(word) and not _STATUS.fullmatch(f"{before} {word}") else word
+        for before, word in zip(["code", *words], words, strict=False)
     )
+
+
+def without_numbers(operation: str) -> str:
+    """`GET /users/17` as `GET /users/#`."""
+    return _NUMBER.sub("#", operation[:_READ_MAX])
 
 
 def callee_in(place: str) -> str:

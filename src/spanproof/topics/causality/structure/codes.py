@@ -59,9 +59,9 @@ CODES: Final[dict[str, Code]] = {
     ),
     "structure.time_unit": Code(
         Severity.WARNING,
-        "timestamps are not in nanoseconds",
+        "timestamps are in the wrong unit",
         "Other tools show these spans in January 1970, or drop them as too old.",
-        "Pass nanoseconds since 1970 wherever start and end times are set by hand.",
+        "Check the unit wherever start and end times are set by hand or converted.",
         cause=True,
     ),
     "structure.cut_trace_id": Code(

@@ -26,9 +26,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """
     order = recording.order
     names = Names(order.table)
-    repairs = Judgement.of(
-        "structure", repair_findings(order.identity, recording.touched, names), limit
-    )
+    repairs = Judgement.of("structure", repair_findings(recording, names), limit)
     findings, counts = list(repairs.findings), repairs.counts
     lacking = "" if len(order.table) else "there are no spans"
     for code, rows, tell in _every(order, names):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 import numpy as np
@@ -11,28 +11,30 @@ from spanproof.arrays import Int32
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural
 from spanproof.order.names import Names
+from spanproof.recording import Recording
 from spanproof.recording.rules import Touched
-from spanproof.table.identity import Identity
 from spanproof.topics.causality.structure.codes import CODES
 
 _NAMED_MAX: Final = 4
-_UNITS: Final = {"1000": "microseconds", "1000000": "milliseconds", "1000000000": "seconds"}
+_UNITS: Final = {1: "nanoseconds", 10**3: "microseconds", 10**6: "milliseconds", 10**9: "seconds"}
 
 
-def repair_findings(
-    identity: Identity, touched: Mapping[str, Touched], names: Names
-) -> Iterator[Finding]:
+def repair_findings(recording: Recording, names: Names) -> Iterator[Finding]:
     """O(touched spans · log services)."""
     for rule, tell in _RULES.items():
-        if rule in touched and touched[rule].rows.size:
-            yield tell(_Spans(identity, names), touched[rule])
+        if (touched := recording.touched.get(rule)) and touched.rows.size:
+            yield tell(_Spans(recording, names), touched)
 
 
 class _Spans:
     """Makes a finding of many spans: the first of each service stands for it."""
 
-    def __init__(self, identity: Identity, names: Names) -> None:
-        self.identity, self._names = identity, names
+    def __init__(self, recording: Recording, names: Names) -> None:
+        self.identity, self._names = recording.identity, names
+        self.in_microseconds = all(
+            form.startswith(("jaeger", "zipkin")) and "domain" not in form
+            for form in recording.formats
+        )
 
     def finding(
         self, code: str, rows: Int32, message: str, evidence: dict[str, Any], *details: str
@@ -81,12 +83,15 @@ def _twice(spans: _Spans, touched: Touched) -> Finding:
 
 
 def _unit(spans: _Spans, touched: Touched) -> Finding:
-    units = [_UNITS[factor] for factor in touched.detail["factors"]]
+    field = 1000 if spans.in_microseconds else 1
+    units = [
+        _UNITS.get(int(factor) * field, "too large a unit") for factor in touched.detail["factors"]
+    ]
     return spans.finding(
         "time_unit",
         touched.rows,
         f"{plural(touched.count, 'span')} of {{}} {'has' if touched.count == 1 else 'have'} "
-        f"{' or '.join(units)} in fields of nanoseconds",
+        f"{' or '.join(units)} in fields of {_UNITS[field]}",
         {"units": units},
         "They are scaled here; other tools will show January 1970.",
     )

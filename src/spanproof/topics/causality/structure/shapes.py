@@ -65,7 +65,7 @@ def missing_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
     _keys, first, group, size = np.unique(
         key, return_index=True, return_inverse=True, return_counts=True
     )
-    by_parent, ends = rows[np.argsort(group, kind="stable")], np.cumsum(size)
+    by_parent, ends = rows[np.lexsort((order.start[rows], group))], np.cumsum(size)
     flags = order.table.numbers("spans", "flags")
 
     def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
@@ -84,7 +84,7 @@ def missing_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
             "children": int(children.size),
             "where": where,
         }
-        message = f"the parent {wanted} of {names(row)}{others} is missing{why}"
+        message = f"the parent {wanted} of {names(int(children[0]))}{others} is missing{why}"
         return message, tuple(children[:100].tolist()), evidence
 
     return rows[first[np.lexsort((first, -size))]], tell
