@@ -243,3 +243,21 @@ def test_no_damage_is_a_traceback():
 def test_repeated_openings_hide_nothing(unit):
     """So many that time which grew with their square would be noticed."""
     assert len(sift(f"{FIRST}\n{unit * 5000}".encode()).pieces) >= 1
+
+
+CONSOLE_METRICS = {
+    "python": json.dumps(
+        {"resource_metrics": [{"resource": {"attributes": {"a": "b"}}, "scope_metrics": []}]},
+        indent=4,
+    ),
+    "go, indented": '{"Resource":[{"Key":"a"}],"ScopeMetrics":[{"Scope":{"Name":"m"}}]}',
+    "javascript": "{\n  descriptor: { name: 'c', advice: {} },\n  dataPointType: 3,\n"
+    "  dataPoints: [ { attributes: {}, startTime: [Array], value: [Object] } ]\n}",
+}
+
+
+@pytest.mark.parametrize("name", CONSOLE_METRICS)
+def test_console_metrics_are_skipped_and_counted(name):
+    metrics = CONSOLE_METRICS[name] + "\n"
+    reading = read(metrics + TEXTS[name] + metrics)
+    assert (gist(reading.table), reading.notes["other_lines"]) == (GIST, 2 * metrics.count("\n"))

@@ -52,6 +52,8 @@ def traces_in(value: Any, notes: Counter[str], depth: int = 0) -> Iterator[Found
 
 
 def _in_object(value: Any, members: Members, notes: Counter[str], depth: int) -> Iterator[Found]:
+    if _are_console_metrics(members):
+        return
     if name := _format(members):
         yield name, bytes(value)
     elif request := _request_around(bytes(value), members):
@@ -72,6 +74,17 @@ def _opened(value: Any) -> Members | list[msgspec.Raw] | None:
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
         return None
     return opened
+
+
+def _are_console_metrics(members: Members) -> bool:
+    """Whether an SDK printed these metrics: they have OTLP's keys, but another kind of resource."""
+    if "ScopeMetrics" in members:  # Go
+        return "Resource" in members and not isinstance(_opened(members["Resource"]), dict)
+    inner = _opened(members.get("resource_metrics", b""))  # Python
+    found = _opened(inner[0]) if inner and isinstance(inner, list) else None
+    for key in ("resource", "attributes"):
+        found = _opened(found.get(key, b"")) if isinstance(found, dict) else None
+    return isinstance(found, dict)
 
 
 def _format(members: Members) -> str:
