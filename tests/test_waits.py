@@ -97,6 +97,24 @@ CASES = {  # spans, exclusive seconds, what was left out
         {"b": 2},
         {"poll": "queue"},
     ),
+    "so is a handler that starts just before the poll ends": (
+        [
+            span("CONSUMER x", 0, 5, 0, RECEIVE),
+            span("CONSUMER a", 4, 9, 1),
+            span("CLIENT b", 5, 9, 2),
+        ],
+        {"b": 4, "a": 1},
+        {"x": "queue"},
+    ),
+    "a handler that sticks out a little hides no others": (
+        [
+            span("CONSUMER x", 0, 8, 0, RECEIVE),
+            span("CONSUMER a", 1, 5, 1),
+            span("CONSUMER b", 5, 9, 1),
+        ],
+        {"a": 4, "b": 3},
+        {"x": "queue"},
+    ),
     "a worker's loop is not charged for its poll": (
         [span("INTERNAL loop", 0, 9), span("CLIENT BRPOP", 0, 6, 1), span("INTERNAL a", 6, 8, 1)],
         {"a": 2, "loop": 1},

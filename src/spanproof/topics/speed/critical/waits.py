@@ -94,19 +94,28 @@ def waits_of(calls: Calls) -> Waits:
 
 
 def _rerooted(calls: Calls, idle: Mask, works: Mask) -> Calls:
-    """Where a root only waited, and handlers began after it, the longest of them is the root."""
+    """Where a root only waited, the longest handler that ends after it is the root.
+
+    Unless that hides more time, in the root's other calls, than it shows after the root's end.
+    """
     roots = calls.roots[calls.roots >= 0]
     waited = np.zeros(idle.size, np.bool_)
     waited[roots] = idle[roots]
-    waited[calls.parent[works & (calls.parent >= 0)]] = False
-    after = works & calls.usable & (calls.above >= 0) & waited[calls.above]
-    if not after.any():
+    start, end, above = calls.start, calls.end, calls.above
+    below = works & calls.usable & (above >= 0) & waited[above]
+    if not below.any():
         return calls
-    handlers = calls.least(after, calls.start - calls.end, calls.start)
+    handlers = calls.least(below & ((calls.parent < 0) | (end > end[above])), start - end, start)
     handlers = handlers[handlers >= 0]
-    rank = calls.rank.copy()
-    rank[handlers], rank[calls.above[handlers]] = TRUE_ROOT, -1
-    return replace(calls, rank=rank)
+    below[handlers] = False
+    others = np.flatnonzero(below & (calls.parent >= 0))
+    within = np.minimum(end[others], end[above[others]]) - start[others]
+    hidden = np.bincount(above[others], within, idle.size)[above[handlers]]
+    shown = end[handlers] - np.maximum(start[handlers], end[above[handlers]])
+    handlers = handlers[shown >= hidden]
+    rank, parent = calls.rank.copy(), calls.parent.copy()
+    rank[handlers], rank[above[handlers]], parent[handlers] = TRUE_ROOT, -1, -1
+    return replace(calls, rank=rank, parent=parent)
 
 
 class _Names:
