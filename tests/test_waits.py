@@ -140,6 +140,43 @@ CASES = {  # spans, exclusive seconds, what was left out
         {"stopwatch": 60, "Watch": 5},
         {},
     ),
+    "a slow request is no stream for a word in its name": (
+        [
+            span("SERVER POST /news/subscribe", 0, 15),
+            span("SERVER POST /poll/{id}/vote", 0, 12)._replace(trace=2),
+        ],
+        {"POST /news/subscribe": 15, "POST /poll/{id}/vote": 12},
+        {},
+    ),
+    "nor is an RPC that calls something": (
+        [
+            span("SERVER News/Subscribe", 0, 15, 0, {"rpc.system": "grpc"}),
+            span("CLIENT a", 1, 2, 1),
+        ],
+        {"News/Subscribe": 14, "a": 1},
+        {},
+    ),
+    "an RPC that only watches": (
+        [span("CLIENT etcd/Watch", 0, 15, 0, {"rpc.system": "grpc"}), OTHER],
+        {"pay": 1},
+        {"etcd/Watch": "stream"},
+    ),
+    "a long poll": (
+        [span("SERVER GET /longpoll", 0, 30), OTHER],
+        {"pay": 1},
+        {"GET /longpoll": "stream"},
+    ),
+    "a heartbeat that works stays": (
+        [span("SERVER POST /heartbeat", 0, 5), span("CLIENT a", 1, 2, 1)],
+        {"POST /heartbeat": 4, "a": 1},
+        {},
+    ),
+    "work is no wait for a word in its name": (
+        [REQUEST, span("INTERNAL receive_payment", 0, 9, 1), span("CLIENT a", 1, 8, 1)],
+        {"receive_payment": 9},
+        {},
+    ),
+    "a root named just poll": ([span("INTERNAL poll", 0, 5), OTHER], {"pay": 1}, {"poll": "queue"}),
     "waits alone are shown": ([span("CLIENT x", 0, 9, 0, RECEIVE)], {"x": 9}, {}),
 }
 

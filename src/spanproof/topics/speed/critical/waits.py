@@ -1,8 +1,9 @@
 """Which spans only wait, so that they make no request slow.
 
 A trace does not say so. It is inferred from semantic conventions where there are any, else from
-a span's name together with its place; never from a name alone inside a request. A wait beside
-other calls gives its place on the path to them; the time of any other wait is not counted.
+a span's name together with its place; never from a word within a name alone: to hide work is worse
+than to count a wait. A wait beside other calls
+gives its place on the path to them; the time of any other wait is not counted.
 The rules in full: docs/explanation/critical-path.md. Refuses to know paths and wording.
 """
 
@@ -37,8 +38,12 @@ _BLOCKING: Final = (  # Redis; SQS, Pub/Sub and Kafka, where they are traced as 
 _OPERATIONS: Final = (MESSAGING_OPERATION, MESSAGING_OPERATION_OLD)
 _POLLS: Final = "poll|receive|recv"
 _BEATS: Final = "heartbeats?|heart beat|keepalive|keep alive"
-_WATCHES: Final = "watch|subscribe|listen|long poll|longpoll|sse|websocket|event stream"
-_WAITS: Final = f"{_POLLS}|{_WATCHES}|wait|await|waiting|idle|disconnect"
+_WATCHES: Final = "watch|subscribe|listen|poll"  # also what a customer does
+_HELD_OPEN: Final = "(?:long ?poll(?:ing)?(?: poll)?|sse|web ?socket|event stream)$"
+_WAITS: Final = (
+    "^(?:wait|await|waiting)|(?:wait|waiting|idle|disconnect|(?:http|websocket) receive)$"
+    f"|^(?:{_POLLS}|{_WATCHES})$|{_HELD_OPEN}"
+)
 
 
 @dataclass(frozen=True)
@@ -68,10 +73,11 @@ def waits_of(calls: Calls) -> Waits:
     asgi = ("asgi.event.type", "type")  # the second until 2024
     hangs_up = _has(table, asgi, "http.disconnect", "websocket.disconnect")
     client = hangs_up | _has(table, asgi, "websocket.receive")
-    queue = _queues(table, kind, named)
-    beat, stream = named.match(_BEATS), _streams(calls, named)
-    known = (client | queue | beat | stream) & calls.usable
     inner = (kind == SpanKind.INTERNAL) | (kind == SpanKind.UNSPECIFIED)
+    queue = _queues(table, kind, named)
+    queue |= (calls.above < 0) & (inner | (kind == SpanKind.CLIENT)) & named.match("^poll$")
+    beat, stream = _calling_no_other(calls, named.method(_BEATS)), _streams(calls, named)
+    known = (client | queue | beat | stream) & calls.usable
     leaf = np.diff(calls.children[0]) == 0
     beside = _beside(calls, known | (inner & leaf & named.match(_WAITS)))
     beside |= hangs_up & (parent >= 0)
@@ -123,12 +129,31 @@ class _Names:
 
     def __init__(self, table: Table) -> None:
         self._code, names = table.codes("spans", "name")
-        self._words = [" ".join(_WORD.findall(name or "")).lower() for name in names.to_pylist()]
+        self._names = [name or "" for name in names.to_pylist()]
+        self._words = [_words(name) for name in self._names]
 
     def match(self, words: str) -> Mask:
         """bool[n]: spans whose name has one of these words, given as "a|b"."""
+        return self._found(words, self._words)
+
+    def method(self, words: str) -> Mask:
+        """bool[n]: the same, after the name's last slash: not in a service's name or a folder."""
+        return self._found(words, [_words(name.rpartition("/")[2]) for name in self._names])
+
+    def _found(self, words: str, names: list[str]) -> Mask:
         search = re.compile(rf"\b(?:{words})\b").search
-        return np.array([*(bool(search(name)) for name in self._words), False])[self._code]
+        return np.array([*(bool(search(name)) for name in names), False])[self._code]
+
+
+def _words(name: str) -> str:
+    return " ".join(_WORD.findall(name)).lower()
+
+
+def _calling_no_other(calls: Calls, suspect: Mask) -> Mask:
+    """bool[n]: suspects whose calls, if they have any, are suspects too."""
+    found = suspect.copy()
+    found[calls.parent[~suspect & (calls.parent >= 0)]] = False
+    return found
 
 
 def _has(table: Table, keys: tuple[str, ...], *values: str) -> Mask:
@@ -149,7 +174,7 @@ def _queues(table: Table, kind: npt.NDArray[np.integer], named: _Names) -> Mask:
     consumes = kind == SpanKind.CONSUMER
     of_broker = _has(table, (MESSAGING_SYSTEM,)) & ~consumes & (kind != SpanKind.PRODUCER)
     # A consumer that is only called "receive" is a handler as often as not.
-    guessed = (consumes & named.match("poll")) | (of_broker & named.match(_POLLS))
+    guessed = (consumes & named.match("poll$")) | (of_broker & named.match(_POLLS))
     return asks | (guessed & ~_has(table, _OPERATIONS))
 
 
@@ -159,8 +184,9 @@ def _streams(calls: Calls, named: _Names) -> Mask:
     long = calls.usable & (calls.end - calls.start >= STREAM_NS_MIN)
     if not long.any():
         return long
-    found = named.match(f"{_WATCHES}|poll")
-    found |= _has(table, ("rpc.system", "rpc.system.name")) & named.match("stream|streaming")
+    rpc = _has(table, ("rpc.system", "rpc.system.name"))
+    found = named.match(_HELD_OPEN) | (rpc & named.method("stream|streaming"))
+    found |= _calling_no_other(calls, rpc & named.method(_WATCHES))
     for key in ("http.response.status_code", "http.status_code"):  # 101: a WebSocket
         found |= np.array([code in (101, "101") for code in table.attribute("spans", key)])
     return long & found
