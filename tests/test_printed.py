@@ -22,6 +22,10 @@ NOISE = [
     'INFO {"count": 3} {user=7} [',
     '{"level": "info", "traceId": "1", "id": "2"}',
     '{"resourceProfiles": [{}]}',
+    '{"a": <object at 0x1>}',
+    '{"name": <object at 0x1>}',
+    '{"level":"info","msg":"cut of',
+    '{"level":',
 ]
 
 
@@ -87,6 +91,8 @@ def test_containers_that_print_at_once_are_kept_apart():
     [
         FIRST[:5],
         FIRST[:19],
+        '{"Name":"GET","SpanCo',
+        '{"data":[{"tra',
         FIRST[:-1],
         FIRST[40:],
         FIRST[-9:],

@@ -11,7 +11,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from itertools import chain, islice
+from itertools import chain, islice, takewhile
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -38,6 +38,12 @@ _TAIL: Final = re.compile(
     rb'"(?:[sS]panI[dD]|span_id|(?:start|end)TimeUnixNano)" ?:'
 )
 _AS_JSON: Final = re.compile(rb'[\[\s]*+\{\s*+(?:"|\Z)')
+_KEY: Final = re.compile(rb'[{,]\s*+"([^"]*+)("?)')
+_FIRST_KEYS: Final = (  # what may stand in a trace before any mark of _OF_A_TRACE
+    b"resourceSpans resource_spans resourceMetrics resourceLogs resource scopeSpans scope batches "
+    b"result trace data spans traceId traceID trace_id context name Name SpanContext id parentId "
+    b"kind timestamp duration localEndpoint operationName processes"
+).split()
 _BETWEEN: Final = re.compile(rb"[\s,`]*+")
 _PLACE: Final = re.compile(r"(?:line (\d+))?[,: ]*+(?:byte \d+)?")
 _FAILURES_MAX: Final = 8  # values that are looked for in vain in one line
@@ -130,6 +136,16 @@ def _is_json(text: Any) -> bool:
     return True
 
 
+def _begins_trace(read: bytes) -> bool:
+    """Whether JSON breaks off after no other keys than a trace begins with; the last may be cut."""
+    if not _AS_JSON.match(read) or read.rstrip().endswith(b"}"):
+        return False
+    return all(
+        key[1] in _FIRST_KEYS if key[2] else any(own.startswith(key[1]) for own in _FIRST_KEYS)
+        for key in islice(_KEY.finditer(read), 2)
+    )
+
+
 class _Sieve:
     """Goes through one program's lines, a value or a line at a time."""
 
@@ -196,14 +212,16 @@ class _Sieve:
     def _was_trace(
         self, at: int, start: int, value: Parsed, bare: Callable[[bytes], bytes]
     ) -> bool:
-        """Whether a broken value has a trace's keys, or was all of its line and meant as JSON."""
+        """Whether a broken value has a trace's keys, or is all of its line and begins like one."""
         line, after = self._lines[at], next(self._from(at + 1, bare), b"")
         stray = start and line[start:] == b"[" and not after[:1].isspace()
         if stray and at >= self._read_until:  # it ends somebody's line, and opens nothing
             return False
-        later = islice(self._from(at + 1, bare), max(value.line - 1, 0))
+        later: Iterator[bytes] = islice(self._from(at + 1, bare), max(value.line - 1, 0))
+        if line.startswith(b'{"', start):  # a torn line takes the next for its own
+            later = takewhile(lambda own: not own.startswith((b"{", b"[")), later)
         read = b"\n".join([line[start:], *later])
-        return bool(_OF_A_TRACE.search(read) or (_AS_JSON.match(read) and not line[:start].strip()))
+        return bool(_OF_A_TRACE.search(read)) or (not line[:start].strip() and _begins_trace(read))
 
     def _value(self, at: int, start: int, bare: Callable[[bytes], bytes]) -> Parsed:
         """As JSON that fills its line or is indented, which is fast; else token by token."""
