@@ -267,3 +267,22 @@ def test_console_metrics_are_skipped_and_counted(name):
     metrics = CONSOLE_METRICS[name] + "\n"
     reading = read(metrics + TEXTS[name] + metrics)
     assert (gist(reading.table), reading.notes["other_lines"]) == (GIST, 2 * metrics.count("\n"))
+
+
+@pytest.mark.parametrize("keep_going", [False, True])
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        ('{"error": {"httpCode": 404, "message": "No traces"}}', 'error: "No traces" (code 404)'),
+        ('{"data": null, "total": 0, "errors": [{"code": 404, "msg": "no"}]}', '"no" (code 404)'),
+        ('{"error": {"type": "x", "reason": "no index"}, "status": 404}', '"no index" (code 404)'),
+        ('{"message": "a\\u001b[2J\\nb", "traceID": ""}', 'error: "a\\x1b[2J\\nb"'),
+        ("trace not found\n", 'plain text that begins "trace not found"'),
+        ("\n<!doctype html><title>Jaeger UI</title>", 'HTML page with the title "Jaeger UI"'),
+        ("<html>\n<b>502", 'HTML page that begins "<html> <b>502"'),
+    ],
+)
+def test_a_servers_answer_is_quoted(text, said, keep_going):
+    with pytest.raises(NotATraceError) as caught:
+        read(text, keep_going=keep_going)
+    assert caught.value.found.endswith(said)

@@ -7,6 +7,7 @@ from typing import Final
 
 from spanproof.arrays import Bytes
 from spanproof.errors import NotATraceError, TraceError
+from spanproof.formats import answers
 from spanproof.formats.otlp import frames
 from spanproof.vocabulary.consensus import NAMED
 
@@ -21,8 +22,6 @@ _MAGIC: Final = (
     (b"BZh", "bzip2 data (unpack it first)"),
     (b"\xfd7zXZ", "xz data (unpack it first)"),
     (b"ARROW1", "an Arrow file"),
-    (b"<!DOCTYPE", "an HTML page"),
-    (b"<html", "an HTML page"),
     (b"<?xml", "an XML document"),
 )
 _UTF16: Final = (b"\xff\xfe", b"\xfe\xff")
@@ -85,6 +84,7 @@ def recognise(data: Bytes) -> str:
         raise NotATraceError(
             "empty file: nothing but white space", "byte 0", f"expected {_FORMATS}"
         )
+    answers.refuse_page(text)
     if _EVENT.match(text + b"\n"):
         return STD
     if journal := _journal(text):
@@ -103,6 +103,9 @@ def recognise(data: Bytes) -> str:
     if framing and not (framing == frames.SINGLE and _is_text(head[:_TEXT])):
         return framing
     _refuse_history(text)
+    if _is_text(COLOUR.sub(b"", text)[:_TEXT]):
+        found = f"not a trace: plain text that begins {answers.quoted(text)}"
+        raise NotATraceError(found, "byte 0", f"expected {_FORMATS}")
     raise NotATraceError(
         f"not a trace: it begins with {head[:8].hex(' ')}, which is neither JSON nor OTLP protobuf",
         "byte 0",
@@ -149,6 +152,7 @@ def _json(text: bytes) -> str:
     outer = next((keys for keys in levels if keys), set())
     if any(_OTLP.match(key) for key in outer) or outer & {"batches", "trace"}:
         return "otlp-json"
+    answers.refuse_error(text)
     from spanproof.formats.zipkin import reader as zipkin  # not needed, and not loaded, for OTLP
 
     if zipkin.looks_like(outer):
