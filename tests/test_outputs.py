@@ -236,13 +236,13 @@ def test_what_came_before_a_break_is_kept_if_told_to(tmp_path):
     assert "gzip data cut off" in str(reading.left_out[0])
 
 
-def test_a_stray_line_is_one_line_lost(tmp_path):
+def test_a_stray_line_is_skipped_and_counted(tmp_path):
     good = (DATA / "synthetic" / "graphs" / "two-roots.jsonl").read_text("utf-8")
     path = tmp_path / "log.jsonl"
     path.write_text(good + "a stray line\n" + good, "utf-8")
     reading = read_file(str(path), How(keep_going=True))
-    assert (len(reading.table), len(reading.left_out)) == (4, 1)
-    assert "line 2" in str(reading.left_out[0])
+    assert (len(reading.table), len(reading.left_out)) == (4, 0)
+    assert reading.notes["other_lines"] == 1
 
 
 def test_a_text_that_begins_with_an_empty_line_is_no_message(tmp_path):

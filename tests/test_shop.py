@@ -45,13 +45,19 @@ def test_nothing_else_is_an_error(fault):
         "healthy.jaeger.json",
         "healthy.zipkin.json",
         "healthy.python.txt",
-        "healthy.javascript.txt",
     ],
 )
 def test_the_healthy_shop_passes_in_every_format(name):
     report = spanproof.check(RECORDED / f"{name}.gz")
     assert report.verdict is spanproof.Verdict.HOLDS
     assert all("millisecond" in finding.message for finding in report.findings)
+
+
+def test_the_javascript_service_alone_lacks_only_its_callers():
+    report = spanproof.check(RECORDED / "healthy.javascript.txt.gz")
+    assert report.verdict is spanproof.Verdict.HOLDS
+    found = [(finding.code, finding.evidence["where"]) for finding in report.findings]
+    assert found == 8 * [("structure.missing_parent", "elsewhere")]
 
 
 # -- the recordings show what their truths say, whatever spanproof makes of them
