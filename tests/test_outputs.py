@@ -263,3 +263,22 @@ def test_zipkin_halves_are_halves_without_the_mark(tmp_path):
     identity = identify(read_file(str(out)).table)
     assert not identity.duplicate.any()
     assert (identity.parent == -1).sum() == 1
+
+
+@pytest.mark.parametrize("flags", [[], ["--format", "none"]])
+def test_errors_are_folded_between_words_on_a_terminal(flags, tmp_path, monkeypatch, capsys):
+    from contextlib import suppress
+
+    from spanproof.cli import main
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "60")
+    (tmp_path / "answer").write_text("trace not found", "utf-8")
+    said = {}
+    for terminal in (False, True):
+        monkeypatch.setattr("sys.stderr.isatty", lambda terminal=terminal: terminal)
+        with suppress(SystemExit):
+            main(["check", "answer", *flags])
+        said[terminal] = capsys.readouterr().err
+    assert said[True].split() == said[False].split()
+    assert max(map(len, said[True].splitlines())) <= 60 < max(map(len, said[False].splitlines()))

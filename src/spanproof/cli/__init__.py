@@ -10,7 +10,7 @@ import sys
 from importlib import import_module
 from typing import Final, NoReturn, TextIO
 
-from spanproof.cli.terminal import fitting
+from spanproof.cli.terminal import complain, fitting
 from spanproof.errors import suggestion
 
 COMMANDS: Final = {  # name: what it does; its code is the module of that name here, - as _
@@ -75,7 +75,7 @@ def command() -> NoReturn:
     except SystemExit as end:  # of a parser, or a signal
         status = end.code if isinstance(end.code, int) else int(bool(end.code))
     except OSError as error:  # of the help text
-        sys.stderr.write(f"spanproof: cannot write: {error.strerror or error}\n")
+        complain(f"spanproof: cannot write: {error.strerror or error}\n")
         status = 2
     except Exception:  # noqa: BLE001 - ours: never to be taken for a verdict
         import traceback
@@ -170,14 +170,14 @@ def _run(command: str, arguments: list[str]) -> int:
         _forget(sys.stdout)
         return 141
     except (SpanproofError, KernelsError) as error:
-        sys.stderr.write(f"spanproof: {error}\n")
+        complain(f"spanproof: {error}\n")
         return 2
     except MemoryError:
-        sys.stderr.write("spanproof: out of memory\n  help: --max-bytes N refuses large input\n")
+        complain("spanproof: out of memory\n  help: --max-bytes N refuses large input\n")
         return 2
     except OSError as error:  # of the output: the input's are told by those who read it
         what = f" {error.filename}" if error.filename else ""
-        sys.stderr.write(f"spanproof: cannot write{what}: {error.strerror or error}\n")
+        complain(f"spanproof: cannot write{what}: {error.strerror or error}\n")
         _forget(sys.stdout)
         return 2
     return status
@@ -195,5 +195,5 @@ def _terminated(_signal: int, _frame: object) -> NoReturn:
 
 def _unknown(command: str) -> int:
     hint = suggestion(command, COMMANDS, f"commands: {', '.join(COMMANDS)}")
-    sys.stderr.write(f"spanproof: there is no command {command!r}\n  help: {hint}\n")
+    complain(f"spanproof: there is no command {command!r}\n  help: {hint}\n")
     return 2

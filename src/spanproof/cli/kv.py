@@ -9,6 +9,7 @@ import time
 from typing import Any, Final
 
 from spanproof.cli import options
+from spanproof.cli.terminal import complain
 
 _REQUESTS: Final = {  # word: its type, the fields that its arguments fill, and others
     "read": ("read", ("key",), {}),
@@ -83,11 +84,11 @@ def run(args: argparse.Namespace) -> int:
                 raise UsageError(said, "start the node: spanproof node --help") from None
             if isinstance(error, LostError) and (is_late or kind not in ("read", "status")):
                 doubt = "" if kind in ("read", "status") else "; it may or may not have happened"
-                sys.stderr.write(f"spanproof: {said}{doubt}\n")
+                complain(f"spanproof: {said}{doubt}\n")
                 return 3
             time.sleep(_PAUSE_S)
     if answer["type"] == "error":
-        sys.stderr.write(f"spanproof: {printable(str(answer.get('text')), 300)}\n")
+        complain(f"spanproof: {printable(str(answer.get('text')), 300)}\n")
         return 1 if answer["code"] in (Error.KEY_DOES_NOT_EXIST, Error.PRECONDITION_FAILED) else 2
     status = {name: answer.get(name) for name in ("id", "leader")}
     shown = status if kind == "status" else answer.get("value")

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import argparse
 import os
-import sys
 from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import options, protocols
+from spanproof.cli.terminal import complain
 
 if TYPE_CHECKING:
     from spanproof.runtime.nodes.driver import Plan
@@ -109,7 +109,7 @@ def run(args: argparse.Namespace) -> int:
         raise
     except Exception as error:  # noqa: BLE001 - of the protocol's code, or of the disk
         what = "its disk failed" if isinstance(error, OSError) else type(error).__name__
-        sys.stderr.write(f"spanproof: the node stopped: {what}: {printable(str(error), 300)}\n")
+        complain(f"spanproof: the node stopped: {what}: {printable(str(error), 300)}\n")
         return 1
     return 0
 

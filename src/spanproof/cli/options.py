@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from spanproof.cli.progress import doing
-from spanproof.cli.terminal import fitting
+from spanproof.cli.terminal import complain, fitting
 
 if TYPE_CHECKING:
     from spanproof.recording import Options
@@ -41,7 +41,8 @@ class Parser(argparse.ArgumentParser):
     """An argument parser whose errors look like every other error of the command."""
 
     def error(self, message: str) -> NoReturn:
-        self.exit(2, f"spanproof: {message}\n  help: {self.prog} --help\n")
+        complain(f"spanproof: {message}\n  help: {self.prog} --help\n")
+        self.exit(2)
 
     def format_help(self) -> str:
         return fitting(super().format_help())

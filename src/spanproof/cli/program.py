@@ -25,6 +25,7 @@ from typing import Any, Final
 
 from opentelemetry import trace
 
+from spanproof.cli.terminal import complain
 from spanproof.errors import SpanproofError, UsageError
 from spanproof.runtime import tasks
 from spanproof.runtime.instrumentation import instrument, uninstrument
@@ -174,7 +175,7 @@ if __name__ == "__main__":
         ready = prepared(**json.loads(sys.argv[1]), program=sys.argv[2:])
     except SpanproofError as error:
         atexit.unregister(_tell)
-        sys.stderr.write(f"spanproof: {error}\n")
+        complain(f"spanproof: {error}\n")
         sys.exit(2)
     except SyntaxError as error:
         sys.excepthook(SyntaxError, error.with_traceback(None), None)  # as Python tells it

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+from contextlib import suppress
 from typing import TYPE_CHECKING, NoReturn
 
 if TYPE_CHECKING:
@@ -32,6 +33,18 @@ def fitting(text: str) -> str:
     from spanproof.drawing.tables import folded
 
     return folded(text, get_terminal_size().columns)
+
+
+def complain(text: str) -> None:
+    """Write to standard error: folded to its width if that is a terminal, else unchanged."""
+    if sys.stderr.isatty():
+        from spanproof.drawing.tables import folded
+
+        asked = os.environ.get("COLUMNS", "")
+        with suppress(OSError):  # shutil would measure standard output, which may be a pipe
+            width = int(asked) if asked.isdecimal() else 0
+            text = folded(text, width or os.get_terminal_size(sys.stderr.fileno()).columns or 80)
+    sys.stderr.write(text)
 
 
 def is_plain() -> bool:
