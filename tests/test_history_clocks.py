@@ -242,3 +242,18 @@ def test_operations_within_a_tick_do_not_overlap_and_have_no_order() -> None:
     assert told.history.process[:4].tolist() == [0, 0, -1, -1]
     wide, _timing = script(write(0, 3 * MS, also=me), reads(MS, MS + 2, also=me))
     assert wide.overlaps.tolist() == [[0, 1]]
+
+
+def test_a_violation_is_told_by_the_likely_times_and_not_the_widened_ones() -> None:
+    twice = history_of(
+        "queue",
+        [
+            Operation("enq", 1, None, 0, 100, "a"),
+            Operation("deq", None, 1, 200, 300, "b"),
+            Operation("deq", None, 1, 400, 500, "b"),
+        ],
+    )
+    answer = decide_timed(twice, clocks(-1000, 1000, (0, 1, 1)), [LIN])[LIN]
+    assert answer.verdict is Verdict.VIOLATED
+    assert answer.reason == decide(twice, [LIN])[LIN].reason
+    assert "while" not in answer.reason

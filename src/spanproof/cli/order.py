@@ -16,7 +16,7 @@ def parser() -> argparse.ArgumentParser:
         "Order the starts, ends and events of every trace by parents and links, and show\n"
         "how much of it is ordered: pairs, the longest chain (height), and how much may have\n"
         "happened at once (width). Timestamps are not used.",
-        "kinds of edges: within, parent-start, sync-end, internal-end, link-start, link-end,\n"
+        "kinds for --edges: within, parent-start, sync-end, internal-end, link-start, link-end,\n"
         "sequence, thread, clock; `definite` are those that always hold, `usual` these, sync-end\n"
         "and link-start.\n\n"
         "try:\n"
@@ -32,7 +32,7 @@ def parser() -> argparse.ArgumentParser:
         "--edges",
         default="usual",
         metavar="KIND,…",
-        help="the kinds of edges that make the order (default: usual)",
+        help="the kinds of parents and links that make the order (default: usual)",
     )
     options.add_trace(parser)
     parser.add_argument(

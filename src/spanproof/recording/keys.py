@@ -33,7 +33,7 @@ class KeyReader:
 
     def _one_of(self, value: Any, known: Collection[str], *keys: str) -> str:
         if value not in known or not isinstance(value, str):
-            raise self._wrong(f"{value!r} cannot be meant", near(value, known), *keys)
+            raise self._wrong(f"unknown value {value!r}", near(value, known), *keys)
         return value
 
     def _flag(self, value: Any, *keys: str) -> bool:

@@ -141,7 +141,7 @@ def _title(domain: Domain, report: SkewReport) -> str:
     if domain.name == report.reference:
         return "\n".join([*lines, "the reference: its offset is 0"])
     lines.append(f"offset: {offset(domain.offset_ns)}")
-    lines.append(f"by definite edges alone: {offset(domain.definite_offset_ns)}")
+    lines.append(f"by definite parents and links alone: {offset(domain.definite_offset_ns)}")
     if domain.drift_ppm is not None:
         low, high = domain.drift_ppm
         lines.append(f"drift: {low:.3f} to {high:.3f} ppm")
@@ -163,7 +163,7 @@ def _under(report: SkewReport) -> str:
 
 
 def _legend(n_more: int) -> str:
-    told = "orange: stands off for certain; pale: by definite edges alone; an arrow: it goes on"
+    told = "orange: surely off; pale: by definite parents and links alone; an arrow: it goes on"
     return told + (f"; {plural(n_more, 'more clock')}: --format json" if n_more else "")
 
 

@@ -24,6 +24,7 @@ from spanproof.history.transaction_building import transaction, transactions_of
 from spanproof.topics.stores.decision import Answer, Budget, unknown
 from spanproof.topics.stores.lattice import settled
 from spanproof.topics.stores.levels import decide, implications, levels_of
+from spanproof.topics.stores.linearizable import blame
 from spanproof.vocabulary.consistency import WORKLOADS
 
 H = TypeVar("H", bound=History | Transactions)
@@ -91,12 +92,19 @@ def decide_timed(
         if sure[level].verdict is not Verdict.VIOLATED:
             answers[level] = _undecided(likely, clocks, answers[level])
         else:
-            answers[level] = sure[level]
+            answers[level] = _retold(likely, sure[level])
     found: dict[str, Answer] = {}
     for lattice in dict.fromkeys(known[level] for level in wanted):
         mine = [answers[level] for level in wanted if known[level] == lattice]
         found |= settled(mine, implications(likely, lattice, mine))
     return {level: found[level] for level in wanted}
+
+
+def _retold(likely: History | Transactions, sure: Answer) -> Answer:
+    """Its sentence by the likely times: widened operations overlap where the real ones do not."""
+    if isinstance(likely, History) and sure.rows and sure.reason.startswith(blame.NO_ORDER):
+        return replace(sure, reason=blame.reason(likely, sure.rows))
+    return sure
 
 
 def aligned(history: H, clocks: Clocks) -> H:
@@ -182,8 +190,8 @@ def _undecided(likely: History | Transactions, clocks: Clocks, found: Answer) ->
     return unknown(
         found.level,
         found.algorithm,
-        f"clock: {found.reason}; that depends on the clocks of {names}, and would be certain if "
-        f"they were known to differ from what is likely by at most {duration(slack_ns)}",
+        f"clock: {found.reason}; that depends on the clocks of {names}: it is a violation if "
+        f"their estimated offsets are right to within {duration(slack_ns)}",
         rows=found.rows,
         evidence={
             "clocks": [clocks.names[i] for i in of],

@@ -75,7 +75,7 @@ def _relations(edges: str | Iterable[str]) -> Collection[Relation]:
     unknown = [name for name in wanted if name.strip() not in known]
     if unknown or not wanted:
         raise UsageError(
-            f"there is no kind of edge {unknown[0] if unknown else ''!r}",
+            f"there is no kind of ordering {unknown[0] if unknown else ''!r}",
             f"kinds: {', '.join(known)}",
         )
     return set().union(*(known[name.strip()] for name in wanted))

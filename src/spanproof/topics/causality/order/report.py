@@ -167,14 +167,12 @@ def _lines(report: OrderReport, top: int) -> Iterator[str]:
     spans, traces = plural(report.spans, "span"), plural(len(report.traces), "trace")
     yield f"causal order of {traces}: {plural(report.points, 'point')} of {spans}"
     made = [f"{label(kind)} {n:,}" for kind, n in report.edges.items() if n]
-    yield f"  edges: {', '.join(made) or 'none'}"
+    yield f"  ordered by: {', '.join(made) or 'none'}"
     if report.left_out["doubtful"]:
-        yield (
-            f"  left out: {plural(report.left_out['doubtful'], 'edge')} with an ambiguous parent "
-            "or link"
-        )
+        doubtful = plural(report.left_out["doubtful"], "ordering")
+        yield f"  left out: {doubtful} by an ambiguous parent or link"
     if report.left_out["refuted"]:
-        refuted = plural(report.left_out["refuted"], "assumed edge")
+        refuted = plural(report.left_out["refuted"], "assumed ordering")
         yield f"  left out: {refuted} that one clock refutes"
     if report.circular:
         circular = f"{plural(report.circular, 'point')} on cycles of parents or links"

@@ -143,7 +143,10 @@ def invalid_id(order: Order, names: Names) -> tuple[Integers, Tell]:
             for what in nobody
             if nobody[what][row] or odd[what][row]
         }
-        told = " and ".join(f"the {what} is {why}" for what, why in wrong.items())
+        told = " and ".join(
+            f"the {what} is {why}" if nobody[what][row] else f"the {what} has the wrong length"
+            for what, why in wrong.items()
+        )
         ids = {"trace_id": names.id_of(row, "trace_id"), "span_id": names.id_of(row)}
         return f"{names(row)}: {told}", (row,), {"wrong": wrong, **ids}
 
