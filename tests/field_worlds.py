@@ -9,6 +9,7 @@ from __future__ import annotations
 import random
 from dataclasses import dataclass, field
 
+import spanproof
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire, block, fixed32, fixed64, key_value, number, text
 
@@ -191,3 +192,20 @@ def planted(seed):
                 if span.parent and (span.on is core or span.parent.trace[:8] == bytes(8)):
                     span.trace = bytes(8) + span.trace[8:]
     return world, fault
+
+
+def calls(*pairs, times=4):
+    """A world in which each caller calls its callee a few times, seconds apart."""
+    world = World()
+    for nth, (caller, callee) in enumerate(pairs * times):
+        world.call(caller, callee, T0 + nth * S + world.chance.randint(0, MS))
+    return world
+
+
+def causes(world, **options):
+    report = spanproof.check(world.table, **options)
+    return [finding for finding in report.findings if not finding.explained_by]
+
+
+def codes(world, **options):
+    return [finding.code for finding in causes(world, **options)]

@@ -129,7 +129,7 @@ CHECKS: Final = {
             question="Does every span start after its parent, and are there no cycles?",
             sound="yes: only a cycle fails it. A span that starts before its parent is a warning, "
             "for which skew finds the cause",
-            complete="for direct edges between spans that are in the data, and for cycles",
+            complete="for parents and links of spans that are in the data, and for cycles",
             cost="O(spans log spans + links), and the closure where links join traces",
             partition=(Key.TRACE, Key.LINK, Key.NODE),
             source="Lamport 1978, Time, clocks, and the ordering of events",
@@ -162,7 +162,7 @@ CHECKS: Final = {
             name="skew",
             home="clocks",
             question="Do clock offsets, drift or rounding explain spans in the wrong order?",
-            sound="yes, if the edges and the names of clocks in the evidence are true",
+            sound="yes, if the parents, links and names of clocks in the evidence are true",
             complete="for constant offsets of named clocks; a drift that can be certified neither "
             "way is unknown",
             cost="O(spans + links) and a sort; O(d · e) for d clocks in e pairs that talk",

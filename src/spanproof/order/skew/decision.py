@@ -100,7 +100,7 @@ class Judged:
             asked = self.setting.model is Model.DRIFT or grade is self.definite
             if asked and not grade.constant and grade.drifting is None:
                 return (
-                    f"no constant offsets satisfy the {grade.name} edges; whether drifting "
+                    f"no constant offsets satisfy {grade.name} constraints; whether drifting "
                     "clocks do could be certified neither way"
                 )
         return ""
