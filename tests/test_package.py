@@ -156,6 +156,7 @@ def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     loaded = python(code, PYTHONPATH=str(tmp_path)).splitlines()[-1].split()
     others = {"numba", "llvmlite", "rich", "jinja2", "yaml", "highspy", "opentelemetry"}
     others |= {"pyarrow.compute", "numpy.ma", "tomllib", "tempfile", "asyncio"}
+    others |= {"hashlib"} if suffix else set()  # Zipkin's shared ids need it
     rooms = ("history", "execution", "runtime", "drawing.waterfall", "topics.threads")
     assert not {*others, *(f"spanproof.{room}" for room in rooms)} & set(loaded)
-    assert sum(module.startswith("spanproof") for module in loaded) <= 175
+    assert sum(module.startswith("spanproof") for module in loaded) <= 170

@@ -14,7 +14,6 @@ from typing import Any, Final, NamedTuple
 from spanproof.findings import Finding, Judgement, Severity
 from spanproof.findings.durations import duration, plural
 from spanproof.topics.registry import about
-from spanproof.topics.status.reasons import alike
 
 _ORIGIN: Final = "status.origin"
 _RESET: Final = "metric.silent_reset"
@@ -145,11 +144,15 @@ def _deadlocks(findings: list[Finding], places: dict[str, list[int]]) -> Iterato
 
 def _resets(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:
     """The counters of a callee fall when it stops or restarts."""
+    if not {_ORIGIN, _RESET} <= places.keys():
+        return
+    from spanproof.topics.status.reasons import alike
+
     resets: dict[str, list[int]] = {}
-    for at in places.get(_RESET, ()):
+    for at in places[_RESET]:
         for name in {alike(name) for name in findings[at].evidence.get("source", {}).values()}:
             resets.setdefault(name, []).append(at)
-    for at in places.get(_ORIGIN, ()) if resets else ():
+    for at in places[_ORIGIN]:
         told = findings[at].evidence
         theirs = resets.get(alike(told["callee"]), ()) if told["callee"] else ()
         yield at, [one for one in theirs if _then(findings[one].evidence, told["first_unix_ns"])]
@@ -163,6 +166,8 @@ def _then(reset: dict[str, Any], failing_ns: int) -> bool:
 
 def _went_away(origin: Finding, resets: list[dict[str, Any]]) -> Finding:
     """The finding of failing calls, with what the callee's counters did."""
+    from spanproof.topics.status.reasons import alike
+
     callee, since_ns = origin.evidence["callee"], origin.evidence["first_unix_ns"]
     key, name = next(one for one in resets[0]["source"].items() if alike(one[1]) == alike(callee))
     apart_ns = since_ns - min(reset["points"][-1]["time_unix_ns"] for reset in resets)

@@ -6,15 +6,12 @@ same fault in a later build has the same fingerprint.
 
 from __future__ import annotations
 
-import hashlib
-import json
 import os
 import re
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from spanproof.drawing.json_text import written
 from spanproof.errors import UsageError
 from spanproof.report.model import NamedFinding
 from spanproof.topics.registry import chosen
@@ -62,6 +59,8 @@ def _each(value: Any) -> list[Any]:
 
 def fingerprint(told: NamedFinding) -> str:
     """The same for the same fault in another run."""
+    import hashlib  # with OpenSSL: 4 ms and 4 MB that a report as text does without
+
     text = f"{told.code}\0{subject(told)}".encode("utf-8", "surrogatepass")
     return hashlib.sha256(text).hexdigest()[:16]
 
@@ -119,6 +118,8 @@ def known(ignore: Iterable[str], baseline: str | os.PathLike[str] | None = None)
 
 
 def _read(path: Path) -> dict[str, str]:
+    import json
+
     try:
         with path.open("rb") as file:
             content = json.loads(file.read(_BYTES_MAX))
@@ -133,6 +134,8 @@ def _read(path: Path) -> dict[str, str]:
 
 def baseline_of(findings: Iterable[NamedFinding]) -> tuple[str, int]:
     """(the file's text, how many faults it has). Sorted, so that it changes only with them."""
+    from spanproof.drawing.json_text import written
+
     entries = sorted({(told.code, subject(told), fingerprint(told)) for told in findings})
     listed = [dict(zip(("code", "subject", "fingerprint"), one, strict=True)) for one in entries]
     return written({"schema": SCHEMA, "findings": listed}), len(listed)

@@ -40,6 +40,8 @@ ENDS: Final = {
     Relation.LINK_START: (False, False),
     Relation.LINK_END: (False, True),
 }
+LATE_NS: Final = 10**7  # servers that close their spans so much later are no reason to set a clock
+DRIFTS_APART: Final = 1000  # two clocks, 500 ppm each: one part in so many
 _COLUMNS: Final = (
     "kind", "cause", "effect", "source", "target", "cause_ns", "effect_ns", "slack_ns", "definite",
 )  # fmt: skip

@@ -8,12 +8,10 @@ import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.order.relations import Relation
-from spanproof.order.skew.constraints import Constraints
-from spanproof.order.skew.steps import LATE_NS
+from spanproof.order.skew.constraints import DRIFTS_APART, LATE_NS, Constraints
 from spanproof.vocabulary.otlp import SpanKind
 
 _READING_NS: Final = 10**6  # two ways to read one clock differ by less
-_DRIFTS_APART: Final = 1000  # two clocks, 500 ppm each: one part in so many
 
 
 def outlasting_ns(found: Constraints, rows: Integers) -> Int64:
@@ -26,7 +24,7 @@ def outlasting_ns(found: Constraints, rows: Integers) -> Int64:
     lasts = found.cause_ns[rows] - start[server]
     waits = found.effect_ns[rows] - start[client]
     coarse = found.resolution[server] + found.resolution[client]
-    return lasts - waits - coarse - waits // _DRIFTS_APART
+    return lasts - waits - coarse - waits // DRIFTS_APART
 
 
 def late_servers(found: Constraints, doubted: Mask) -> Integers:

@@ -19,15 +19,13 @@ from spanproof.order.clocks import of_one_process
 from spanproof.order.relations import DEFINITE, Relation
 from spanproof.order.skew import habits
 from spanproof.order.skew.answer import Cycle, Skew, Step
-from spanproof.order.skew.constraints import Constraints
+from spanproof.order.skew.constraints import DRIFTS_APART, LATE_NS, Constraints
 from spanproof.order.skew.decision import Judged
 from spanproof.order.skew.grades import Grade
 from spanproof.order.skew.offsets import graph_of
-from spanproof.order.skew.steps import LATE_NS
 from spanproof.order.skew.system import System
 
 _ROUNDS: Final = 6  # of contradictions that are told apart in one group of clocks
-_DRIFTS_APART: Final = 1000  # two clocks, 500 ppm each: one part in so many
 
 
 class Why(Enum):
@@ -278,7 +276,7 @@ def short_cycles(found: Constraints, chosen: Mask, among: Mask) -> list[tuple[in
     once = graph.source[one] < graph.target[one]
     a, b = graph.row[one[once]], graph.row[other[once]]
     apart = np.abs(found.cause_ns[a] - found.effect_ns[b].astype(np.float64))
-    weight = slack[a].astype(np.float64) + slack[b] + apart / _DRIFTS_APART
+    weight = slack[a].astype(np.float64) + slack[b] + apart / DRIFTS_APART
     wrong = np.flatnonzero(weight < 0)
     wrong = wrong[np.argsort(weight[wrong], kind="stable")]
     inner = np.flatnonzero(chosen & (found.source == found.target) & ~found.definite & (slack < 0))

@@ -22,7 +22,7 @@ from spanproof.errors import LimitError
 from spanproof.order.relations import DEFINITE, Relation
 from spanproof.order.skew.affine import TooWideError, affine
 from spanproof.order.skew.answer import Interval, Step
-from spanproof.order.skew.constraints import ENDS
+from spanproof.order.skew.constraints import ENDS, LATE_NS
 from spanproof.order.skew.grades import Grade
 from spanproof.order.skew.leeway import loosened
 from spanproof.order.skew.offsets import Offsets
@@ -30,7 +30,6 @@ from spanproof.order.skew.sides import Split
 from spanproof.order.skew.suspects import Scene, wrong_order
 from spanproof.table.identity import Identity
 
-LATE_NS: Final = 10**7  # servers that close their spans so much later are no reason to set a clock
 _SUSPECTS: Final = 16  # clocks that are tried
 _WIDE: Final = 2**58  # clocks' times, rough offsets taken off, beyond which sums may overflow
 _CLEARLY: Final = 2  # a step the other way that is so many times as large is no rival

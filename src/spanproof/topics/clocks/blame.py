@@ -13,8 +13,8 @@ import numpy as np
 
 from spanproof.arrays import Int32, Mask
 from spanproof.order.relations import Relation
+from spanproof.order.skew.constraints import LATE_NS
 from spanproof.order.skew.reconciling import Reconciled, Why
-from spanproof.order.skew.steps import LATE_NS
 
 _SLIGHT: Final = 0.1  # of the worst violation: lesser ones say nothing about its cause
 _SPREADS: Final = 3  # a clock is off from replicas beyond so many times their own disagreement
