@@ -503,8 +503,8 @@ def test_structure_is_what_the_definition_counts(spans):
     wanted = {
         "self_parent": sum(p == i for i, p in enumerate(parent)),
         "parent_cycle": sum(len(cycle) > 1 for cycle in cycles),
-        "missing_parent": sum(
-            s.parent is not None and p is None for s, p in zip(spans, parent, strict=True)
+        "missing_parent": len(
+            {s.parent for s, p in zip(spans, parent, strict=True) if s.parent and p is None}
         ),
         "duplicate_span_id": sum(k > 1 for k in ids.values()),
         "end_before_start": sum(0 < s.end < s.start for s in spans),

@@ -134,7 +134,7 @@ def test_traces_are_listed_those_with_findings_first(capsys):
 def test_edges_that_nobody_could_compare_are_no_pass():
     report = package.check(DATA / "synthetic" / "graphs" / "zero-start.jsonl")
     assert report.verdict is Verdict.UNKNOWN
-    assert "2 edges" in report.checks[0].reason
+    assert "no parent or link could be checked" in report.checks[0].reason
 
 
 def test_what_was_not_searched_is_told_beside_what_was_found(tmp_path, monkeypatch):

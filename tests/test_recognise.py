@@ -83,7 +83,7 @@ def test_files_are_what_their_folders_say(folder, pattern, format_):
         (b"", "empty"),
         (b"  \n\t", "white space"),
         (b"\xef\xbb\xbf  ", "white space"),
-        (b"hello", "68 65 6c 6c 6f"),
+        (b"hello", 'plain text that begins "hello"'),
         (b"\x00" * 40, "00 00"),
     ],
 )
