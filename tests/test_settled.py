@@ -136,3 +136,24 @@ def test_a_wrong_setting_is_named_with_its_line(line, says):
     settle(line)
     with pytest.raises(UsageError, match=rf"(?s)spanproof\.toml:3: .*{says}"):
         spanproof.check(build(1, "a"))
+
+
+def test_a_baseline_replaces_a_baseline_and_no_other_file(capsys):
+    assert len(baseline(build(1, "a"))) == 1
+    assert len(baseline(build(1, "a", "b"))) == 2
+    write_traces(build(2), "other.json")
+    settle('fail-on = "warning"')
+    for name in ("other.json", "spanproof.toml"):
+        before = Path(name).read_bytes()
+        assert cli.main(["check", "old.json", "--write-baseline", name]) == 2
+        assert f"{name} exists and is not a baseline" in capsys.readouterr().err
+        assert Path(name).read_bytes() == before
+
+
+def test_a_baseline_of_input_that_was_left_out_says_so(capsys):
+    baseline(build(1, "a"))
+    assert "warning" not in capsys.readouterr().err
+    Path("cut.json").write_text('{"resourceSpans":[{')
+    line = "check old.json cut.json --keep-going --write-baseline known.json"
+    assert cli.main(line.split()) == 0
+    assert "warning: 1 input could not be read whole" in capsys.readouterr().err

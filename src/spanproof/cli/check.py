@@ -165,16 +165,22 @@ def _write_baseline(args: argparse.Namespace) -> int:
     from spanproof.errors import UsageError
     from spanproof.findings.durations import plural
     from spanproof.recording.output import refuse_inputs, written
-    from spanproof.report.known import baseline_of
+    from spanproof.report.known import baseline_of, refuse_other_file
 
     if args.output != "-" or args.format:
         raise UsageError("--write-baseline writes no report", "run check again with --baseline")
     refuse_inputs(args.write_baseline, args.paths)
+    refuse_other_file(args.write_baseline)
     args.baseline, args.all = False, True
     report = _checked(args, args.paths)
     text, n = baseline_of(told for told in report.findings if not told.explained_by)
     with written(args.write_baseline) as file:
         file.write(text.encode())
+    if n_partial := sum(bool(read.left_out) for read in report.inputs):
+        sys.stderr.write(
+            f"warning: {plural(n_partial, 'input')} could not be read whole; "
+            "the baseline lacks the findings of what was left out\n"
+        )
     sys.stderr.write(f"wrote {args.write_baseline}: {plural(n, 'known finding')}\n")
     return 0
 

@@ -132,6 +132,19 @@ def _read(path: Path) -> dict[str, str]:
     raise UsageError(f"{path}: not a baseline of spanproof", _WRITE)
 
 
+def refuse_other_file(target: str) -> None:
+    """Raises UsageError if writing a baseline there would replace something else."""
+    path = Path(target)
+    if not os.path.isfile(path) or not path.stat().st_size:  # noqa: PTH113 # False for any OSError
+        return
+    try:
+        _read(path)
+    except UsageError:
+        raise UsageError(
+            f"{path} exists and is not a baseline of spanproof", "name another file, or delete it"
+        ) from None
+
+
 def baseline_of(findings: Iterable[NamedFinding]) -> tuple[str, int]:
     """(the file's text, how many faults it has). Sorted, so that it changes only with them."""
     from spanproof.drawing.json_text import written
