@@ -556,3 +556,15 @@ def test_whoever_knows_that_clocks_drift_hears_of_no_contradiction():
     assert "skew.contradiction" not in spanproof.check(path, only="skew", model="drift").counts
     with pytest.raises(UsageError, match="did you mean drift"):
         spanproof.check(path, model="drifting")
+
+
+def test_an_interval_whose_ends_read_the_same_is_one_number():
+    hour = 3600 * 10**9
+    assert report.offset((hour, hour + 1000)) == "+1 h"
+    assert report.offset((hour, 2 * hour)) == "+1 h … +2 h"
+
+
+def test_the_picture_gives_the_verdict_in_the_words_of_the_text(tmp_path):
+    recorded = Path(__file__).parents[1] / "examples/shop/recorded/clock.jsonl.gz"
+    assert cli.main(["skew", str(recorded), "-o", str(tmp_path / "clocks.svg")]) == 0
+    assert ">passed: constant clock offsets fit" in (tmp_path / "clocks.svg").read_text("utf-8")

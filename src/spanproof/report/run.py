@@ -181,7 +181,10 @@ def _without(
 
 
 def _key(finding: Finding) -> tuple[object, ...]:
-    """What tells a finding from others, before and after folding."""
+    """What tells a finding from others, before and after folding.
+
+    Folding copies a finding to mark its cause; the copy has the same evidence object.
+    """
     return (finding.code, finding.rows) if finding.subject else (finding.code, id(finding.evidence))
 
 

@@ -148,7 +148,7 @@ def _asked(
     """The calls, then those of their tries that may have had an effect of their own."""
     f, keys = what
     first, last, speaks = grouped.first, grouped.last, grouped.speaks
-    arg, new = (c.at(first).or_else(lambda c=c: c.at(last)) for c in told[:2])  # type: ignore[misc]
+    arg, new = (c.at(first).or_else(lambda c=c: c.at(last)) for c in told[:2])  # type: ignore[misc] # mypy cannot infer a lambda with a default
     ret = told.ret.at(speaks).or_else(lambda: told.ret.at(last))
     again = grouped.again[~observes[f[grouped.again]]]
     start = places.start[again]

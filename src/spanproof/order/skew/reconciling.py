@@ -236,9 +236,10 @@ class Reconciled:
         weight = np.where(shared, 0, setting.weight)
         reference = setting.reference if self.system.reference_named else int(weight.argmax())
         skew = Judged(setting._replace(weight=weight, reference=reference), found.keep(kept)).skew()
-        unknown = {"offset_ns": None, "definite_offset_ns": None, "corrected_ns": None}
         domains = (
-            replace(domain, **unknown) if several else domain  # type: ignore[arg-type] # fields by name
+            replace(domain, offset_ns=None, definite_offset_ns=None, corrected_ns=None)
+            if several
+            else domain
             for domain, several in zip(skew.domains, shared.tolist(), strict=True)
         )
         return replace(skew, domains=tuple(domains), raw_violations=found.n_violated)

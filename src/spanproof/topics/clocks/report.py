@@ -238,7 +238,8 @@ def offset(interval: Interval | None) -> str:
         return "any"
     if low is None or high is None:
         return f"≤ {signed(high)}" if high is not None else f"≥ {signed(low or 0)}"
-    return signed(low) if low == high else f"{signed(low)} … {signed(high)}"
+    first, last = signed(low), signed(high)
+    return first if first == last else f"{first} … {last}"
 
 
 def _drift(domain: Domain) -> str:

@@ -52,7 +52,7 @@ def svg(report: SkewReport) -> str:
     right = _WIDTH_PX - _MARGIN_PX - 12 - max(map(len, ["offset", *told])) * _CHARACTER_PX
     plot = _Plot(axis_of([domain.offset_ns for domain in shown]), left, right)
     height = _HEAD_PX + _ROW_PX * len(shown) + _MARGIN_PX + 24
-    head = f"{report.verdict.value}: {reason(report)}"
+    head = f"{report.verdict.word}: {reason(report)}"
     rows = [
         line
         for i, (domain, name, words) in enumerate(zip(shown, names, told, strict=True))
