@@ -156,4 +156,7 @@ SUPERVISOR_INTENSITY: Final = "spanproof.supervisor.intensity"
 SUPERVISOR_RESTART: Final = "spanproof.supervisor.restart"  # the child's restart type
 # The children as the decision found them, in the order of their starts: "permanent running db".
 SUPERVISOR_CHILDREN: Final = "spanproof.supervisor.children"
+# Where the decision goes by the error: its classes, the nearest first; rules as "stop ValueError".
+SUPERVISOR_ERROR: Final = "spanproof.supervisor.error"
+SUPERVISOR_ON_ERROR: Final = "spanproof.supervisor.on_error"
 SUPERVISOR_EXIT: Final = "spanproof.supervisor.exit"  # why the supervisor itself ended, if it did

@@ -167,6 +167,8 @@ SPANS: Final = {
             n.SUPERVISOR_RESTARTS: REQUIRED,
             n.SUPERVISOR_INTENSITY: REQUIRED,
             n.SUPERVISOR_PERIOD_S: REQUIRED,
+            n.SUPERVISOR_ERROR: "if it chooses by the error",
+            n.SUPERVISOR_ON_ERROR: "if it chooses by the error",
             n.SUPERVISOR_EXIT: "if it ended itself",
         },
     ),

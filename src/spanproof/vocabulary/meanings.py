@@ -116,6 +116,10 @@ ATTRIBUTES: Final = {
         n.SUPERVISOR_PERIOD_S: (_D, "within how many seconds", "5.0"),
         n.SUPERVISOR_CHILDREN: (_SS, ("restart type, state and name of each, as the decision found "
                                 "them"), '["permanent running db"]'),
+        n.SUPERVISOR_ERROR: (_SS, "the class of the child's error and its bases, the nearest first",
+                             '["KeyError", "LookupError", "Exception"]'),
+        n.SUPERVISOR_ON_ERROR: (_SS, "the decision for each class of errors that has one",
+                                '["stop LookupError"]'),
         n.SUPERVISOR_EXIT: (_S, "why the supervisor itself ended", "shutdown"),
         n.SPANS_DROPPED_COUNT: (_I, "how many spans there was no room for", "512"),
     }.items()

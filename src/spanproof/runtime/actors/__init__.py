@@ -9,6 +9,7 @@ from __future__ import annotations
 from spanproof.runtime.actors.actor import Actor
 from spanproof.runtime.actors.branch import Child, Supervisor
 from spanproof.runtime.actors.children import AutoShutdown, Restart, Strategy
+from spanproof.runtime.actors.decisions import Verb
 from spanproof.runtime.actors.mailbox import Down, MailboxFullError, Overflow
 from spanproof.runtime.actors.ref import ActorDeadError, Ref
 from spanproof.runtime.actors.system import ActorSystem
@@ -26,4 +27,5 @@ __all__ = [
     "Restart",
     "Strategy",
     "Supervisor",
+    "Verb",
 ]

@@ -18,11 +18,13 @@ from spanproof.runtime.actors.children import (
     KILLED,
     SHUTDOWN,
     ChildSpec,
+    Default,
     Policy,
     Reason,
     Restart,
     told,
 )
+from spanproof.runtime.actors.choices import Choice, OnError, choose, require_valid
 from spanproof.runtime.actors.decisions import (
     Decided,
     Decision,
@@ -33,6 +35,7 @@ from spanproof.runtime.actors.decisions import (
     Settled,
     Start,
     Stop,
+    Verb,
 )
 from spanproof.runtime.actors.mailbox import Mailbox, Overflow
 from spanproof.runtime.actors.ref import Ref
@@ -50,28 +53,51 @@ _SECOND_NS: Final = 10**9
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Child(ChildSpec):
     """An actor, or a supervisor, under a supervisor. `make` makes the actor's object anew at
-    each start; `capacity` and `overflow` are its mailbox's."""
+    each start; `capacity` and `overflow` are its mailbox's. Unless `shutdown_s` is given, an
+    actor has 5 s to stop and a supervisor as long as its children need."""
 
     make: Callable[[], Actor[Any]] | Supervisor
     capacity: int | None = None
     overflow: Overflow = Overflow.BLOCK
 
+    def __post_init__(self) -> None:
+        """Raises UsageError for what OTP refuses as well."""
+        ChildSpec.__post_init__(self)
+        if isinstance(self.make, Supervisor) and isinstance(self.shutdown_s, Default):
+            object.__setattr__(self, "shutdown_s", None)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Supervisor(Policy):
-    """Children, in the order of their starts, and what happens when one of them ends."""
+    """Children, in the order of their starts, and what happens when one of them ends.
+
+    `on_error` chooses by the exception that ended a child: a mapping from classes to a `Verb`,
+    or a function that returns one. Where it has no answer, the child's `restart` decides.
+    """
 
     children: tuple[Child, ...] = ()
+    on_error: OnError | None = None
+
+    def __post_init__(self) -> None:
+        """Raises UsageError for numbers or rules that no supervisor can keep to."""
+        Policy.__post_init__(self)
+        if self.on_error is not None:
+            require_valid(self.on_error)
 
 
 class Branch:
-    """A running supervisor; for its own one it is a child like any other."""
+    """A running supervisor; for its own one it is a child like any other.
+
+    `error` is the exception that it ended with, if `on_error` chose to escalate one.
+    """
 
     def __init__(self, ref: Ref[Any], spec: Supervisor, keeper: Keeper) -> None:
         self.ref, self.spec = ref, spec
         self.proc = tasks.Proc(ref.path)
         self.nodes: dict[str, Cell | Branch] = {}  # that live, by name
         self.core = Supervision(spec, spec.children)
+        self.error: Exception | None = None
+        self._choices: dict[str, Choice] = {}  # until the end is dealt with
         self._children = {child.id: child for child in spec.children}
         self._keeper, self._world = keeper, ref.world
         self._agenda: deque[Decision] = deque()
@@ -143,7 +169,15 @@ class Branch:
         if self._span is not None:
             self._span.ended(name, reason, had_started=node.has_started)
         tell = self.core.exited if node.has_started else self.core.not_started
-        self._carry_out(tell(name, reason, self._now_ns()))
+        self._carry_out(tell(name, reason, self._now_ns(), self._choose(node, reason)))
+
+    def _choose(self, node: Cell | Branch, reason: Reason) -> Verb | None:
+        """What `on_error` says about that end, if it was by an error."""
+        self._choices.pop(node.ref.name, None)
+        if self.spec.on_error is None or node.error is None or reason == KILLED:
+            return None
+        choice = self._choices[node.ref.name] = choose(self.spec.on_error, node.error)
+        return choice.verb
 
     # -- decisions
 
@@ -171,7 +205,7 @@ class Branch:
             case Kill(name):
                 self.nodes[name].kill()
             case Decided():
-                self._open_span(decision)
+                self._decided(decision)
             case Settled():
                 self._span = None
             case Forget(name):
@@ -199,12 +233,15 @@ class Branch:
         self.nodes[name] = node
         node.start()
 
-    def _open_span(self, decided: Decided) -> None:
+    def _decided(self, decided: Decided) -> None:
+        choice = self._choices.pop(decided.child, None)
+        if choice is not None and choice.verb is Verb.ESCALATE:
+            self.error = choice.error
         if self._world.spans is not None:
             from spanproof.runtime.actors.supervision_span import SupervisionSpan
 
             ended_ns = self._ended_ns.pop(decided.child, self._world.spans.clock_ns())
-            self._span = SupervisionSpan(self._world.spans, self, decided, ended_ns)
+            self._span = SupervisionSpan(self._world.spans, self, decided, choice, ended_ns)
 
     # -- time
 

@@ -20,6 +20,13 @@ SHUTDOWN: Final = "shutdown"
 KILLED: Final = "killed"
 
 
+class Default(float):
+    """A number that nobody chose, and that gives way where another default is better."""
+
+
+_WORKER_SHUTDOWN_S: Final = Default(5.0)
+
+
 def is_calm(reason: Reason) -> bool:
     """Whether that is an end as planned, which no transient child is restarted for."""
     return reason in (NORMAL, SHUTDOWN) or (isinstance(reason, tuple) and reason[0] == SHUTDOWN)
@@ -58,12 +65,12 @@ class AutoShutdown(StrEnum):
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChildSpec:
     """A child by its name. `shutdown_s`: how long it may take to stop before it is killed;
-    0 kills it at once, None waits for ever, as is right for a supervisor."""
+    0 kills it at once, None waits for ever."""
 
     id: str
     restart: Restart = Restart.PERMANENT
     significant: bool = False
-    shutdown_s: float | None = 5.0
+    shutdown_s: float | None = _WORKER_SHUTDOWN_S
 
     def __post_init__(self) -> None:
         """Raises UsageError for what OTP refuses as well."""

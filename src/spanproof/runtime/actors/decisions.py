@@ -32,7 +32,7 @@ class Verb(StrEnum):
 
     RESTART = "restart"
     STOP = "stop"  # the child stays ended, or the supervisor was told to stop
-    ESCALATE = "escalate"  # too many restarts: the supervisor ends, and its own decides
+    ESCALATE = "escalate"  # the supervisor ends, and its own decides
 
 
 class Decided(NamedTuple):

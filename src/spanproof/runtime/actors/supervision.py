@@ -5,7 +5,7 @@ Refuses to know what children are and how they run. As OTP's, it does one thing 
 while it waits for a child to stop or start, other ends queue up.
 
 Source: Erlang/OTP 25, stdlib, supervisor. Its word for a child that has no process but keeps
-its place is "undefined".
+its place is "undefined". Beyond OTP, an end may come with what was `chosen` for its error.
 """
 
 from __future__ import annotations
@@ -64,6 +64,7 @@ class Record:
     state: State = State.UNDEFINED
     incarnation: int = 0
     exit: Reason | None = None  # it ended, and that has not been dealt with
+    chosen: Verb | None = None  # for the error that it last ended with
 
 
 class Supervision:
@@ -98,16 +99,20 @@ class Supervision:
         self._records[child].state = State.RUNNING
         return self._do(now_ns)
 
-    def not_started(self, child: str, reason: Reason, now_ns: int) -> list[Decision]:
+    def not_started(
+        self, child: str, reason: Reason, now_ns: int, chosen: Verb | None = None
+    ) -> list[Decision]:
         """The other answer to `Start`."""
         record = self._records[child]
-        record.state, record.exit = State.RESTARTING, reason
+        record.state, record.exit, record.chosen = State.RESTARTING, reason, chosen
         return self._do(now_ns)
 
-    def exited(self, child: str, reason: Reason, now_ns: int) -> list[Decision]:
+    def exited(
+        self, child: str, reason: Reason, now_ns: int, chosen: Verb | None = None
+    ) -> list[Decision]:
         """A child that had started has ended, by itself or because it was told to."""
         record = self._records[child]
-        record.exit = reason
+        record.exit, record.chosen = reason, chosen
         return self._do(now_ns, self._exited(record, record.incarnation))
 
     def passed(self, now_ns: int) -> list[Decision]:
@@ -160,16 +165,25 @@ class Supervision:
             return  # it was to be stopped meanwhile, and is
         record.state, record.exit = State.UNDEFINED, None
         restart = record.spec.restart
-        if restart is Restart.PERMANENT or (restart is Restart.TRANSIENT and not is_calm(reason)):
+        if record.chosen is Verb.ESCALATE:
+            yield from self._stop_all(Verb.ESCALATE, record.spec.id, reason, reason)
+        elif record.chosen is not Verb.STOP and (
+            restart is Restart.PERMANENT or (restart is Restart.TRANSIENT and not is_calm(reason))
+        ):
             yield from self._restart(record, reason)
-            return
+        else:
+            yield from self._leave(record, reason)
+
+    def _leave(self, record: Record, reason: Reason, waiting: Iterable[Record] = ()) -> Work:
+        """A child stays ended; the siblings that were `waiting` for its start go on without it."""
         if self._ends_with(record):
             yield from self._stop_all(Verb.STOP, record.spec.id, reason, SHUTDOWN)
-        else:
-            self._told += Decided(Verb.STOP, record.spec.id, reason, self._n_restarts()), Settled()
-            alike = self.policy.strategy is Strategy.SIMPLE_ONE_FOR_ONE  # none has a place to keep
-            if alike or restart is Restart.TEMPORARY:
-                self._forget(record)
+            return
+        self._told.append(Decided(Verb.STOP, record.spec.id, reason, self._n_restarts()))
+        yield from self._start_again(waiting)
+        alike = self.policy.strategy is Strategy.SIMPLE_ONE_FOR_ONE  # none has a place to keep
+        if alike or record.spec.restart is Restart.TEMPORARY or record.chosen is Verb.STOP:
+            self._forget(record)
 
     def _restart(self, victim: Record, reason: Reason) -> Work:
         self._restarts_s.append(self._now_ns // _SECOND_NS)
@@ -182,7 +196,11 @@ class Supervision:
         for record in reversed(group):
             yield from self._stop(record)
             self._forget_temporary(record)
-        for record in group:
+        yield from self._start_again(group)
+
+    def _start_again(self, records: Iterable[Record]) -> Work:
+        """The last part of a decision: up to the first start that fails."""
+        for record in records:
             if record.spec.restart is Restart.TEMPORARY:
                 continue
             if not (yield from self._start(record)):
@@ -192,8 +210,18 @@ class Supervision:
 
     def _try_again(self, record: Record) -> Work:
         """A start that failed is one more restart, behind whatever came before it."""
-        if record.state is State.RESTARTING:
-            reason, record.exit = record.exit or "", None
+        if record.state is not State.RESTARTING:
+            return
+        reason, record.exit = record.exit or "", None
+        if record.chosen is Verb.ESCALATE:
+            yield from self._stop_all(Verb.ESCALATE, record.spec.id, reason, reason)
+        elif record.chosen is Verb.STOP:
+            record.state, group = State.UNDEFINED, self._group(record)
+            behind = group[group.index(record) + 1 :]
+            yield from self._leave(
+                record, reason, (r for r in behind if r.state is not State.RUNNING)
+            )
+        else:
             yield from self._restart(record, reason)
 
     def _add(self, record: Record) -> Work:

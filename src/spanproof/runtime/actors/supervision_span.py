@@ -17,13 +17,16 @@ if TYPE_CHECKING:
     from opentelemetry.util.types import AttributeValue
 
     from spanproof.runtime.actors.branch import Branch
+    from spanproof.runtime.actors.choices import Choice
     from spanproof.runtime.actors.spans import Spans
 
 
 class SupervisionSpan:
     """Open from the decision on; `note` hears of everything that is done, up to `Settled`."""
 
-    def __init__(self, spans: Spans, branch: Branch, decided: Decided, ended_ns: int) -> None:
+    def __init__(
+        self, spans: Spans, branch: Branch, decided: Decided, choice: Choice | None, ended_ns: int
+    ) -> None:
         policy, child = branch.spec, decided.child
         self._spans, self._stopping = spans, set[str]()
         attributes: dict[str, AttributeValue] = {
@@ -43,6 +46,9 @@ class SupervisionSpan:
         }
         if child:
             attributes[names.SUPERVISOR_RESTART] = branch.restart_type(child).value
+        if choice is not None and choice.rules:
+            attributes[names.SUPERVISOR_ERROR] = choice.told_classes()
+            attributes[names.SUPERVISOR_ON_ERROR] = choice.told_rules()
         if decided.exit is not None:
             attributes[names.SUPERVISOR_EXIT] = told(decided.exit)
         self._span = spans.supervise(branch.proc, attributes, ended_ns)

@@ -58,7 +58,10 @@ def _read(table: Table, recorded: Recorded, places: Int64) -> dict[int, Decision
     numbers = {field: columns.numbers(key) for field, key in _NUMBERS.items()}
     exits = columns.codes(names.SUPERVISOR_EXIT) >= 0
     children = table.attribute("spans", names.SUPERVISOR_CHILDREN)
-    events, children_of = _Events(table), cache(_children)  # mostly the same ones again
+    error = table.attribute("spans", names.SUPERVISOR_ERROR)
+    on_error = table.attribute("spans", names.SUPERVISOR_ON_ERROR)
+    events = _Events(table)
+    children_of, texts_of = cache(_children), cache(_texts)  # mostly the same ones again
     found = {}
     for place in places.tolist():
         row = int(recorded.rows[place])
@@ -67,6 +70,8 @@ def _read(table: Table, recorded: Recorded, places: Int64) -> dict[int, Decision
         found[place] = Decision(
             at_ns=events.first_ns(row) or int(recorded.start[place]),
             children=children_of(children[row]),
+            error=texts_of(error[row]),
+            on_error=texts_of(on_error[row]),
             exits=bool(exits[place]),
             strategy=told["strategy"],
             child=told["child"],
@@ -81,15 +86,20 @@ def _read(table: Table, recorded: Recorded, places: Int64) -> dict[int, Decision
     return found
 
 
-def _children(value: Any) -> tuple[Child, ...]:
-    """Of "permanent running db" each; nothing for a value that is something else."""
+def _texts(value: Any) -> tuple[str, ...]:
+    """Of a list; nothing for a value that is something else."""
     if not isinstance(value, bytes):
         return ()
     try:
         told = python_value(value)
     except TraceError:
         return ()
-    parts = [str(text).split(" ", 2) for text in told] if isinstance(told, list) else []
+    return tuple(map(str, told)) if isinstance(told, list) else ()
+
+
+def _children(value: Any) -> tuple[Child, ...]:
+    """Of "permanent running db" each."""
+    parts = [text.split(" ", 2) for text in _texts(value)]
     return tuple(
         Child(part[0], runs=part[1] == "running", id=part[2]) for part in parts if len(part) == 3
     )

@@ -2,6 +2,7 @@
 
 Written on recorded decisions alone, and on purpose not with the code that makes them.
 Source: Erlang/OTP, supervisor; the restart types, strategies and limits as its manual words them.
+A rule for the error that ended the child comes first: stop or escalate, or restart as OTP would.
 
 What the recording leaves open is not held against anyone: whether a child was significant, and
 whether a restart still counted that lies a fraction of a second beyond the period (OTP counts
@@ -44,6 +45,14 @@ class Decision(NamedTuple):
     starts: tuple[str, ...]
     not_started: str  # the child whose start failed, and ended this round
     ended: frozenset[str]  # that ended by themselves meanwhile
+    error: tuple[str, ...] = ()  # the classes of what the child raised, the nearest first
+    on_error: tuple[str, ...] = ()  # the supervisor's rules, such as "stop ValueError"
+    retried: bool = False  # the child did not run: its start had failed in a restart
+
+    def rule(self) -> tuple[str, str]:
+        """(verb, class) of the rule for the error's nearest class; both empty without one."""
+        verbs = {kind: verb for verb, _, kind in (rule.partition(" ") for rule in self.on_error)}
+        return next(((verbs[kind], kind) for kind in self.error if kind in verbs), ("", ""))
 
 
 class Wrong(NamedTuple):
@@ -58,7 +67,9 @@ def wants_restart(decision: Decision) -> bool:
     """Whether the child must run again: always, or unless it ended as planned, or never."""
     planned = decision.reason in ("normal", "shutdown") or decision.reason.startswith("shutdown:")
     return decision.child != "" and (
-        decision.restart == "permanent" or (decision.restart == "transient" and not planned)
+        decision.retried
+        or decision.restart == "permanent"
+        or (decision.restart == "transient" and not planned)
     )
 
 
@@ -67,7 +78,7 @@ def wrong(decision: Decision, earlier_ns: list[int]) -> Iterator[Wrong]:
 
     O(children + log restarts).
     """
-    if decision.child and not decision.restart:
+    if decision.child and not (decision.restart or decision.retried or _is_chosen(decision)):
         return  # a trace that does not say when a child must run again
     verb = _verb(decision, earlier_ns)
     if verb is not None:
@@ -82,8 +93,27 @@ def wrong(decision: Decision, earlier_ns: list[int]) -> Iterator[Wrong]:
     yield from _order("started", decision, starts, decision.starts)
 
 
+def _is_chosen(decision: Decision) -> bool:
+    """Whether a rule for the error decides, whatever the child's restart type and the limit."""
+    return decision.rule()[0] in ("stop", "escalate")
+
+
 def _verb(decision: Decision, earlier_ns: list[int]) -> Wrong | None:
     """Whether to restart, to leave it or to give up was the wrong choice."""
+    if not _is_chosen(decision):
+        return _verb_by_restart_type(decision, earlier_ns)
+    verb, kind = decision.rule()
+    if decision.verb == verb:
+        return None
+    return Wrong(
+        f"{decision.child} raised {decision.error[0]}, and the rule for {kind} says {verb}, "
+        f"but the decision was {decision.verb}",
+        verb,
+        decision.verb,
+    )
+
+
+def _verb_by_restart_type(decision: Decision, earlier_ns: list[int]) -> Wrong | None:
     if not wants_restart(decision):
         if decision.verb == "stop":
             return None
@@ -133,8 +163,17 @@ def _must(decision: Decision) -> tuple[list[str], list[str]]:
         if child.runs and child.id != decision.child and child.id not in decision.ended
     ]
     if decision.verb != "restart":
-        return stops, []
+        group = _waiting(decision)
     return stops, [child.id for child in group if child.restart != "temporary"]
+
+
+def _waiting(decision: Decision) -> list[Child]:
+    """The siblings that a restart had not reached when this child, now stopped, did not start."""
+    together = decision.strategy in ("one_for_all", "rest_for_one")
+    listed = any(child.id == decision.child for child in decision.children)
+    if decision.exits or not (decision.retried and together and listed):
+        return []
+    return [child for child in decision.children[_place(decision) + 1 :] if not child.runs]
 
 
 def _place(decision: Decision) -> int:

@@ -39,8 +39,8 @@ def against_rules(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
         for place in life:
             decision = decisions.of[place]
             if decision.child in not_started:  # that is tried again, whatever the reason was
-                decision = decision._replace(restart="permanent")
-            not_started -= {*decision.starts}
+                decision = decision._replace(retried=True)
+            not_started -= {decision.child, *decision.starts}
             not_started |= {decision.not_started} - {""}
             for mistake in wrong(decision, earlier_ns):
                 name = recorded.told(int(recorded.actor[place]))
@@ -61,7 +61,7 @@ def against_rules(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
 def storms(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
     """One for each life of a supervisor that had a storm."""
     for life in decisions.lives:
-        wanted = [place for place in life if decisions.of[place].verb != "stop"]
+        wanted = [place for place in life if _wants_restart(decisions.of[place])]
         found = [decisions.of[place] for place in wanted]
         if len(found) < MANY or not (why := _storm(found)):
             continue
@@ -87,6 +87,11 @@ def storms(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
                 "gave_up": found[-1].verb == "escalate",
             },
         )
+
+
+def _wants_restart(decision: Decision) -> bool:
+    """Whether it restarted the child, or would have but for the limit."""
+    return decision.verb != "stop" and decision.rule()[0] != "escalate"
 
 
 def _storm(found: list[Decision]) -> str:
@@ -125,11 +130,14 @@ def unrecovered(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
     if not last:
         return
     begun_ns, decided_ns = _last_begun(recorded), _last_decided(recorded, decisions)
+    stopped_ns = _last_decided(recorded, decisions, by_rule="stop")
     is_cut = recorded.end.max(initial=0) == NEVER_NS
     for name, place in last.items():
         above, _slash, own = name.rpartition("/")
         if above in last or begun_ns.get(name, 0) >= recorded.end[place]:
             continue
+        if stopped_ns.get((above, own), 0) >= recorded.end[place]:
+            continue  # the one above has a rule that it stays ended
         if above and is_cut and decided_ns.get((above, own), 0) < recorded.start[place]:
             continue  # the recording ends before the one above has decided
         decision = decisions.of[place]
@@ -159,10 +167,17 @@ def _last_begun(recorded: Recorded) -> dict[str, int]:
     return begun_ns
 
 
-def _last_decided(recorded: Recorded, decisions: Decisions) -> dict[tuple[str, str], int]:
-    """Until when each supervisor last dealt with the end of each child, by their names."""
+def _last_decided(
+    recorded: Recorded, decisions: Decisions, by_rule: str = ""
+) -> dict[tuple[str, str], int]:
+    """Until when each supervisor last dealt with the end of each child, by their names.
+
+    With `by_rule`, only where that was decided, as its rule for the error says.
+    """
     decided_ns: dict[tuple[str, str], int] = {}
     for place, decision in decisions.of.items():
+        if by_rule and not by_rule == decision.verb == decision.rule()[0]:
+            continue
         key = recorded.told(int(recorded.actor[place])), decision.child
         decided_ns[key] = max(int(recorded.end[place]), decided_ns.get(key, 0))
     return decided_ns
