@@ -143,7 +143,7 @@ def fastotel(n_spans: int, repeats: int) -> None:
     receiver = subprocess.Popen([sys.executable, "-c", DISCARDING], stdout=subprocess.PIPE)
     assert receiver.stdout is not None
     url = f"http://127.0.0.1:{int(receiver.stdout.readline())}"
-    recorder = Recorder(endpoint=url, spans_max=4 * n, flush_every=3600)
+    recorder = Recorder(endpoint=url, spans_max=4 * n, flush_every=3600, compression="none")
     tracer = recorder.get_tracer("benchmark")
     native = OTLPSpanProcessor(endpoint=f"{url}/v1/traces", max_queue_size=4 * n)
 

@@ -215,6 +215,8 @@ def main() -> None:
         help="write the figures into figures.json, which docs/generate.py makes a page of",
     )
     args = parser.parse_args()
+    for name in [name for name in os.environ if name.startswith("OTEL_")]:
+        del os.environ[name]  # else recorders would send, and the SDK might sample
     libraries = ", ".join(f"{name} {version(name)}" for name in ("numpy", "numba", "pyarrow"))
     machine = (
         f"{platform.machine()}, {os.cpu_count()} cores, {platform.system()}; "

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import os
 import signal
 from typing import Any
 
@@ -50,6 +51,8 @@ def pytest_configure(config: pytest.Config) -> None:
     steady.examples(patch, random=config.getoption("--random"))
     patch.setattr("asyncio.events.new_event_loop", steady.PatientLoop)
     patch.setenv("SPANPROOF_PROGRESS", "off")  # else a slow machine would say more than a fast one
+    for name in [name for name in os.environ if name.startswith("OTEL_")]:
+        patch.delenv(name)  # else the spans of tests would go to the developer's receiver
     if config.getoption("--every-kernel"):
         if not steady.INTERPRETED:
             raise pytest.UsageError("--every-kernel needs SPANPROOF_KERNELS=python")

@@ -382,3 +382,17 @@ def test_what_there_is_no_room_for_is_dropped_and_counted() -> None:
     assert not spans_of(recorder)
     tracer.start_span("again").end()
     assert recorder.dropped == 2
+
+
+def test_a_dropped_span_is_not_sampled_and_its_children_are_kept_or_counted() -> None:
+    recorder = Recorder(spans_max=1)
+    tracer = recorder.get_tracer("a")
+    tracer.start_span("first").end()
+    with tracer.start_as_current_span("dropped") as dropped:
+        contexts = [span.get_span_context() for span in (dropped, tracer.start_span("its child"))]
+        assert [context.trace_flags.sampled for context in contexts] == [False, False]
+        assert recorder.dropped == 2
+        recorder.clear()
+        with tracer.start_span("kept") as kept:
+            assert kept.get_span_context().trace_flags.sampled
+    assert [span["name"] for span in spans_of(recorder)] == ["kept"]

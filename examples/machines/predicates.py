@@ -23,7 +23,7 @@ def by_name(span: Described) -> bool:
 
 def simulates(span: Described) -> bool:
     """Runs the program that the span carries, supposing that the answer will be no."""
-    recorder = Recorder()
+    recorder = Recorder(environment={})
     names = {"Described": Described, "tracer": recorder.get_tracer(""), "will_trace": never}
     exec(span.program, names)  # noqa: S102 - it is in the question
     return len(recorder.table()) > 0

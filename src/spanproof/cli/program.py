@@ -30,6 +30,7 @@ from spanproof.errors import SpanproofError, UsageError
 from spanproof.runtime import tasks
 from spanproof.runtime.instrumentation import instrument, uninstrument
 from spanproof.runtime.recorder import Recorder
+from spanproof.runtime.recorder.settings import named_by
 from spanproof.runtime.recorder.sinks import form_of
 from spanproof.runtime.recording import SpanWriter, tracer_of
 from spanproof.runtime.task_spans import TaskSpans
@@ -54,7 +55,10 @@ def prepared(
     _rehearse(form_of(Path(output)))
     atexit.register(_tell, output, os.getpid())
     service = {"service.name": Path(program[0]).stem if script else program[1]}
-    recorder = Recorder(service, path=output, spans_max=SPANS_MAX, deadlock_after=deadlock_after)
+    resource = service | named_by(os.environ)  # the file's name is only a default
+    recorder = Recorder(
+        resource, path=output, spans_max=SPANS_MAX, deadlock_after=deadlock_after, environment={}
+    )
     # What `set_tracer_provider` sets, but a program that calls it still may.
     trace._TRACER_PROVIDER = recorder  # noqa: SLF001
     tracer = tracer_of(recorder)
@@ -81,7 +85,7 @@ def _empty(path: Path) -> None:
 
 def _rehearse(write: Callable[[Table, Table], bytes]) -> None:
     """Load now all that writing needs: later the program would pay for it, or Ctrl-C hit it."""
-    recorder = Recorder()
+    recorder = Recorder(environment={})
     recorder.get_tracer("").start_span("").end()
     write(recorder.table(), Table.empty())
 

@@ -23,7 +23,9 @@ def _provider(url: str, exporter: str) -> Any:
         from spanproof.runtime.recorder import Recorder
 
         about = {"service.name": "shop"}
-        return Recorder(about, endpoint=url, flush_every=_NEVER_S, timeout=_PATIENCE_S)
+        return Recorder(
+            about, endpoint=url, flush_every=_NEVER_S, timeout=_PATIENCE_S, compression="none"
+        )
     from importlib import import_module
 
     sdk = import_module("opentelemetry.sdk.trace")

@@ -41,14 +41,14 @@ def costs(
     A median of `repeats` measurements with their quartiles, less what an empty loop takes.
     Raises UsageError for a depth that `meta_trace` refuses. O(repeats · 2^depth).
     """
-    meta_trace(Recorder().get_tracer(""), Recorder().get_tracer(""), depth=max(depth, 1))
+    meta_trace(*(Recorder(environment={}).get_tracer("") for _ in range(2)), depth=max(depth, 1))
     times: list[list[float]] = [[] for _ in range(depth + 1)]
     written = [0] * (depth + 1)
     for turn in range(repeats + 1):
         if progress:
             progress(f"measuring, {turn} of {repeats}")
         for level in range(depth + 1):
-            inner, outer = Recorder(), Recorder(spans_max=10**7)
+            inner, outer = Recorder(environment={}), Recorder(spans_max=10**7, environment={})
             tracer: Tracer = inner.get_tracer("")
             if level:
                 tracer = meta_trace(tracer, outer.get_tracer(""), depth=level, spans_max=10**7)

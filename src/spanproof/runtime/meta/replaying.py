@@ -46,7 +46,9 @@ def replay(
     scope are the caller's to name, since no operation does. Raises TraceError where operations are
     missing or were cut. O(operations).
     """
-    recorder = Recorder(resource, spans_max=len(table) + 1, events_max=len(table) + 1)
+    recorder = Recorder(
+        resource, spans_max=len(table) + 1, events_max=len(table) + 1, environment={}
+    )
     tracer = recorder.get_tracer(scope)
     spans: dict[str, ApiSpan] = {}
     for number, (operation, told) in enumerate(_operations(table, level), 1):

@@ -85,7 +85,7 @@ def refute(will_trace: Callable[[Described], bool], *, timeout_s: float = 5.0) -
     runs Python code. Predicates may refute others, themselves too, ten deep, and are then asked
     once each.
     """
-    recorder = Recorder({"service.name": "self-reference"})
+    recorder = Recorder({"service.name": "self-reference"}, environment={})
     tracer = recorder.get_tracer("spanproof.self_reference")
     answers: list[bool] = []
 

@@ -9,11 +9,9 @@ from __future__ import annotations
 
 import os
 import signal
-import sys
 from _thread import allocate_lock  # `threading`'s may be a traced one
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
-from importlib.metadata import version
+from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from time import time_ns
 from typing import Any, BinaryIO, Final
@@ -24,21 +22,17 @@ from spanproof.errors import UsageError
 from spanproof.formats.otlp.protobuf_writer import encode
 from spanproof.runtime.recorder import lifetime
 from spanproof.runtime.recorder.columns import table_of
-from spanproof.runtime.recorder.sinks import (
-    Endpoint,
-    File,
-    Sink,
-    as_json_lines,
-    form_of,
-    write_whole,
-)
+from spanproof.runtime.recorder.endpoint import Endpoint
+from spanproof.runtime.recorder.outbox import Outbox
+from spanproof.runtime.recorder.settings import TIMEOUT_S, resource_of, route_of, tell
+from spanproof.runtime.recorder.sinks import File, Sink, as_json_lines, form_of, write_whole
 from spanproof.runtime.recorder.spans import Span
 from spanproof.runtime.recorder.store import Store
 from spanproof.runtime.recorder.tracer import Scope, Tracer
 from spanproof.runtime.recorder.values import kept
 from spanproof.runtime.recorder.watching import Stillness, Watcher
 from spanproof.table import Table
-from spanproof.vocabulary.attributes import PROCESS_PID, SDK_LANGUAGE, SERVICE_NAME
+from spanproof.vocabulary.attributes import PROCESS_PID
 from spanproof.vocabulary.concurrency import SPANS_DROPPED, SPANS_DROPPED_COUNT
 
 
@@ -58,7 +52,12 @@ class Recorder(TracerProvider):
     `deadlock_after`: seconds after which a program is taken to hang, if a span is open and none
     starts or ends; what is open is then written once, and standard error told. `dump_on_signal`
     does so whenever that signal comes; only the main thread may ask for it. `timeout` bounds
-    each wait for a file, and the time for which sending is tried again.
+    each wait for a file, and the time for which sending is tried again (10 seconds).
+
+    `OTEL_…` variables of `environment` (None: the process's) give the service, the resource, and
+    what arguments leave open of endpoint, headers, time-out, protocol and `compression` ("gzip",
+    the default, or "none"). With a `path` nothing is sent. Spans that only the environment sends
+    stay in memory too.
 
     Raises UsageError where arguments do not go together, OSError where `path` cannot be written.
     """
@@ -77,23 +76,37 @@ class Recorder(TracerProvider):
         flush_every: float = 1.0,
         deadlock_after: float | None = None,
         dump_on_signal: signal.Signals | None = None,
-        timeout: float = 10.0,
+        timeout: float | None = None,
+        compression: str | None = None,
+        environment: Mapping[str, str] | None = None,
     ) -> None:
         if path is not None and endpoint is not None:
             raise UsageError("spans go to a path or to an endpoint", "make two recorders for both")
+        environment = os.environ if environment is None else environment
+        route = partial(
+            route_of,
+            environment=environment,
+            endpoint=endpoint,
+            headers=headers,
+            compression=compression,
+            timeout_s=timeout,
+        )
+        timeout = TIMEOUT_S if timeout is None else timeout
         self._sink: Sink | None = None
         if path is not None:
             self._sink = File(path)
-        elif endpoint is not None:
-            self._sink = Endpoint(endpoint, headers, timeout)
+        elif traces := route("traces"):
+            self._sink, timeout = Endpoint(traces, route("logs")), traces.timeout_s
         elif deadlock_after or dump_on_signal:
             raise UsageError("no file for unfinished spans", "give the recorder a path")
-        self._resource = _resource(resource or {})
+        self._resource = resource_of(resource or {}, environment)
+        self._outbox = Outbox(self._sink, self._resource, timeout) if self._sink else None
         self._store = Store(
             spans_max,
             events_max,
             self._make_room if self._sink else None,
             timeout if self._sink and self._sink.is_prompt else 0.0,
+            copies=self._sink is not None and path is None and endpoint is None,
         )
         self._scopes: dict[tuple[Any, ...], Tracer] = {}
         self._own = self._tracer("spanproof.recorder", "", "", {})
@@ -101,7 +114,7 @@ class Recorder(TracerProvider):
         self._flush_every, self._timeout = flush_every, timeout
         self._deadlock_after, self._stillness = deadlock_after, Stillness()
         self._watcher: Watcher | None = None
-        self._asked_for_room, self._failure = False, ""
+        self._asked_for_room = False
         lifetime.know(self)
         if self._sink is not None:
             self._watch()
@@ -151,8 +164,8 @@ class Recorder(TracerProvider):
     def table(self, *, open: bool = False) -> Table:  # noqa: A002 - the word for it
         """The spans held here that have ended; with `open` the others behind them, their end 0.
 
-        What was written already is not among them; what was dropped is told by one more span.
-        O(spans).
+        What was written to `path` or `endpoint` is not among them; what was dropped is told by
+        one more span. O(spans).
         """
         ended, still_open = self._held()
         return table_of(self._resource, [*ended, *(still_open if open else ())])
@@ -164,8 +177,7 @@ class Recorder(TracerProvider):
     def clear(self) -> None:
         """Forget the spans that have ended."""
         with self._lock:
-            self._store.take()
-            self._store.dropped(forget=True)
+            self._store.forget()
 
     def flush(self) -> None:
         """Write what has ended to the path or endpoint, if there is one."""
@@ -191,41 +203,30 @@ class Recorder(TracerProvider):
 
     def _write(self, still_open: Sequence[Span]) -> None:
         """Write what has ended, and announce these. What cannot be written counts as dropped."""
-        if self._sink is None:
+        if self._outbox is None:
             return
         with self._lock:
             self._asked_for_room = False
-            ended = self._store.take() + self._dropping(forget=True)
-            n = self._sink.at_once
-            for at in range(0, len(ended), n):
-                if lost := self._not_sent(self._sink.write, ended[at : at + n]):
-                    self._store.drop(lost)
-            for at in range(0, len(still_open), n):
-                self._not_sent(self._sink.announce, still_open[at : at + n])
+            loss = self._outbox.write(self._store.take())
+            self._store.drop(loss.n_spans)
+            untold = self._store.untold
+            if (n := untold.n) and not loss.given_up:
+                arrived = not self._outbox.write([self._dropping(n, untold.since_ns)]).n_spans
+                untold.add(-n if arrived else 0)
+            self._outbox.announce(still_open)
             for span in still_open:
                 span.told = True
 
-    def _not_sent(self, send: Callable[[Table], int], spans: Sequence[Span]) -> int:
-        """How many of them did not arrive; the same reason is told once."""
-        try:
-            return send(table_of(self._resource, spans))
-        except Exception as error:  # noqa: BLE001 - the recorded program goes on
-            failure = f"{self._sink}: {error}"
-            if failure != self._failure:
-                self._failure = failure
-                _tell(f"{len(spans)} spans not written; {failure}")
-            return len(spans)
-
     def _held(self) -> tuple[list[Span], list[Span]]:
         """(what has ended, and what was dropped; what has not ended); nothing is forgotten."""
-        ended, still_open = self._store.divided()
-        return ended + self._dropping(forget=False), still_open
+        ended, still_open, missing = self._store.held()
+        if missing.n:
+            ended.append(self._dropping(missing.n, missing.since_ns))
+        return ended, still_open
 
-    def _dropping(self, *, forget: bool) -> list[Span]:
-        """A span that says how many there was no room for, if any."""
-        n, since_ns = self._store.dropped(forget=forget)
-        count = {SPANS_DROPPED_COUNT: n}
-        return [self._own.span_between(since_ns, time_ns(), SPANS_DROPPED, count)] if n else []
+    def _dropping(self, n: int, since_ns: int) -> Span:
+        """A span that says how many were dropped."""
+        return self._own.span_between(since_ns, time_ns(), SPANS_DROPPED, {SPANS_DROPPED_COUNT: n})
 
     def _tick(self) -> None:
         """What the watcher does every now and then."""
@@ -240,7 +241,7 @@ class Recorder(TracerProvider):
     def _dump_and_tell(self, why: str) -> None:
         self.dump()
         n = len(self._store.divided()[1])
-        _tell(f"{why}; {n} open, written to {self._sink}")
+        tell(f"{why}; {n} open, written to {self._sink}")
 
     def _make_room(self) -> None:
         if not self._asked_for_room and self._watcher is not None:
@@ -276,20 +277,3 @@ class Recorder(TracerProvider):
             scope = Scope(len(self._scopes), name, version, schema_url, attributes)
             tracer = self._scopes.setdefault(key, Tracer(self._store, scope))
         return tracer
-
-
-def _resource(given: Mapping[str, Any]) -> dict[str, Any]:
-    return {
-        SERVICE_NAME: f"unknown_service:{Path(sys.argv[0]).name or 'python'}",
-        SDK_LANGUAGE: "python",
-        "telemetry.sdk.name": "spanproof",
-        "telemetry.sdk.version": version("spanproof"),
-        PROCESS_PID: os.getpid(),
-        **kept(given)[0],
-    }
-
-
-def _tell(what: str) -> None:
-    with suppress(AttributeError, OSError, ValueError):  # a process may have closed it
-        sys.stderr.write(f"spanproof: {what}\n")
-        sys.stderr.flush()

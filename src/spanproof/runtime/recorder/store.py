@@ -19,11 +19,46 @@ if TYPE_CHECKING:
     from spanproof.runtime.recorder.spans import Span
 
 
+class Missing:
+    """How many spans are missing, and since when."""
+
+    def __init__(self) -> None:
+        self.n = self.since_ns = 0
+
+    def add(self, n: int) -> None:
+        """Count more of them; or fewer, once they have been told."""
+        if not self.n:
+            self.since_ns = time_ns()
+        self.n += n
+
+
+class Copies:
+    """Spans that were given away and are still wanted in memory: the first ones, within bounds."""
+
+    def __init__(self, spans_max: int, events_max: int) -> None:
+        self.spans: list[Span] = []
+        self.missing = Missing()
+        self._spans_max, self._events_max, self._n_events = spans_max, events_max, 0
+
+    def keep(self, ended: list[Span]) -> None:
+        """As many of these as there is room for; the others are counted."""
+        has_room = self._n_events < self._events_max
+        fitting = ended[: self._spans_max - len(self.spans)] if has_room else []
+        self._n_events += _n_events(fitting)
+        self.spans += fitting
+        self.missing.add(len(ended) - len(fitting))
+
+    def clear(self) -> None:
+        """Forget them."""
+        self.spans, self.missing, self._n_events = [], Missing(), 0
+
+
 class Store:
     """At most `spans_max` spans, open ones included, and about `events_max` events of them.
 
     `crowded` is called where a span starts and half of the room is taken, and has another thread
-    take what has ended; if that may be waited for, `wait_s` says how long.
+    take what has ended; if that may be waited for, `wait_s` says how long. With `copies`, what
+    was taken is still `held`.
     """
 
     def __init__(
@@ -32,6 +67,8 @@ class Store:
         events_max: int,
         crowded: Callable[[], None] | None = None,
         wait_s: float = 0.0,
+        *,
+        copies: bool = False,
     ) -> None:
         self.spans: list[Span] = []
         self.n_events = 0
@@ -41,7 +78,8 @@ class Store:
         self.taken_by = 0  # the thread that must not wait for itself
         self._spans_max, self._crowded = spans_max, crowded
         self._wait_s, self._waiting_pays = wait_s, True
-        self._n_untold = self._first_drop_ns = 0
+        self.untold = Missing()  # dropped, and the data does not yet say so
+        self._copies = Copies(spans_max, events_max) if copies else None
 
     def has_room(self) -> bool:
         """Whether one more span can be kept, asked from `high` spans on; if not, it is counted."""
@@ -50,6 +88,8 @@ class Store:
         if len(self.spans) < self._spans_max or self._has_waited():
             return True
         self.drop(1)
+        if self._copies:
+            self._copies.missing.add(1)
         return False
 
     def _has_waited(self) -> bool:
@@ -64,17 +104,17 @@ class Store:
 
     def drop(self, n: int) -> None:
         """Count spans that there was no room for, or that could not be sent."""
-        if not self._n_untold:
-            self._first_drop_ns = time_ns()
-        self._n_untold += n
+        self.untold.add(n)
         self.n_dropped += n
 
-    def dropped(self, *, forget: bool) -> tuple[int, int]:
-        """(spans dropped since that was last forgotten, when the first of them was)."""
-        n = self._n_untold
-        if forget:
-            self._n_untold = 0
-        return n, self._first_drop_ns
+    def held(self) -> tuple[list[Span], list[Span], Missing]:
+        """As `divided`, the copies included, and how many spans these lack."""
+        ended, still_open = self.divided()
+        if self._copies is None:
+            return ended, still_open, self.untold
+        # `take` may be at work, and then a span is in both lists.
+        ended, still_open = _divided(dict.fromkeys([*self._copies.spans, *ended, *still_open]))
+        return ended, still_open, self._copies.missing
 
     def divided(self) -> tuple[list[Span], list[Span]]:
         """(the spans that have ended, those that have not), in the order of their starts."""
@@ -85,16 +125,30 @@ class Store:
         self.taken_by = get_ident()
         spans = self.spans[:]
         ended, still_open = _divided(spans)
+        if self._copies:
+            self._copies.keep(ended)
         self.spans[: len(spans)] = still_open
-        self.n_events = sum(len(span.details.events) for span in still_open if span.details)
+        self.n_events = _n_events(still_open)
         self.n_taken += len(ended)
         self._waiting_pays = len(still_open) < self.high
         return ended
 
+    def forget(self) -> None:
+        """Forget the spans that have ended, and those that are missing."""
+        self.take()
+        self.untold = Missing()
+        if self._copies:
+            self._copies.clear()
+
     def clear(self) -> None:
         """Forget everything: what a forked child does with its parent's spans."""
         self.spans.clear()
-        self.n_events = self.n_taken = self.n_dropped = self._n_untold = 0
+        self.forget()
+        self.n_taken = self.n_dropped = 0
+
+
+def _n_events(spans: Iterable[Span]) -> int:
+    return sum(len(span.details.events) for span in spans if span.details)
 
 
 def _divided(spans: Iterable[Span]) -> tuple[list[Span], list[Span]]:

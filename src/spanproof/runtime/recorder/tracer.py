@@ -35,6 +35,14 @@ from spanproof.runtime.recorder.values import kept, moment
 _INTERNAL: Final = SpanKind.INTERNAL
 
 
+class _Dropped(TraceFlags):
+    """The flags of a span that there was no room for.
+
+    Other services read "not sampled", and do not record children of a span that will never
+    come. Here its children are still recorded or counted: it may be a root that lasts for days.
+    """
+
+
 class Scope(NamedTuple):
     """An instrumentation scope, and its number among those of a recorder."""
 
@@ -94,6 +102,7 @@ class Tracer(ApiTracer):
             span.tells_exceptions, span.sets_status = record_exception, set_status_on_exception
         span.start_ns = time_ns() if start_time is None else moment(start_time)
         if len(self._spans) >= self._high and not self.store.has_room():
+            span.trace_flags = _Dropped(span.trace_flags & ~TraceFlags.SAMPLED)
             return NonRecordingSpan(span.get_span_context())
         self._spans.append(span)
         return span
@@ -142,6 +151,8 @@ def _is_recorded_below(parent: SpanContext, span: Span) -> bool:
         return True
     span.trace_id, span.parent_id = parent.trace_id.to_bytes(16), parent.span_id.to_bytes(8)
     span.trace_flags = TraceFlags(parent.trace_flags)  # another object: its children come here
+    if isinstance(parent.trace_flags, _Dropped):
+        span.trace_flags = TraceFlags(parent.trace_flags | TraceFlags.SAMPLED)
     details = span.detailed()
     details.parent_is_remote, details.trace_state = parent.is_remote, parent.trace_state
-    return parent.trace_flags.sampled
+    return span.trace_flags.sampled

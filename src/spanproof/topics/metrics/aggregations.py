@@ -41,7 +41,7 @@ def record_aggregations(metrics: Metrics, output: str, *, only: Sequence[str] = 
     held = {name: own for name, own in sorted(held.items()) if own.size}
     if len(held) > METRICS_MAX:
         raise UsageError(f"{len(held):,} metrics", "select some with --metric")
-    recorder = Recorder({"service.name": "spanproof"}, spans_max=20 * METRICS_MAX)
+    recorder = Recorder({"service.name": "spanproof"}, spans_max=20 * METRICS_MAX, environment={})
     tracer = recorder.get_tracer("spanproof.metrics")
     aggregator = SimdMetricAggregator(tracer)
     for name, own in held.items():

@@ -38,7 +38,7 @@ def run_parallel(
     """
     if not 1 <= tasks * (max(workers) if grow else 1) <= TASKS_MAX:
         raise UsageError(f"{tasks:,} tasks", f"from 1 to {TASKS_MAX:,} are possible")
-    recorder = Recorder({"service.name": "spanproof"}, spans_max=10 * TASKS_MAX)
+    recorder = Recorder({"service.name": "spanproof"}, spans_max=10 * TASKS_MAX, environment={})
     if output is not None:
         from pathlib import Path
 
