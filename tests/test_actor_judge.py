@@ -198,6 +198,20 @@ def test_children_that_end_by_themselves_meanwhile_are_no_mistake():
     assert judged(program)[0].counts == {}
 
 
+def test_a_child_whose_end_waits_for_its_turn_need_not_be_stopped():
+    async def program(system, _clock):
+        class Late(Echo):
+            async def started(self):
+                await system["shop/a"].stop()
+                raise ValueError
+
+        children = (Child(id="a", make=Echo), Child(id="b", make=Late))
+        with pytest.raises(ActorDeadError):
+            await system.supervise("shop", Supervisor(children=children))
+
+    assert judged(program)[0].counts == {}
+
+
 def test_a_restart_counts_from_its_decision_not_from_the_end_that_waited_for_it(monkeypatch):
     gate = asyncio.Event()
 

@@ -18,7 +18,7 @@ from spanproof.vocabulary import concurrency as names
 
 def letters(records: Records, make: Maker) -> Iterator[Steps]:
     """Sending is an operation of the sender, though told by the span of the handling."""
-    handle = records.named(names.ACTOR_HANDLE)
+    handle = records.named(names.ACTOR_HANDLE) | records.named(names.ACTOR_SIGNAL)
     sender = make.objects.key(Space.TASK, names.ACTOR_SENDER)
     seq = records.numbers(names.ACTOR_SENDER_SEQ)
     sent = handle & (sender >= 0) & (seq >= 0)

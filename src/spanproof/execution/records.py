@@ -39,6 +39,7 @@ SPANS: Final = (
     names.CHANNEL_SELECT,
     names.ACTOR_HANDLE,
     names.ACTOR_ASK,
+    names.ACTOR_SIGNAL,
     names.SPANS_DROPPED,
 )
 _KINDS: Final = (*EVENTS, *SPANS)  # where no span records, a span has an event's name

@@ -154,6 +154,15 @@ SPANS: Final = {
         "asked, until answered or given up",
         {n.ACTOR_ASKED: REQUIRED, n.MESSAGE_TYPE: RECOMMENDED, n.RESULT: _ENDED},
     ),
+    n.ACTOR_SEND: Record(
+        "sent, until a full mailbox refused the message or its sender gave up; no other has one",
+        {n.ACTOR_ID: REQUIRED, n.MESSAGE_TYPE: RECOMMENDED, n.RESULT: REQUIRED},
+    ),
+    n.ACTOR_SIGNAL: Record(
+        f"a task heard `{n.START}`, `{n.STARTED}` or `{n.STOP}`, and follows what the sender did",
+        dict.fromkeys([n.ACTOR_ID, n.MESSAGE_TYPE, n.ACTOR_SENDER, n.ACTOR_SENDER_SEQ], REQUIRED)
+        | {n.WAIT_TIME_US: RECOMMENDED},
+    ),
     n.ACTOR_SUPERVISION: Record(
         "a child's end, until what the supervisor decided had been carried out",
         _ACTOR

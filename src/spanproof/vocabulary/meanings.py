@@ -105,7 +105,7 @@ ATTRIBUTES: Final = {
         n.ACTOR_ASKED: (_S, "the actor that is to answer", "shop/db"),
         n.MESSAGE_TYPE: (_S, "the message's class", "Query"),
         n.RESULT: (_S, (f"ok, failed, {n.CANCELLED}, {n.TIMEOUT}, {n.DEAD_LETTER}, {n.DROPPED}, "
-                   f"{n.NOT_STARTED}"), "ok"),
+                   f"{n.REFUSED}, {n.NOT_STARTED}"), "ok"),
         n.STRATEGY: (_S, "one_for_one, one_for_all, rest_for_one", "one_for_one"),
         n.SUPERVISOR_CHILD: (_S, "the child that it is about", "db"),
         n.SUPERVISOR_REASON: (_S, "why it ended", "ConnectionError: refused"),

@@ -40,6 +40,8 @@ from spanproof.runtime.actors.decisions import (
 from spanproof.runtime.actors.mailbox import Mailbox, Overflow
 from spanproof.runtime.actors.ref import Ref
 from spanproof.runtime.actors.supervision import Supervision
+from spanproof.runtime.own_futures import own_future
+from spanproof.vocabulary import concurrency as names
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Span
@@ -112,8 +114,8 @@ class Branch:
     def start(self) -> None:
         """Begin with the first child; `begun` says how it went."""
         self._loop = asyncio.get_running_loop()
-        self.ended: asyncio.Future[Reason] = self._loop.create_future()
-        self.begun: asyncio.Future[bool] = self._loop.create_future()  # false: a start failed
+        self.ended: asyncio.Future[Reason] = own_future()
+        self.begun: asyncio.Future[bool] = own_future()  # false: a start failed
         self.ref.n_lives += 1
         self.incarnation = self.ref.n_lives
         if self._world.spans is not None:
@@ -122,28 +124,37 @@ class Branch:
             self._life = self._world.spans.begin_life(self.ref, "Supervisor", self.proc, forked)
         self._carry_out(self.core.begin(self._now_ns()))
 
-    def stop(self, reason: Reason = SHUTDOWN) -> None:
-        """End, the latest child first."""
+    def stop(self, reason: Reason = SHUTDOWN, *, by: tasks.Proc | None = None) -> None:
+        """End, the latest child first. `by` is who says so, if not the running task."""
         self._note_end("")
+        if self.core.ended is None:
+            self._hear(names.STOP, by or tasks.current())
         self._carry_out(self.core.stop(reason, self._now_ns()))
 
     def kill(self) -> None:
         """End with all children at once."""
         for node in list(self.nodes.values()):
             node.kill()
-        self.stop(KILLED)
+        self.stop(KILLED, by=self._keeper.proc)
 
     def add(self, child: Child) -> Ref[Any]:
         """One more child, behind the others. Raises UsageError for a name that is taken."""
         decisions = self.core.add(child, self._now_ns())
         self._children[child.id] = child
         ref = self._world.address(self.ref.path, child.id)
+        self._hear(names.START, tasks.current())
         self._carry_out(decisions)
         return ref
 
     def remove(self, child: str) -> None:
         """Stop a child for good."""
-        self._carry_out(self.core.remove(child, self._now_ns()))
+        decisions = self.core.remove(child, self._now_ns())
+        self._hear(names.STOP, tasks.current())
+        self._carry_out(decisions)
+
+    def _hear(self, word: str, sender: tasks.Proc) -> None:
+        """What it does from now on follows what the sender has done."""
+        self._world.signal(word, sender, self.ref.path, self.proc)
 
     @property
     def has_started(self) -> bool:
@@ -158,6 +169,7 @@ class Branch:
 
     def child_started(self, node: Cell | Branch) -> None:
         """A child is ready for messages, or a supervisor below with all its own."""
+        self._hear(names.STARTED, node.proc)
         self._carry_out(self.core.started(node.ref.name, self._now_ns()))
 
     def child_ended(self, node: Cell | Branch, reason: Reason) -> None:
@@ -201,7 +213,7 @@ class Branch:
             case Start(name, _incarnation):
                 self._start(name)
             case Stop(name):
-                self.nodes[name].stop(SHUTDOWN)
+                self.nodes[name].stop(SHUTDOWN, by=self.proc)
             case Kill(name):
                 self.nodes[name].kill()
             case Decided():

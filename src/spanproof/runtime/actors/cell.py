@@ -9,19 +9,19 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections import deque
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from opentelemetry.context import Context, attach, detach
-from opentelemetry.trace import set_span_in_context
+from opentelemetry.trace import Span, set_span_in_context
 
 from spanproof.runtime import tasks
 from spanproof.runtime.actors import spans as told
 from spanproof.runtime.actors.children import KILLED, Reason
 from spanproof.runtime.actors.children import told as text_of
-from spanproof.runtime.actors.mailbox import Answer, Down, Letter, Mailbox
+from spanproof.runtime.actors.mailbox import Answer, Down, Letter, Mailbox, Sent
 from spanproof.runtime.actors.ref import ActorDeadError, Ref
+from spanproof.runtime.own_futures import own_future
 from spanproof.vocabulary import concurrency as names
 
 if TYPE_CHECKING:
@@ -31,49 +31,6 @@ if TYPE_CHECKING:
 _log = logging.getLogger("spanproof.actors")
 _AT_ONCE: Final = 64  # messages handled before others get their turn, if none waits in between
 _REASON_MAX: Final = 500
-
-
-class World:
-    """What all actors of a system share: who writes their spans, if anyone does."""
-
-    def __init__(self, spans: told.Spans | None) -> None:
-        self.spans = spans
-        self.deadlines = Deadlines()
-        self._refs: dict[str, Ref[Any]] = {}  # of supervised actors, which stay valid
-
-    def address(self, above: str, name: str) -> Ref[Any]:
-        """The one address of a supervised actor."""
-        ref: Ref[Any] = Ref(above, name, self)
-        return self._refs.setdefault(ref.path, ref)
-
-    def forget(self, path: str, *, below: bool) -> None:
-        """No actor will be started there any more, nor `below` it."""
-        self._refs.pop(path, None)
-        if below:
-            self._refs = {p: ref for p, ref in self._refs.items() if not p.startswith(f"{path}/")}
-
-    def __getitem__(self, path: str) -> Ref[Any]:
-        return self._refs[path]
-
-    def join(self, waited: tasks.Proc, ended: tasks.Proc) -> None:
-        """One task has seen the end of another."""
-        if self.spans is not None:
-            self.spans.join(waited, ended)
-
-    def lose(
-        self,
-        path: str,
-        letter: Letter,
-        result: str,
-        reason: str = "noproc",
-        home: Context | None = None,
-    ) -> None:
-        """A message that no incarnation will handle: told in the trace, and to who asked."""
-        if self.spans is not None:
-            self.spans.unhandled(path, letter, result, home)
-        answer = letter[1]
-        if answer is not None and not answer.done():
-            answer.set_exception(ActorDeadError(path, reason))
 
 
 class Keeper(Protocol):
@@ -107,11 +64,14 @@ class Cell:
         self._ending: Reason | None = None
         self._nursery: Nursery | None = None
         self._forked: told.Fork = ("", 0)
+        self._life: Span | None = None
+        self._stop_sent: Sent | None = None  # by another task, until it is heard
+        self._down: dict[str, tasks.Proc] = {}  # watched and ended, until the `Down` is handled
 
     def start(self) -> None:
         """Begin; messages wait from now on."""
         loop = asyncio.get_running_loop()
-        self.ended: asyncio.Future[Reason] = loop.create_future()
+        self.ended: asyncio.Future[Reason] = own_future()
         if self.world.spans is not None:
             parent = self._keeper.proc
             self._forked = parent.name, parent.step()
@@ -137,11 +97,16 @@ class Cell:
 
     # -- told from outside
 
-    def stop(self, reason: Reason, *, drain: bool = False) -> None:
-        """End after the current message, or with `drain` after all that wait now."""
-        if self._ending is None:
+    def stop(self, reason: Reason, *, drain: bool = False, by: tasks.Proc | None = None) -> None:
+        """End after the current message, or with `drain` after all that wait now.
+
+        `by` is who says so, if not the running task.
+        """
+        if self._ending is None and not self.ended.done():
             self._ending = reason
             self.refuses = drain
+            if self.world.spans is not None and (by := by or tasks.current()) is not self.proc:
+                self._stop_sent = self.world.spans.tell(by)
         if not drain:
             self.refuses = False
         self.mailbox.wake()
@@ -164,6 +129,13 @@ class Cell:
         else:
             ref.cell.watchers[self] = self._watched[ref.cell] = None
 
+    def mourn(self, other: Cell, reason: Reason) -> None:
+        """One that is watched has ended."""
+        self.unwatch(other)
+        if self.world.spans is not None:
+            self._down[other.ref.path] = other.proc
+        self.remind(Down(other.ref.path, reason))
+
     def unwatch(self, other: Cell) -> None:
         """Not be told of that one any more."""
         other.watchers.pop(self, None)
@@ -172,14 +144,14 @@ class Cell:
     # -- one life
 
     async def _live(self) -> Reason:
-        spans, span = self.world.spans, None
+        spans = self.world.spans
         reason: Reason = KILLED
         try:
             actor = self._make()
             self.actor_type = type(actor).__name__
             actor.cell, self.behaviour = self, actor.receive
             if spans is not None:
-                span = spans.begin_life(self.ref, self.actor_type, self.proc, self._forked)
+                self._life = spans.begin_life(self.ref, self.actor_type, self.proc, self._forked)
                 attach(self.proc.home or Context())
             reason = await self._serve(actor)
         except Exception as error:  # noqa: BLE001 - whatever an actor raises is its end
@@ -192,9 +164,21 @@ class Cell:
                 reason = KILLED
                 raise
             finally:
-                if spans is not None and span is not None:
-                    spans.end_life(span, self.proc, text_of(reason), self.error)
+                if self._life is not None:
+                    self._end_life(reason)
         return reason
+
+    def _end_life(self, reason: Reason) -> None:
+        """Of one that was never made, too: its start and its stop are operations of others."""
+        if (spans := self.world.spans) is not None:
+            life = self._life or spans.begin_life(self.ref, "", self.proc, self._forked)
+            self._hear_stop()
+            spans.end_life(life, self.proc, text_of(reason), self.error)
+
+    def _hear_stop(self) -> None:
+        sent, self._stop_sent = self._stop_sent, None
+        if self.world.spans is not None and sent is not None:
+            self.world.spans.signal(names.STOP, sent, self.ref.path, self.proc)
 
     async def _serve(self, actor: Actor[Any]) -> Reason:
         """Handle messages until there is a reason to end."""
@@ -206,6 +190,7 @@ class Cell:
         except Exception as error:  # noqa: BLE001
             reason = self._failed(error)
         if self.has_started and reason != KILLED:
+            self._hear_stop()
             await actor.stopped(reason)
         return reason
 
@@ -227,6 +212,8 @@ class Cell:
         spans = self.world.spans
         span = token = None
         if spans is not None:
+            if isinstance(message, Down) and message.path in self._down:
+                spans.join(self.proc, self._down.pop(message.path))
             span = spans.handle(self, letter)
             token = attach(set_span_in_context(span, self.proc.home))
         reply = error = None
@@ -263,6 +250,9 @@ class Cell:
         """Whatever ended the task, this is called, once."""
         # What is no Exception, as `sys.exit()`, ends the whole program: the loop has raised it.
         reason = KILLED if task.cancelled() or task.exception() else task.result()
+        if self._life is None:
+            self._end_life(reason)
+        self._hear_stop()
         if self.ref.cell is self:
             self.ref.cell = None
         for letter in self.mailbox.empty():
@@ -271,8 +261,7 @@ class Cell:
                     self.ref.path, letter, names.DEAD_LETTER, text_of(reason), self.proc.home
                 )
         for watcher in list(self.watchers):
-            watcher.unwatch(self)
-            watcher.remind(Down(self.ref.path, reason))
+            watcher.mourn(self, reason)
         for other in list(self._watched):
             self.unwatch(other)
         self.ended.set_result(reason)
@@ -283,41 +272,4 @@ def _reason(error: Exception) -> str:
     return f"{type(error).__name__}: {error}"[:_REASON_MAX]
 
 
-__all__ = ["Cell", "Keeper", "World"]
-
-
-# -- Time-outs of questions, with one timer for all that wait equally long. Most are answered at
-# once, and a timer each would cost as much as the answer. Questions that may wait equally long end
-# in the order in which they were asked: only the oldest one's end is awaited.
-
-
-class Deadlines:
-    """Of one event loop. An answered question is forgotten when its elders have ended."""
-
-    def __init__(self) -> None:
-        self._waiting: dict[float, deque[tuple[float, Answer, str]]] = {}  # by their patience
-
-    def add(self, answer: Answer, path: str, timeout_s: float) -> None:
-        """Let the answer be a TimeoutError, unless it comes in time."""
-        loop = asyncio.get_running_loop()
-        waiting = self._waiting.get(timeout_s)
-        if waiting is None:
-            waiting = self._waiting[timeout_s] = deque()
-            loop.call_later(timeout_s, self._passed, timeout_s)
-        while waiting and waiting[0][1].done():
-            waiting.popleft()
-        waiting.append((loop.time() + timeout_s, answer, path))
-
-    def _passed(self, timeout_s: float) -> None:
-        """Give up what is due, and come back for the next one."""
-        loop = asyncio.get_running_loop()
-        waiting, now_s = self._waiting[timeout_s], loop.time()
-        while waiting and (waiting[0][1].done() or waiting[0][0] <= now_s):
-            _due_s, answer, path = waiting.popleft()
-            if not answer.done():
-                text = f"{path} did not answer within {timeout_s:g} s"
-                answer.set_exception(TimeoutError(text))
-        if waiting:
-            loop.call_at(waiting[0][0], self._passed, timeout_s)
-        else:
-            del self._waiting[timeout_s]
+__all__ = ["Cell", "Keeper"]

@@ -15,6 +15,7 @@ from opentelemetry.trace import SpanContext
 
 from spanproof.errors import SpanproofError, UsageError
 from spanproof.runtime.actors.children import Reason
+from spanproof.runtime.own_futures import own_future
 
 Answer: TypeAlias = asyncio.Future[Any]
 Sent: TypeAlias = tuple[str, int, int, SpanContext | None]
@@ -86,7 +87,7 @@ class Mailbox:
             return lost, None
         if self._overflow is Overflow.FAIL or not waits:
             raise MailboxFullError(f"the mailbox is full, with {len(self.letters)} waiting")
-        room: Room = asyncio.get_running_loop().create_future()
+        room: Room = own_future()
         self._blocked.append((room, letter))
         return None, room
 
@@ -126,5 +127,5 @@ class Mailbox:
 
     def changed(self) -> asyncio.Future[None]:
         """Done when something is put in, or `wake` is called. For one reader."""
-        self._reader = asyncio.get_running_loop().create_future()
+        self._reader = own_future()
         return self._reader

@@ -9,10 +9,11 @@ from typing import Any, Final, TypeVar
 from spanproof.errors import UsageError
 from spanproof.runtime import tasks
 from spanproof.runtime.actors.actor import Actor
-from spanproof.runtime.actors.cell import Cell, World
+from spanproof.runtime.actors.cell import Cell
 from spanproof.runtime.actors.children import SHUTDOWN, Reason
 from spanproof.runtime.actors.mailbox import Mailbox, Overflow
 from spanproof.runtime.actors.ref import Ref
+from spanproof.runtime.actors.world import World
 
 M = TypeVar("M")
 

@@ -7,17 +7,18 @@ one sender's in order; what no incarnation handles is a dead letter.
 
 from __future__ import annotations
 
-import asyncio
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from spanproof.errors import SpanproofError
 from spanproof.runtime import tasks
-from spanproof.runtime.actors.mailbox import Answer, Letter, Room
+from spanproof.runtime.actors.mailbox import Answer, Letter, MailboxFullError, Room
+from spanproof.runtime.own_futures import own_future, shielded
 from spanproof.vocabulary import concurrency as names
 
 if TYPE_CHECKING:
-    from spanproof.runtime.actors.cell import Cell, World
+    from spanproof.runtime.actors.cell import Cell
     from spanproof.runtime.actors.children import Reason
+    from spanproof.runtime.actors.world import World
 
 M = TypeVar("M")
 
@@ -52,16 +53,21 @@ class Ref(Generic[M]):
 
         Raises MailboxFullError for a full mailbox whose senders should wait or be told.
         """
-        self._put(self._letter(message), waits=False)
+        self._offer(self._letter(message), waits=False)
 
     async def send(self, message: M) -> None:
         """Put a message in; waits for room in a full mailbox that blocks its senders.
 
-        Cancelled, it has put the message in or left no trace of it.
+        Cancelled, it has put the message in or kept it out for good.
         """
-        room = self._put(self._letter(message), waits=True)
+        letter = self._letter(message)
+        room = self._offer(letter, waits=True)
         if room is not None:
-            await room
+            try:
+                await room
+            finally:
+                if room.cancelled():
+                    self.world.withdrawn(self.path, letter, names.CANCELLED)
 
     async def ask(self, message: M, timeout_s: float | None = 5.0) -> Any:
         """What `receive` returns for the message.
@@ -69,7 +75,7 @@ class Ref(Generic[M]):
         Raises TimeoutError (the message may be handled all the same), ActorDeadError (its cause
         is what the actor raised), MailboxFullError.
         """
-        answer: Answer = asyncio.get_running_loop().create_future()
+        answer: Answer = own_future()
         if timeout_s is not None:
             self.world.deadlines.add(answer, self.path, timeout_s)
         spans = self.world.spans
@@ -93,7 +99,7 @@ class Ref(Generic[M]):
         cell = self.cell
         if cell is None:
             return "noproc"
-        reason = await asyncio.shield(cell.ended)
+        reason = await shielded(cell.ended)
         self.world.join(tasks.current(), cell.proc)
         return reason
 
@@ -106,6 +112,14 @@ class Ref(Generic[M]):
     def _letter(self, message: M) -> Letter:
         spans = self.world.spans
         return message, None, None if spans is None else spans.tell()
+
+    def _offer(self, letter: Letter, *, waits: bool) -> Room | None:
+        """As `_put`, for a letter that no other span tells of if it is refused."""
+        try:
+            return self._put(letter, waits=waits)
+        except MailboxFullError:
+            self.world.withdrawn(self.path, letter, names.REFUSED)
+            raise
 
     def _put(self, letter: Letter, *, waits: bool) -> Room | None:
         """Put a letter in, or let it go; what its sender has to wait for, if anything."""

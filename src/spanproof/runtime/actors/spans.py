@@ -157,9 +157,33 @@ class Spans:
         span.set_status(Status(StatusCode.ERROR, result.replace("_", " ")))
         span.end(now_ns)
 
-    def tell(self) -> Sent:
+    def withdrawn(self, path: str, letter: Letter, result: str) -> None:
+        """A sending whose message ended up nowhere, and so needs a span of its own."""
+        message, _answer, sent = letter
+        if sent is not None:
+            attributes = _question(path, message, sent) | {names.RESULT: result}
+            attributes[names.ACTOR_ID] = attributes.pop(names.ACTOR_ASKED)
+            self.writer.write(
+                names.ACTOR_SEND, attributes, start_ns=sent[2], end_ns=self.clock_ns()
+            )
+
+    def signal(self, word: str, sent: Sent, path: str, hearer: tasks.Proc) -> None:
+        """What goes past the mailbox, such as "stop": the hearer follows what its sender did."""
+        now_ns = self.clock_ns()
+        attributes: Facts = {
+            names.MESSAGE_TYPE: word,
+            names.ACTOR_ID: path,
+            names.PROC: hearer.name,
+            names.SEQ: hearer.step(),
+        }
+        _sending(sent, now_ns, attributes)
+        self.tracer.start_span(
+            names.ACTOR_SIGNAL, hearer.home, attributes=attributes, start_time=now_ns
+        ).end(now_ns)
+
+    def tell(self, by: tasks.Proc | None = None) -> Sent:
         """A sending, which has no span of its own: it is told where the message ends up."""
-        proc, context = tasks.current(), trace.get_current_span().get_span_context()
+        proc, context = by or tasks.current(), trace.get_current_span().get_span_context()
         sender = context if context.is_valid else None
         return proc.name, proc.step(), self.clock_ns(), sender
 

@@ -40,7 +40,7 @@ class SupervisionSpan:
             names.SUPERVISOR_INTENSITY: policy.intensity,
             names.SUPERVISOR_PERIOD_S: policy.period_s,
             names.SUPERVISOR_CHILDREN: [
-                f"{spec.restart} {'running' if state is State.RUNNING else 'undefined'} {spec.id}"
+                f"{spec.restart} {_state(state, lives=spec.id in branch.nodes)} {spec.id}"
                 for spec, state in branch.core.children()
             ],
         }
@@ -86,6 +86,11 @@ class SupervisionSpan:
         }
         attributes = {key: value for key, value in attributes.items() if value}
         self._span.add_event(name, attributes, self._spans.clock_ns())
+
+
+def _state(state: State, *, lives: bool) -> str:
+    """One whose end still waits for its turn does not run, whatever its record says."""
+    return "running" if state is State.RUNNING and lives else "undefined"
 
 
 def _ending(reason: Reason) -> str:

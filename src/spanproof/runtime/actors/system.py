@@ -20,12 +20,14 @@ from opentelemetry.trace import Tracer
 from spanproof.errors import UsageError
 from spanproof.runtime import tasks
 from spanproof.runtime.actors.branch import Branch, Supervisor
-from spanproof.runtime.actors.cell import World
 from spanproof.runtime.actors.children import SHUTDOWN, Reason
 from spanproof.runtime.actors.nursery import Nursery
 from spanproof.runtime.actors.ref import ActorDeadError, Ref
 from spanproof.runtime.actors.spans import Spans
+from spanproof.runtime.actors.world import World
+from spanproof.runtime.own_futures import shielded
 from spanproof.runtime.recording import tracer_of
+from spanproof.vocabulary import concurrency as names
 
 
 class ActorSystem:
@@ -56,8 +58,10 @@ class ActorSystem:
             raise UsageError(f"there is a supervisor {name!r} already", "give it another name")
         branch = self._branches[name] = Branch(Ref("", name, self._world), supervisor, self)
         branch.start()
-        if not await asyncio.shield(branch.begun):
+        if not await shielded(branch.begun):
+            self._world.join(self.proc, branch.proc)
             raise ActorDeadError(name, str(branch.ended.result()))
+        self._world.signal(names.STARTED, branch.proc, branch.ref.path, self.proc)
         return branch
 
     def __getitem__(self, path: str) -> Ref[Any]:

@@ -9,6 +9,7 @@ from time import monotonic
 from typing import Any, TypeVar
 
 from spanproof.runtime.channels.rendezvous import End, Party
+from spanproof.runtime.own_futures import own_future
 
 T = TypeVar("T")
 
@@ -21,7 +22,7 @@ class Task(Party):
     __slots__ = ("_woken",)
 
     def arm(self) -> None:
-        self._woken: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._woken: asyncio.Future[None] = own_future()
 
     def wake(self) -> bool:
         woken = self._woken
