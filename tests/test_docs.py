@@ -216,7 +216,7 @@ def test_every_note_that_a_reader_writes_is_documented() -> None:
 
 SYSTEMS = [
     tuple(cell.strip() for cell in line.strip("|").split("|"))
-    for line in documented("systems.md").splitlines()
+    for line in documented("systems.md").partition("\n## ")[0].splitlines()
     if line.startswith("| ") and not line.startswith("| framework")
 ]
 EVERY_SYSTEM = {

@@ -15,7 +15,7 @@ __all__ = ["FRAMES_MAX", "Place", "place", "stack"]
 Place = tuple[str, int]
 
 FRAMES_MAX: Final = 32
-_OURS: Final = "spanproof.runtime."
+_OURS: Final = ("spanproof.runtime.", "spanproof.framework.")
 _HANDS_ON: Final = frozenset(
     {"concurrent.futures._base", "sched", "spanproof.runtime.locks.signals"}
 )

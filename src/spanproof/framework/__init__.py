@@ -1,0 +1,41 @@
+"""The classes of the framework document, under its names and thin over the rooms below.
+
+They record the spans that `spanproof check` judges, and ask its judges. Each takes any
+OpenTelemetry tracer, by default the global provider's. Where one takes a `trace`, that is a
+`Recorder` with spans in memory, or whatever `spanproof.check` takes.
+"""
+
+from spanproof.framework.happens_before import (
+    CausalityViolation,
+    HappensBeforeAnalyzer,
+    ViolationType,
+)
+from spanproof.framework.memory import DataRace, Guard, LockTracer
+from spanproof.framework.messages import ChannelTracer, Strategy, SupervisorTracer, TracedActor
+from spanproof.framework.parallel import ParallelPerformanceTracer
+from spanproof.runtime import CausalConsistencyTracker, VectorClock
+from spanproof.runtime.consensus import PaxosTracer, RaftTracer
+from spanproof.runtime.pi import PiCalculusContext
+from spanproof.topics.machines.turing.live import TuringMachineTracer
+from spanproof.topics.metrics.aggregator import SimdMetricAggregator
+
+__all__ = [
+    "CausalConsistencyTracker",
+    "CausalityViolation",
+    "ChannelTracer",
+    "DataRace",
+    "Guard",
+    "HappensBeforeAnalyzer",
+    "LockTracer",
+    "ParallelPerformanceTracer",
+    "PaxosTracer",
+    "PiCalculusContext",
+    "RaftTracer",
+    "SimdMetricAggregator",
+    "Strategy",
+    "SupervisorTracer",
+    "TracedActor",
+    "TuringMachineTracer",
+    "VectorClock",
+    "ViolationType",
+]
