@@ -8,25 +8,22 @@ rules, schemas, options, docstrings) and, where those hold names only, from word
 from __future__ import annotations
 
 import argparse
-import dataclasses
-import inspect
 import re
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from enum import Enum
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
 
 import distributed
+import interface
 import pictures
+import public
 import rooms
 import speed
 import wording
 from cells import code, table
-
-import spanproof
-from spanproof.recording import Options
 
 REFERENCE: Final = Path(__file__).parent / "reference"
 HEAD: Final = "<!-- Written by docs/generate.py; change the code, not this page. -->\n\n"
@@ -440,96 +437,6 @@ def _properties(part: dict[str, Any]) -> str:
     return table(("member", "type", "", "meaning"), rows)
 
 
-# -- the Python interface
-
-
-def python() -> str:
-    """Every exported name with its signature and docstring."""
-    text = "# Python\n\nWhat `import spanproof` gives; each name is loaded when it is first used.\n"
-    text += f"\n## Options\n\n{inspect.getdoc(Options)}\n"
-    for name in spanproof.__all__:
-        value = getattr(spanproof, name)
-        text += f"\n## {name}\n\n"
-        if inspect.isclass(value):
-            text += _class(name, value)
-        elif inspect.isfunction(value):
-            text += f"```text\n{name}{_signature(value)}\n```\n\n{inspect.getdoc(value)}\n"
-        elif isinstance(value, dict):
-            text += "A dict from finding code to its row; see [finding codes](findings.md).\n"
-        else:
-            text += f"The version, {code(repr(value))}.\n"
-    return text
-
-
-def _class(name: str, value: type) -> str:
-    doc = inspect.getdoc(value) or ""
-    text = "" if doc.startswith(f"{name}(") else f"{doc}\n"
-    if issubclass(value, Enum):
-        return text + "\n" + table(("member", "value"), ((code(m.name), m.value) for m in value))
-    if issubclass(value, Exception):
-        text += f"\nBase: {code(value.__base__.__name__)}.\n"
-    if dataclasses.is_dataclass(value):
-        rows = ((code(f.name), code(f.type)) for f in dataclasses.fields(value))
-        text += "\n" + table(("field", "type"), rows)
-    for member, found in _members(value).items():
-        if member.startswith("_") and member != "__len__":
-            continue
-        called = getattr(found, "__func__", found)  # of a class method
-        function = getattr(found, "fget", getattr(found, "func", called))  # of a property
-        if not inspect.isfunction(function) or (function.__doc__ or "Internal").startswith(
-            "Internal"
-        ):
-            continue
-        text += f"\n### {name}.{member}\n\n"
-        if function is called:
-            text += f"```text\n{member}{_signature(function)}\n```\n\n"
-        text += f"{inspect.getdoc(function)}\n"
-    return text
-
-
-def _members(value: type) -> dict[str, object]:
-    """The class's own, and behind them those of our bases that have no entry of their own."""
-    import spanproof
-
-    members = dict(vars(value))
-    for base in value.__mro__[1:]:
-        if base.__module__.startswith("spanproof.") and base.__name__ not in spanproof.__all__:
-            members = members | {k: v for k, v in vars(base).items() if k not in members}
-    return members
-
-
-def _signature(function: Callable[..., Any]) -> str:
-    """As written, one parameter a line where it is long."""
-    parts, starred = [], False
-    signature = inspect.signature(function)
-    for parameter in signature.parameters.values():
-        if parameter.name in ("self", "cls"):
-            continue
-        if parameter.kind is parameter.KEYWORD_ONLY and not starred:
-            starred = True
-            parts.append("*")
-        stars = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}
-        star = stars.get(parameter.kind, "")
-        starred = starred or star == "*"
-        shown = f"{star}{parameter.name}: {parameter.annotation}"
-        if parameter.default is not parameter.empty:
-            shown += f" = {_default(parameter.default)}"
-        parts.append(shown)
-    gives = signature.return_annotation
-    line = f"({', '.join(parts)}) -> {gives}"
-    if len(line) < 80:
-        return line
-    return "(\n" + "".join(f"    {part},\n" for part in parts) + f") -> {gives}"
-
-
-def _default(value: object) -> str:
-    if isinstance(value, Enum):
-        return f"{type(value).__name__}.{value.name}"
-    if isinstance(value, frozenset):
-        return "{" + ", ".join(_default(member) for member in sorted(value)) + "}"
-    return repr(value)
-
-
 # -- putting it together
 
 
@@ -555,7 +462,7 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
     "figure-8.svg": pictures.figure_8,
     "findings.md": findings,
     "normalisation.md": rules,
-    "python.md": python,
+    **{file: partial(interface.page, file) for file in public.PAGES},
     "report.md": report,
     "lts.svg": pictures.lts,
     "metrics.svg": pictures.metrics,

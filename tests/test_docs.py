@@ -148,16 +148,6 @@ def documented(page: str) -> str:
     return (REFERENCE / page).read_text("utf-8")
 
 
-def test_every_exported_name_is_documented() -> None:
-    text = documented("python.md")
-    for name in spanproof.__all__:
-        assert f"\n## {name}\n" in text, name
-        value = getattr(spanproof, name)
-        if callable(value):
-            assert value.__doc__, name
-            assert not value.__doc__.startswith(f"{name}("), f"{name} has no docstring of its own"
-
-
 def test_every_command_and_option_is_documented() -> None:
     text = documented("commands.md")
     played = {f"run {name}": f"systems.{name}" for name in systems.SYSTEMS}

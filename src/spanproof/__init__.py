@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from spanproof.topics.stores.linearizable.specification import Spec
 
 __version__: Final = "0.1.0"
+"""The version of spanproof."""
 
 _HOME: Final = {
     "Budget": "spanproof.topics.stores.decision",

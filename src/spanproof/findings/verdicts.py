@@ -24,10 +24,12 @@ class Verdict(Enum):
 
     @property
     def exit_status(self) -> int:
+        """That of a command with this verdict: 0, 1 or 3."""
         return {"holds": 0, "violated": 1, "unknown": 3}[self.value]
 
     @property
     def word(self) -> str:
+        """As text has it: passed, failed or unknown."""
         return {"holds": "passed", "violated": "failed", "unknown": "unknown"}[self.value]
 
     @staticmethod
@@ -48,6 +50,7 @@ class Severity(IntEnum):
 
     @property
     def label(self) -> str:
+        """Its name in lower case."""
         return self.name.lower()
 
 
@@ -75,6 +78,7 @@ class Finding:
 
     @property
     def check(self) -> str:
+        """The name of the check that found it."""
         return self.code.partition(".")[0]
 
     @staticmethod

@@ -1,4 +1,4 @@
-"""The classes of the framework document, under its names and thin over the rooms below.
+"""The classes of the framework document, under its names: thin layers over the runtime and judges.
 
 They record the spans that `spanproof check` judges, and ask its judges. Each takes any
 OpenTelemetry tracer, by default the global provider's. Where one takes a `trace`, that is a

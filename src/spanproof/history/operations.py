@@ -23,8 +23,8 @@ NEVER: Final = int(np.iinfo(np.int64).max)
 NOTHING: Final = -1  # there is none, or nobody knows it
 NIL: Final = -2  # a register's "no value yet", a missing key
 EMPTY: Final = -3  # what an empty container answers
-FALSE: Final = -4
-TRUE: Final = -5
+FALSE: Final = -4  # the answer no
+TRUE: Final = -5  # the answer yes
 
 
 class Outcome(IntEnum):

@@ -173,3 +173,4 @@ EDGE_KINDS: Final = {
         "Adve & Hill 1993, A unified formalization of four shared-memory models (sync order)",
     ),
 }
+"""For each `Relation`: what it joins, how far it may be trusted, and its source."""

@@ -14,10 +14,11 @@ from typing import Any, Final, Protocol
 from spanproof.vocabulary.consensus import Kind
 
 NOBODY: Final = -1
-TIMEOUT_NS: Final = (
-    150_000_000  # after which a silent node is suspected; the Raft paper's lower bound
-)
+"""In place of a node's id: there is none."""
+TIMEOUT_NS: Final = 150_000_000
+"""After this long a silent node is suspected: the Raft paper's lower bound."""
 Settings = SimpleNamespace
+"""A protocol's settings for one run, as attributes."""
 Request = tuple[Any, ...]
 
 
@@ -38,7 +39,8 @@ class Effects(Protocol):
     def set_timer(self, name: str, delay_ns: int) -> None:
         """Replaces a timer of that name."""
 
-    def cancel_timer(self, name: str) -> None: ...
+    def cancel_timer(self, name: str) -> None:
+        """Stop the timer of that name, if it is set."""
 
     def persist(self, record: Hashable) -> None:
         """Append a record to the node's log on disk; a record survives whole or not at all."""

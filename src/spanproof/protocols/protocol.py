@@ -23,6 +23,7 @@ class View(NamedTuple):
     draw: Callable[[int], int]
 
     def one_of(self, things: Sequence[Any]) -> Any:
+        """One of these, drawn by chance."""
         return things[self.draw(len(things))]
 
 
@@ -154,6 +155,7 @@ class Protocol:
 
     @property
     def declared(self) -> frozenset[Kind]:
+        """`recorded`, as kinds of event."""
         return frozenset(map(Kind, self.recorded))
 
 

@@ -129,11 +129,13 @@ class NodeTracer:
     def configuration_changed(
         self, voters: Iterable[Name], outgoing: Iterable[Name] = (), *, slot: int | None = None
     ) -> None:
+        """Who votes from now on; `outgoing` are the old voters of a joint configuration."""
         self.record(
             "configuration_changed", voters=voters_text(tuple(voters), tuple(outgoing)), slot=slot
         )
 
     def panicked(self, error: object) -> None:
+        """The node has met a state that it takes for impossible."""
         self.record("panicked", error=error)
 
 
@@ -148,6 +150,7 @@ class RaftTracer(NodeTracer):
         self.record("restarted", term=term, vote=vote, last_index=last_index)
 
     def term_changed(self, term: int) -> None:
+        """The node has a new term."""
         self.record("term_changed", term=term)
 
     def voted_for_self(self, term: int) -> None:
@@ -155,15 +158,19 @@ class RaftTracer(NodeTracer):
         self.record("voted_for_self", term=term)
 
     def vote_granted(self, term: int, candidate: Name) -> None:
+        """The node gives its vote to a candidate."""
         self.record("vote_granted", term=term, candidate=candidate)
 
     def vote_received(self, term: int, voter: Name) -> None:
+        """A candidate has got a vote."""
         self.record("vote_received", term=term, voter=voter)
 
     def became_leader(self, term: int, last_index: int) -> None:
+        """A candidate has won, with a log up to `last_index`."""
         self.record("became_leader", term=term, last_index=last_index)
 
     def stepped_down(self, term: int) -> None:
+        """The node no longer leads."""
         self.record("stepped_down", term=term)
 
     def appended_locally(self, index: int, entry_term: int, value: object = None) -> None:
@@ -171,9 +178,11 @@ class RaftTracer(NodeTracer):
         self.record("appended_locally", index=index, entry_term=entry_term, value=value)
 
     def log_truncated(self, index: int) -> None:
+        """The entries from `index` on are gone."""
         self.record("log_truncated", index=index)
 
     def snapshot_installed(self, index: int, entry_term: int) -> None:
+        """A snapshot stands for the log up to `index`."""
         self.record("snapshot_installed", index=index, entry_term=entry_term)
 
     def state_persisted(self, term: int, vote: Name | None, last_index: int) -> None:
@@ -185,9 +194,11 @@ class RaftTracer(NodeTracer):
         self.record("entries_sent", term=term, follower=follower, index=index)
 
     def entries_acknowledged(self, term: int, index: int) -> None:
+        """A follower says that it has the log up to `index`."""
         self.record("entries_acknowledged", term=term, index=index)
 
     def follower_acknowledged(self, term: int, follower: Name, index: int) -> None:
+        """A leader learns that the follower has the log up to `index`."""
         self.record("follower_acknowledged", term=term, follower=follower, index=index)
 
     def entry_committed(self, index: int, term: int | None = None) -> None:
@@ -195,6 +206,7 @@ class RaftTracer(NodeTracer):
         self.record("entry_committed", index=index, term=term)
 
     def entry_applied(self, index: int, entry_term: int, value: object = None) -> None:
+        """The state machine has been given that entry."""
         self.record("entry_applied", index=index, entry_term=entry_term, value=value)
 
 
@@ -208,9 +220,11 @@ class PaxosTracer(NodeTracer):
     _RECORDED = "acceptance_reported"
 
     def restarted(self) -> None:
+        """First of all after a start."""
         self.record("restarted")
 
     def value_proposed(self, value: object) -> None:
+        """A client has asked for this value."""
         self.record("value_proposed", value=value)
 
     def prepare_sent(self, number: int, slot: int | None = None) -> None:
@@ -218,9 +232,11 @@ class PaxosTracer(NodeTracer):
         self.record("prepare_sent", proposal_number=number, slot=slot)
 
     def promise_given(self, number: int, slot: int | None = None) -> None:
+        """An acceptor promises to accept no lower number."""
         self.record("promise_given", proposal_number=number, slot=slot)
 
     def promise_rejected(self, number: int, promised: int, slot: int | None = None) -> None:
+        """An acceptor refuses, since it has `promised` another number."""
         self.record("promise_rejected", proposal_number=number, promised=promised, slot=slot)
 
     def promise_received(
@@ -248,6 +264,7 @@ class PaxosTracer(NodeTracer):
         self.record("accept_sent", proposal_number=number, value=value, slot=slot)
 
     def value_accepted(self, number: int, value: object, slot: int | None = None) -> None:
+        """An acceptor has accepted the value."""
         self.record("value_accepted", proposal_number=number, value=value, slot=slot)
 
     def value_chosen(self, number: int | None, value: object, slot: int | None = None) -> None:

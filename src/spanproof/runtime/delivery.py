@@ -60,6 +60,7 @@ class Stamp:
 
     @property
     def channel(self) -> str:
+        """The name of what its sender sends to its destination."""
         return channel(self.sender, self.to)
 
     @property
@@ -104,6 +105,7 @@ class Delivery:
 
     @property
     def n_missing(self) -> int:
+        """How many messages are missing, of all channels."""
         return sum(m.last - m.first + 1 for m in self.missing)
 
 

@@ -64,6 +64,7 @@ class Batches:
 
     @classmethod
     def empty(cls) -> Self:
+        """One without rows."""
         return cls(**{name: no_rows(cls.signal, name) for name in cls.signal.schemas})
 
     # -- reading columns

@@ -337,7 +337,8 @@ CHECKS: Final = {
 
 # Codes keep the order in which they were released, since SARIF numbers its rules by it.
 _FIRST: Final = ("causality", "skew", "structure", "race", "deadlock", "lock", "log")
-CODES: dict[str, Code]  # of all checks; made when it is first imported
+CODES: dict[str, Code]
+"""The finding codes of all checks, each with its severity, title and advice; made at first use."""
 
 
 @cache

@@ -93,6 +93,7 @@ def _ms(ns: int) -> float:
 
 
 def measured(schedule: Schedule, store: Store) -> Measured:
+    """Run a store under the schedule, and judge its consistency and each operation by the trace."""
     spans = schedule.spans(store)
     (judged,) = consistency(spans, budget=_BUDGET)
     by_key: defaultdict[Any, list[Operation]] = defaultdict(list)

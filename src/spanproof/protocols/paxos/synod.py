@@ -16,6 +16,8 @@ RETRY: Final = "retry"
 
 
 class Prepare(NamedTuple):
+    """Phase 1a: a proposer asks for promises."""
+
     ballot: int
 
 
@@ -28,16 +30,22 @@ class Promise(NamedTuple):
 
 
 class Accept(NamedTuple):
+    """Phase 2a: a proposer asks that this value be accepted."""
+
     ballot: int
     value: Any
 
 
 class Accepted(NamedTuple):
+    """Phase 2b: an acceptor has accepted it."""
+
     ballot: int
     value: Any
 
 
 class Nack(NamedTuple):
+    """A refusal, with the ballot that the acceptor has promised."""
+
     promised: int
 
 

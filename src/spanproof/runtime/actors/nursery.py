@@ -36,11 +36,7 @@ class Nursery:
         capacity: int | None = None,
         overflow: Overflow = Overflow.BLOCK,
     ) -> Ref[M]:
-        """Start an actor; its address, at which messages wait until it has started.
-
-        `make` makes its object, often its class. At most `capacity` messages wait; `overflow`
-        says what happens to one more. Raises UsageError for a name that a living one has.
-        """
+        """See `ActorSystem.spawn`."""
         self._n_started += 1
         name = name or f"{getattr(make, '__name__', 'actor').lower()}-{self._n_started}"
         if name in self.nodes:

@@ -19,8 +19,10 @@ from opentelemetry.trace import Tracer
 
 from spanproof.errors import UsageError
 from spanproof.runtime import tasks
+from spanproof.runtime.actors.actor import Actor, M
 from spanproof.runtime.actors.branch import Branch, Supervisor
 from spanproof.runtime.actors.children import SHUTDOWN, Reason
+from spanproof.runtime.actors.mailbox import Overflow
 from spanproof.runtime.actors.nursery import Nursery
 from spanproof.runtime.actors.ref import ActorDeadError, Ref
 from spanproof.runtime.actors.spans import Spans
@@ -46,8 +48,22 @@ class ActorSystem:
             tracer = tracer_of()
         self._world = World(None if tracer is None else Spans(tracer, clock_ns))
         self._nursery = Nursery(self._world, "")
-        self.spawn = self._nursery.spawn
         self._branches: dict[str, Branch] = {}
+
+    def spawn(
+        self,
+        make: Callable[[], Actor[M]],
+        name: str = "",
+        *,
+        capacity: int | None = None,
+        overflow: Overflow = Overflow.BLOCK,
+    ) -> Ref[M]:
+        """Start an actor that nobody restarts; its address, where messages wait for its start.
+
+        `make` makes its object, often its class. At most `capacity` messages wait; `overflow`
+        says what happens to one more. Raises UsageError for a name that a living one has.
+        """
+        return self._nursery.spawn(make, name, capacity=capacity, overflow=overflow)
 
     async def supervise(self, name: str, supervisor: Supervisor) -> Branch:
         """Start a supervisor with all its children; it is there once they are.

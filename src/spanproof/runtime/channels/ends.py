@@ -90,6 +90,7 @@ class Receiving(Named):
 
     @property
     def depth(self) -> int:
+        """How many messages wait here."""
         return len(self._outlet.messages)
 
 

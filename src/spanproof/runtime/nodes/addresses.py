@@ -7,10 +7,13 @@ from typing import Final, NamedTuple
 from spanproof.errors import UsageError
 
 LOOPBACK: Final = "127.0.0.1"
+"""The host of an address that names none."""
 ID_MAX: Final = 99  # a ballot of Paxos has two digits for its node
 
 
 class Address(NamedTuple):
+    """Where a node listens; it prints as HOST:PORT."""
+
     host: str
     port: int
 

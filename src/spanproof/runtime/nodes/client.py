@@ -34,6 +34,7 @@ class Client:
         self.close()
 
     def close(self) -> None:
+        """Close the connection."""
         if self._file is not None:
             self._file.close()
             self._socket.close()
@@ -44,6 +45,7 @@ class Client:
         return self.ask({"type": "read", "key": key}, Error.KEY_DOES_NOT_EXIST).get("value")
 
     def write(self, key: Any, value: Any) -> None:
+        """Set the key to that value."""
         self.ask({"type": "write", "key": key, "value": value})
 
     def cas(self, key: Any, expected: Any, new: Any) -> bool:

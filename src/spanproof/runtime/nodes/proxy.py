@@ -23,15 +23,18 @@ class Proxy:
         self._ends: set[asyncio.StreamWriter] = set()
 
     async def listen(self, port: int = 0) -> Address:
+        """Begin to listen on loopback; with port 0, on one that the system picks."""
         self._server = await asyncio.start_server(self._pass_on, LOOPBACK, port)
         return Address(*self._server.sockets[0].getsockname()[:2])
 
     def set(self, state: State) -> None:
+        """Change the link; "cut" breaks the connections that it has."""
         self.state = state
         for end in self._ends if state == "cut" else ():
             end.transport.abort()
 
     def close(self) -> None:
+        """Stop listening, and break all connections."""
         self._server.close()
         self.set("cut")
 

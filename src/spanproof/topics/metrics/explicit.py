@@ -42,6 +42,7 @@ class Explicit:
 
     @property
     def count(self) -> int:
+        """How many values it holds."""
         return sum(self.counts)
 
     @property

@@ -47,6 +47,7 @@ class Exponential:
 
     @property
     def count(self) -> int:
+        """How many values it holds."""
         return sum(self.positive.values()) + sum(self.negative.values()) + self.zero_count
 
     @property

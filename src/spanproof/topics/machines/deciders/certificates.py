@@ -98,6 +98,7 @@ class Bouncer:
 Certificate: TypeAlias = (
     Cycle | TranslatedCycle | BackwardReasoning | Neighbourhoods | Halves | Bouncer
 )
+"""Why a machine never halts, in a form that `proves` can check."""
 
 
 def as_fields(certificate: Certificate) -> dict[str, Any]:

@@ -58,10 +58,12 @@ class Lts:
 
     @property
     def n_states(self) -> int:
+        """How many states it has."""
         return len(self.offsets) - 1
 
     @property
     def n_transitions(self) -> int:
+        """How many transitions it has."""
         return len(self.target)
 
     @cached_property

@@ -48,10 +48,12 @@ class Calls:
 
     @cached_property
     def start(self) -> Nanoseconds:
+        """By row: the span's start, in Unix nanoseconds."""
         return np.ascontiguousarray(self.identity.table.numbers("spans", "start_time_unix_nano"))
 
     @cached_property
     def end(self) -> Nanoseconds:
+        """By row: the span's end, in Unix nanoseconds."""
         return np.ascontiguousarray(self.identity.table.numbers("spans", "end_time_unix_nano"))
 
     @cached_property

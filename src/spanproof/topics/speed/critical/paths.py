@@ -22,6 +22,7 @@ from spanproof.topics.speed.critical.calls import Calls, calls_of
 from spanproof.vocabulary.otlp import SpanKind
 
 Until = Literal["root", "last"]
+"""Where a critical path ends: with the root span, or with the span that ends last."""
 SEGMENTS_MAX: Final = 100_000_000  # paths across traces may repeat each other
 
 
