@@ -11,12 +11,15 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from opentelemetry.trace import set_span_in_context
 from tests.oracles import parallelism as oracle
 from tests.span_worlds import Span, traced
 from tests.steady import INTERPRETED
 
 from spanproof import check
 from spanproof.errors import UsageError
+from spanproof.findings import Verdict
+from spanproof.runtime import Recorder
 from spanproof.table import Table
 from spanproof.table.identity import identify
 from spanproof.topics.speed.critical.calls import calls_of
@@ -196,6 +199,7 @@ def run_of(workers, length_ns, alone_ns=None, n_tasks=0, row=0) -> Run:
     return Run(
         row=row, number=0, series=Series("", "", "", ""), workers=workers,
         length_ns=round(length_ns), sequential_ns=alone_ns and round(alone_ns), n_tasks=n_tasks,
+        n_recorded=0, uncovered_ns=0,
         tasks_ns=0, longest_ns=0, at_work=1.0, single=0.0, idle=0.0, imbalance=None,
     )  # fmt: skip
 
@@ -349,8 +353,38 @@ def test_a_claim_is_held_against_the_times_beside_it():
     assert codes(speedup=3.0) == codes(speedup=2.9) == codes() == set()
     assert codes(speedup=4) == {"parallelism.claim"}
     assert codes(speedup="much") == codes(speedup=float("nan")) == set()
-    # Nobody can say whether a claim without a sequential time is true.
     assert codes(speedup=4.0, **{"spanproof.sequential_time_ms": -1.0}) == set()
+
+
+ASSUMED = {"spanproof.sequential_time_ms": 1000.0, "speedup": 10.0, "task_count": 4}
+
+
+@pytest.mark.parametrize(
+    ("n_recorded", "said", "verdict"),
+    [
+        (4, {"speedup": 2.6, "task_count": 4}, Verdict.HOLDS),  # 4 times 50 ms, and 50 ms besides
+        (4, {"speedup": 2.7, "task_count": 4}, Verdict.VIOLATED),
+        (4, {"speedup": 0.5, "task_count": 4}, Verdict.HOLDS),  # tasks slow each other down
+        (3, {"speedup": 2.6, "task_count": 4}, Verdict.UNKNOWN),
+        (3, {"speedup": 3.2, "task_count": 4}, Verdict.VIOLATED),
+        (0, {"speedup": 4.0, "task_count": 4}, Verdict.UNKNOWN),
+        (0, {"speedup": 4.5, "task_count": 4}, Verdict.VIOLATED),
+        (2, {"speedup": 9.0}, Verdict.UNKNOWN),
+        (2, {"speedup": 9.0, "spanproof.workers": 8}, Verdict.VIOLATED),
+        (4, ASSUMED, Verdict.VIOLATED),
+        (4, ASSUMED | {"spanproof.sequential_source": "measured"}, Verdict.HOLDS),
+        (4, ASSUMED | {"spanproof.sequential_time_ms": 400.0, "speedup": 4.0}, Verdict.HOLDS),
+    ],
+)
+def test_a_claim_that_nobody_measured_is_held_against_the_tasks(n_recorded, said, verdict):
+    recorder = Recorder()
+    tracer = recorder.get_tracer("test")
+    execution = tracer.start_span("parallel_execution", attributes=said, start_time=1000 * MS)
+    for i in range(n_recorded):
+        task = tracer.start_span(f"task_{i}", set_span_in_context(execution), start_time=1020 * MS)
+        task.end(1070 * MS)
+    execution.end(1100 * MS)
+    assert check(recorder.table()).verdict is verdict
 
 
 def test_a_loss_is_told_of_several_workers_alone():

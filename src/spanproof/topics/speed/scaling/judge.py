@@ -1,26 +1,25 @@
 """Parallelism: are the speed-ups that executions claim true, and what do their workers gain?
 
 Sound, of the times as recorded: a claim is held against the execution's own length and the
-sequential time that it names. Complete above the thresholds that each finding names; an execution
-in error did less than it should, and is not asked. Source: Amdahl 1967; Graham 1969, Bounds on
-multiprocessing timing anomalies, for what the last tasks cost.
+sequential time that it names, or else its tasks. Complete above the thresholds that each finding
+names; an execution in error did less than it should, and is not asked. Source: Amdahl 1967; Graham
+1969, Bounds on multiprocessing timing anomalies, for what the last tasks cost.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from math import isfinite
 from typing import Any, Final
 
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import duration, plural
 from spanproof.recording import Recording
 from spanproof.topics.speed.critical import calls_of
+from spanproof.topics.speed.scaling.claims import Claims
 from spanproof.topics.speed.scaling.codes import CODES
 from spanproof.topics.speed.scaling.runs import Run, runs_of
 from spanproof.vocabulary import parallel as names
 
-CLAIM_OFF: Final = 0.05  # the part by which a speed-up may be off: times are rounded, clocks differ
 LOSS: Final = 0.9  # a speed-up below that is none, and no noise
 IDLE: Final = 0.25  # of the time, after a worker found nothing left to do
 
@@ -32,9 +31,9 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     order = recording.order
     calls = calls_of(order.identity)
     runs = [run for run in runs_of(calls).found if run.series.name == names.PARALLEL_EXECUTION]
-    claims = order.table.attribute("spans", names.SPEEDUP)
+    claims = Claims(order.table)
     rules: dict[str, Callable[[Run], _Fault | None]] = {
-        "parallelism.claim": lambda run: _claim(run, claims[run.row]),
+        "parallelism.claim": claims.fault,
         "parallelism.loss": _loss,
         "parallelism.stragglers": _stragglers,
     }
@@ -53,6 +52,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             "executions": len(runs),
             "compared": sum(bool(run.sequential_ns) for run in runs),
         },
+        lacking=claims.lacking(runs),
     )
 
 
@@ -63,21 +63,6 @@ def _finding(code: str, run: Run, message: str, evidence: dict[str, Any]) -> Fin
         message,
         (run.row,),
         {"workers": run.workers, "length_ns": run.length_ns, **evidence},
-    )
-
-
-def _claim(run: Run, claimed: Any) -> _Fault | None:
-    """A speed-up that is not that of the times beside it."""
-    told = isinstance(claimed, int | float) and not isinstance(claimed, bool)
-    if not told or not isfinite(claimed) or not run.sequential_ns:
-        return None
-    real = run.sequential_ns / run.length_ns
-    if abs(claimed - real) <= CLAIM_OFF * real:
-        return None
-    alone, took = duration(run.sequential_ns), duration(run.length_ns)
-    return (
-        f"claimed speed-up {claimed:.3g}, measured {real:.3g}: {took} in parallel, {alone} alone",
-        {"claimed": float(claimed), "speedup": real, "sequential_ns": run.sequential_ns},
     )
 
 

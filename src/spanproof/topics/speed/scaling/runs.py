@@ -45,6 +45,8 @@ class Run:
     length_ns: int
     sequential_ns: int | None  # the same tasks alone, if that was recorded
     n_tasks: int  # as it says; 0 where it does not
+    n_recorded: int  # tasks that have a span
+    uncovered_ns: int  # in which none of them ran
     tasks_ns: int  # all tasks' lengths added up
     longest_ns: int  # the longest task
     at_work: float  # spans at work, on average
@@ -134,6 +136,8 @@ def _runs(calls: Calls, rows: Numbers, told: Activity, workers: str) -> tuple[Ru
                 length_ns=int(length[number]),
                 sequential_ns=None if sequential_ms is None else round(sequential_ms * 1e6) or None,
                 n_tasks=_count(said[names.TASK_COUNT][row]) or 0,
+                n_recorded=int(tasks.count[number]),
+                uncovered_ns=max(int(length[number] - tasks.covered[number]), 0),
                 tasks_ns=int(tasks.total[number]),
                 longest_ns=int(tasks.longest[number]),
                 at_work=float(at_work[number]),
@@ -175,6 +179,8 @@ class _Tasks:
     """The children of each run: how long, and on which workers.
 
     total, longest  int64[runs]
+    count           int64[runs]  those named as tasks; all children, where none is
+    covered         int64[runs]  how long any of them ran
     idle            int64[runs]  from when fewer ran than ever did, to the end of the last
     """
 
@@ -190,7 +196,10 @@ class _Tasks:
         self.total = np.bincount(self._run, self._length, n).astype(np.int64)
         self.longest = np.zeros(n, np.int64)
         np.maximum.at(self.longest, self._run, self._length)
-        self.idle = _idle(self._run, calls.start[rows], calls.end[rows], n)
+        self.idle, self.covered = _busy(self._run, calls.start[rows], calls.end[rows], n)
+        named = [i for i, text in enumerate(texts.to_pylist()) if text.startswith(names.TASK)]
+        count = np.bincount(self._run[np.isin(codes[rows], named)], minlength=n)
+        self.count = np.where(count > 0, count, np.bincount(self._run, minlength=n))
         self._worker = _who(table, rows)
         self._by = np.argsort(self._run, kind="stable")
 
@@ -222,8 +231,9 @@ def _who(table: Table, rows: Numbers) -> Numbers | None:
     return None
 
 
-def _idle(run: Numbers, start: Numbers, end: Numbers, n: int) -> Numbers:
-    """int64[n]: how long before its last end each run had as many tasks at once as ever."""
+def _busy(run: Numbers, start: Numbers, end: Numbers, n: int) -> tuple[Numbers, Numbers]:
+    """int64[n] each: (how long before its last end each run had as many tasks at once as ever,
+    how long it had any)."""
     group, when = np.concatenate([run, run]), np.concatenate([start, end])
     step = np.repeat([1, -1], run.size)
     by = np.lexsort((step, when, group))  # an end comes before a start of the same time
@@ -238,4 +248,6 @@ def _idle(run: Numbers, start: Numbers, end: Numbers, n: int) -> Numbers:
     np.maximum.at(full, group[at_most], until[at_most])
     there = full > 0
     tail[there] = last[there] - full[there]
-    return tail
+    covered, any_ = np.zeros(n, np.int64), np.flatnonzero(running > 0)
+    np.add.at(covered, group[any_], until[any_] - when[any_])
+    return tail, covered
