@@ -16,6 +16,11 @@ MAX_STEPS: Final = "max_steps"
 STEPS_TAKEN: Final = "steps_taken"
 RESULT: Final = "result"
 MACHINE: Final = "spanproof.tm.machine"
+HALTING_STATES: Final = {  # result: the attribute that names its state
+    "accept": "spanproof.tm.accept_state",
+    "reject": "spanproof.tm.reject_state",
+    "halt": "spanproof.tm.halt_state",
+}
 BLANK: Final = "spanproof.tm.blank"
 INPUT_LENGTH: Final = "spanproof.tm.input_length"
 REACH: Final = "spanproof.tm.reach"
@@ -56,6 +61,7 @@ SPANS: Final = {  # span or event: (what it tells, how much each of its attribut
             INPUT_LENGTH: _RECOMMENDED,
             REACH: _RECOMMENDED,
             TIMES: _RECOMMENDED,
+            **dict.fromkeys(HALTING_STATES.values(), "if it has one, and no line says so"),
             EVERY: _SAMPLED,
             ENDS: _SAMPLED,
         },
@@ -88,6 +94,9 @@ MEANINGS: Final = {  # attribute: (type, what it says, example)
     STEPS_TAKEN: ("int", "steps from the first configuration to the last", "107"),
     RESULT: ("string", "accept, reject, halt, undefined, timeout", "accept"),
     MACHINE: ("string", "the machine, as somebody called it", "1RB1LB_1LA1RZ"),
+    HALTING_STATES["accept"]: ("string", "the state that accepts", "yes"),
+    HALTING_STATES["reject"]: ("string", "the state that rejects", "no"),
+    HALTING_STATES["halt"]: ("string", "the halting state that does neither", "done"),
     BLANK: ("string", "the symbol on all cells but finitely many", "_"),
     INPUT_LENGTH: ("int", "how many cells the input took", "4"),
     REACH: ("int", "how many cells of the tape are recorded on either side of the head", "16"),

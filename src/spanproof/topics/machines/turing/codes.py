@@ -25,6 +25,6 @@ CODES: Final[dict[str, Code]] = {
         Severity.ERROR,
         "a run's result does not match its configurations",
         "The run's span reports a wrong result.",
-        "Record a span for the configuration after the last step too.",
+        "Set the result and the steps from the configuration after the last step.",
     ),
 }

@@ -1,7 +1,8 @@
 """Turing: does each configuration of a traced machine follow from the one before it?
 
-Sound, and complete for the steps between recorded configurations. Whose trace it is does not
-matter: the machine's table is read off the trace. Source: Sipser, 3rd ed., §3.1.
+Sound, and complete for the steps between recorded configurations; unknown where some are missing
+that the run does not say it left out. Whose trace it is does not matter: the machine's table is
+read off the trace. Source: Sipser, 3rd ed., §3.1.
 """
 
 from __future__ import annotations
@@ -13,8 +14,9 @@ from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
 from spanproof.recording import Recording
 from spanproof.topics.machines.turing.codes import CODES
+from spanproof.topics.machines.turing.ending import missing, wrong_end
 from spanproof.topics.machines.turing.runs import TracedRun, runs_of
-from spanproof.topics.machines.turing.steps import Fault, faults, wrong_end
+from spanproof.topics.machines.turing.steps import Fault, faults
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -66,4 +68,6 @@ def _lacking(runs: Sequence[TracedRun]) -> str:
         return f"{plural(unreadable, 'configuration')} cannot be read"
     if all(len(run.seen) > 1 and not any(run.pairs()) for run in runs):
         return "no two configurations that were recorded are one step apart"
+    if gaps := [gap for run in runs if not any(wrong_end(run)) and (gap := missing(run))]:
+        return gaps[0] + (f" (and {plural(len(gaps) - 1, 'more run')})" if gaps[1:] else "")
     return ""

@@ -18,6 +18,7 @@ from opentelemetry.util.types import AttributeValue
 from spanproof.errors import UsageError
 from spanproof.runtime.recording import tracer_of
 from spanproof.topics.machines.turing.configuration import initial
+from spanproof.topics.machines.turing.ending import halting_states
 from spanproof.topics.machines.turing.engine import Result
 from spanproof.topics.machines.turing.line import parse
 from spanproof.topics.machines.turing.machine import Machine, Transition
@@ -71,6 +72,8 @@ class TuringMachineTracer:
         )
         if isinstance(machine, str):
             self._run.set_attribute(names.MACHINE, machine)
+        else:
+            self._run.set_attributes(halting_states(machine))
 
     def step(self) -> Transition | None:
         """Take a step and write the configuration that it leaves; None where none follows.

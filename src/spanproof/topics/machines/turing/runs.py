@@ -10,8 +10,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
+import numpy as np
+
 from spanproof.order import Order
-from spanproof.table import Table
+from spanproof.table import Table, views
 from spanproof.table.values import python_value
 from spanproof.vocabulary import turing as names
 
@@ -53,6 +55,13 @@ class TracedRun:
     told: dict[str, Any]
     seen: list[Seen] = field(default_factory=list)
     n_unreadable: int = 0
+    numbered: bool = True  # by the trace; else by their starts, and a lost one leaves no gap
+
+    @property
+    def steps(self) -> int | None:
+        """How many it says that it took."""
+        steps = self.told.get(names.STEPS_TAKEN)
+        return steps if type(steps) is int else None
 
     def pairs(self) -> Iterator[tuple[Seen, Seen]]:
         """Configurations that are one step apart."""
@@ -80,24 +89,29 @@ def runs_of(order: Order) -> list[TracedRun]:
 def runs_in(table: Table, parent: Sequence[int]) -> list[TracedRun]:
     """The same, of a table and the parent's row of each span, negative where there is none."""
     columns = [table.attribute("spans", key) for key in _READ]
-    roots = {key: table.attribute("spans", key) for key in (names.STEPS_TAKEN, names.RESULT)}
+    roots = {key: table.attribute("spans", key) for key in _OF_RUN}
     start = table.numbers("spans", "start_time_unix_nano")
     transitions = _transitions(table)
-    runs: dict[int, TracedRun] = {}
+    lost_parent = table.spans.column("parent_span_id")
+    runs: dict[object, TracedRun] = {}
+    for row in _executions(table):
+        runs[row] = TracedRun(row, {key: column[row] for key, column in roots.items()})
     for row, said in enumerate(zip(*columns, strict=True)):
         if said[0] is None:  # no state: no configuration
             continue
         above = max(parent[row], -1)
-        if above not in runs:
+        which = above if above >= 0 else lost_parent[row].as_py()
+        if which not in runs:
             told = {key: column[above] for key, column in roots.items()} if above >= 0 else {}
-            runs[above] = TracedRun(above, told)
+            runs[which] = TracedRun(above, told)
         seen = _seen(row, said, transitions.get(row))
         if seen is None:
-            runs[above].n_unreadable += 1
+            runs[which].n_unreadable += 1
         else:
-            runs[above].seen.append(seen)
+            runs[which].seen.append(seen)
     for run in runs.values():
         if any(each.step < 0 for each in run.seen):
+            run.numbered = False
             run.seen.sort(key=lambda each: (start[each.row], each.row))
             run.seen = [each._replace(step=step) for step, each in enumerate(run.seen)]
         else:
@@ -105,6 +119,16 @@ def runs_in(table: Table, parent: Sequence[int]) -> list[TracedRun]:
     return list(runs.values())
 
 
+def _executions(table: Table) -> list[int]:
+    """The rows of the runs' own spans, whether or not their configurations are there."""
+    codes, texts = table.codes("spans", "name")
+    code = views.code_of(texts, names.EXECUTION)
+    return np.flatnonzero(codes == code).tolist() if code >= 0 else []
+
+
+_OF_RUN: Final = (
+    names.STEPS_TAKEN, names.RESULT, names.MACHINE, names.EVERY, *names.HALTING_STATES.values(),
+)  # fmt: skip
 _READ: Final = (
     names.STATE, names.SYMBOL_READ, names.HEAD, names.TAPE, names.TAPE_START, names.STEP,
     names.HALTED,

@@ -22,7 +22,9 @@ from spanproof.errors import LimitError
 from spanproof.table import Table
 from spanproof.table.building import attributes, batch, encoded
 from spanproof.table.facts import ORIGIN_NS
+from spanproof.topics.machines.turing.ending import halting_states
 from spanproof.topics.machines.turing.engine import Answer, packed
+from spanproof.topics.machines.turing.line import looks_like_one
 from spanproof.topics.machines.turing.machine import Machine
 from spanproof.vocabulary import turing as names
 from spanproof.vocabulary.otlp import SpanKind, ValueType
@@ -109,6 +111,7 @@ def _run(answer: Answer, max_steps: int, sampling: Sampling, reach: int) -> dict
         names.STEPS_TAKEN: run.steps,
         names.RESULT: run.result.value,
         names.MACHINE: answer.name,
+        **({} if looks_like_one(answer.name) else halting_states(answer.machine)),
         names.BLANK: answer.machine.blank,
         names.INPUT_LENGTH: len(answer.word),
         names.REACH: reach,

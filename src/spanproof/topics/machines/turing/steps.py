@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from spanproof.topics.machines.turing.runs import Seen, TracedRun
-from spanproof.vocabulary import turing as names
 
 
 class Fault(NamedTuple):
@@ -36,10 +35,24 @@ def faults(run: TracedRun) -> Iterator[Fault]:
         there = seen.cell(seen.head)
         if there is not None and there != seen.read:
             yield _fault(f"the head reads {seen.read!r} where the tape has {there!r}", seen)
+    between = list(_between(run))
+    if len(between) > _n_hidden_gaps(run):
+        yield from between
+
+
+def _n_hidden_gaps(run: TracedRun) -> int:
+    """How many pairs may only seem one step apart: unnumbered ones, fewer than the run counts."""
+    if run.numbered or run.steps is None or not run.seen:
+        return 0
+    return max(run.steps + 1 - len(run.seen) - (run.seen[-1].told is not None), 0)
+
+
+def _between(run: TracedRun) -> Iterator[Fault]:
     table: dict[tuple[str, str], tuple[Entry, Seen, Seen]] = {}
     told = set()  # a second entry for a place is one fault, however often it is taken
+    away = _OutOfSight()
     for before, after in run.pairs():
-        wrong = _wrong(before, after)
+        wrong = _wrong(before, after) or away.step(before, after)
         if wrong:
             yield _fault(wrong, before, after)
             continue
@@ -54,6 +67,34 @@ def faults(run: TracedRun) -> Iterator[Fault]:
                 f"{_said(known)}, and once {_said(entry)}",
                 (before, after, *where),
             )
+
+
+class _OutOfSight:
+    """Cells that left the recorded part of the tape, since the last missing or wrong step."""
+
+    def __init__(self) -> None:
+        self._cells: dict[int, str | None] = {}
+        self._step = 0
+
+    def step(self, before: Seen, after: Seen) -> str:
+        """What is wrong with a cell that comes back into sight."""
+        if before.step != self._step:
+            self._cells.clear()
+        self._step = after.step
+        self._cells.update((cell, before.cell(cell)) for cell in _only_of(before, after))
+        self._cells.pop(before.head, None)
+        back = [(cell, self._cells.pop(cell, None)) for cell in _only_of(after, before)]
+        for cell, was in back:
+            if was not in (None, after.cell(cell)):
+                return f"cell {cell} was {was!r}, and comes back into view as {after.cell(cell)!r}"
+        return ""
+
+
+def _only_of(one: Seen, other: Seen) -> Iterator[int]:
+    """The cells that one shows, and the other does not."""
+    end, other_end = (seen.start + len(seen.tape or ()) for seen in (one, other))
+    yield from range(one.start, min(end, other.start))
+    yield from range(max(one.start, other_end), end)
 
 
 def _wrong(before: Seen, after: Seen) -> str:
@@ -120,19 +161,3 @@ def _way(move: int) -> str:
 
 def _fault(what: str, *seen: Seen) -> Fault:
     return Fault("turing.step", what, seen)
-
-
-def wrong_end(run: TracedRun) -> Iterator[Fault]:
-    """What the run's own span says of its end, against the last configuration."""
-    if not run.seen:
-        return
-    last, steps, result = run.seen[-1], run.told.get(names.STEPS_TAKEN), run.told.get(names.RESULT)
-    if type(steps) is int and last.step > steps:
-        what = f"the run says that it took {steps:,} steps, and this is step {last.step:,}"
-        yield Fault("turing.result", what, (last,))
-    elif type(steps) is int and last.step < steps:
-        return  # the end was not recorded
-    elif isinstance(result, str) and last.halted is (result == names.TIMEOUT):
-        halted = "has halted" if last.halted else "has not halted"
-        what = f"the run's result is {result}, and its last configuration {halted}"
-        yield Fault("turing.result", what, (last,))
