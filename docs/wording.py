@@ -316,6 +316,8 @@ ATTRIBUTES: Final = {
     "spanproof.operation": "the operation's name; written by live tracking",
     "spanproof.message.destination": "of a message sent: a node, a group, or `*` for all; "
     "written by live tracking",
+    "spanproof.causal_delivery.violated": "true, or as an event's name: the message came out of "
+    "causal order (`causality.delivery`)",
     "spanproof.causal_delivery.missing": "messages that should have come before this one, the "
     "first ten; written by live tracking",
     "spanproof.causal_delivery.missing_count": "how many they are; written by live tracking",

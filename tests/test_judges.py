@@ -34,6 +34,7 @@ GRAPHS = DATA / "synthetic" / "graphs"
 EXAMPLES = 10 if INTERPRETED else 80
 SEVERITIES = {
     "causality.reversed_edge": Severity.WARNING,
+    "causality.delivery": Severity.ERROR,
     "causality.stale_clock": Severity.WARNING,
     "causality.cycle": Severity.ERROR,
     "skew.impossible": Severity.ERROR,

@@ -26,7 +26,7 @@ OF_SPANS = {"causality", "structure", "skew"}
 IN_WORDS = {  # the notation has no resources, attributes or units
     *("skew.rounded", "skew.adjusted", "skew.shared_name", "structure.exported_twice"),
     *("structure.time_unit", "structure.cut_trace_id", "structure.self_link"),
-    *("structure.unusable_time", "structure.duplicate_attribute"),
+    *("structure.unusable_time", "structure.duplicate_attribute", "causality.delivery"),
 }
 WITHOUT_EVENTS = {"deadlock.transient"}  # STD cannot say that somebody gave up
 

@@ -19,6 +19,7 @@ from spanproof.findings import Verdict
 from spanproof.runtime.delivery import EVERYONE, CausalProcess, Delivery, Record, Stamp
 from spanproof.runtime.vector_clock import VectorClock
 from spanproof.vocabulary.attributes import (
+    DELIVERY_VIOLATED,
     DESTINATION,
     MERGED_CLOCK,
     MISSING_COUNT,
@@ -36,7 +37,6 @@ if TYPE_CHECKING:
 OPERATION_SPAN: Final = "causal_operation"
 RECEIPT_SPAN: Final = "receive_causal_operation"
 SENT: Final = "spanproof.message.sent"
-VIOLATED: Final = "spanproof.causal_delivery.violated"
 RECORDS_MAX: Final = 10_000
 _SHOWN_MAX: Final = 10  # missing messages that an event names
 
@@ -191,7 +191,7 @@ def _tell_delivery(span: Span, delivery: Delivery) -> None:
         for m in delivery.missing[:_SHOWN_MAX]
     ]
     count = min(delivery.n_missing, 2**63 - 1)
-    span.add_event(VIOLATED, {MISSING_MESSAGES: shown, MISSING_COUNT: count})
+    span.add_event(DELIVERY_VIOLATED, {MISSING_MESSAGES: shown, MISSING_COUNT: count})
 
 
 def _headers(message: Mapping[str, Any] | Message) -> dict[str, list[Any]]:

@@ -127,8 +127,8 @@ CHECKS: Final = {
             name="causality",
             home="causality",
             question="Does every span start after its parent, and are there no cycles?",
-            sound="yes: only a cycle fails it. A span that starts before its parent is a warning, "
-            "for which skew finds the cause",
+            sound="yes: only a cycle or a recorded delivery out of causal order fails it. A span "
+            "that starts before its parent is a warning, for which skew finds the cause",
             complete="for parents and links of spans that are in the data, and for cycles",
             cost="O(spans log spans + links), and the closure where links join traces",
             partition=(Key.TRACE, Key.LINK, Key.NODE),

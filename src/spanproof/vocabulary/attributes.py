@@ -86,6 +86,7 @@ MERGED_CLOCK: Final = "merged_clock"
 NODE: Final = "spanproof.node"  # whose count a vector clock's event is
 OPERATION: Final = "spanproof.operation"  # its name, where the span's says what kind it is
 DESTINATION: Final = "spanproof.message.destination"  # of a sent message: a node, a group, "*"
+DELIVERY_VIOLATED: Final = "spanproof.causal_delivery.violated"  # an event's name, too
 MISSING_MESSAGES: Final = "spanproof.causal_delivery.missing"  # texts, the first ten
 MISSING_COUNT: Final = "spanproof.causal_delivery.missing_count"
 DROPPED_KEY: Final = "spanproof.baggage.key"  # of a baggage member that did not travel

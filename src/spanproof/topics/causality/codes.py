@@ -1,4 +1,4 @@
-"""Codes of `causality`: spans that start before their parent, and cycles."""
+"""Codes of `causality`: spans that start before their parent, cycles, clocks, deliveries."""
 
 from __future__ import annotations
 
@@ -21,6 +21,13 @@ CODES: Final[dict[str, Code]] = {
         "Nothing can happen before itself: at least one of these parents or links is wrong.",
         "Find the instrumentation that reuses ids, or links to a span that has not started yet.",
         many="parents or links form {} cycles",
+    ),
+    "causality.delivery": Code(
+        Severity.ERROR,
+        "a message was received before one that caused it",
+        "The receiver acted on a message whose causes it had not seen.",
+        "Hold a message back until the missing ones have come, or use one ordered channel.",
+        many="{} messages were received before ones that caused them",
     ),
     "causality.stale_clock": Code(
         Severity.WARNING,

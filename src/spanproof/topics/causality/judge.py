@@ -2,7 +2,8 @@
 
 Sound about the recorded times: what clocks explain is another question, which `skew` asks, but
 each finding says whether one clock timed both spans. Complete for direct edges, for cycles, and
-for recorded vector clocks that have not counted what came before them.
+for recorded vector clocks that have not counted what came before them. Deliveries out of causal
+order are found where their receivers recorded them.
 Holds with the counts of edges, violated with edges and cycles.
 Source: Lamport 1978, Time, clocks, and the ordering of events in a distributed system.
 """
@@ -19,11 +20,12 @@ from spanproof.order.pairs import reversed_pairs
 from spanproof.order.recorded import has_clocks
 from spanproof.recording import Recording
 from spanproof.topics.causality.cycles import cycle_findings
+from spanproof.topics.causality.deliveries import delivery_findings
 from spanproof.topics.causality.reversals import reversal_findings
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """Reversed edges, cycles, stale clocks; at most `limit` findings a code, all of them counted.
+    """Every code of `causality`; at most `limit` findings each, all of them counted.
 
     O(spans · log spans + links); `causality.reversed_pairs` within its own budget.
     """
@@ -31,16 +33,18 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     names = Names(order.table)
     reversals, n_reversed = reversal_findings(order, names, limit)
     cycles, n_cycles = cycle_findings(order, names, limit)
+    early, n_early = delivery_findings(order.table, names, limit)
     stale, n_stale, of_clocks = _of_clocks(order, names, limit)
     pairs, exact = reversed_pairs(order)
     counts = {
         "causality.reversed_edge": n_reversed,
         "causality.cycle": n_cycles,
+        "causality.delivery": n_early,
         "causality.stale_clock": n_stale,
     }
     return Judgement(
         check="causality",
-        findings=(*reversals, *cycles, *stale),
+        findings=(*reversals, *cycles, *early, *stale),
         counts={code: n for code, n in counts.items() if n},
         covered=covered(order),
         figures={
