@@ -78,9 +78,10 @@ class _OutOfSight:
 
     def step(self, before: Seen, after: Seen) -> str:
         """What is wrong with a cell that comes back into sight."""
-        if before.step != self._step:
+        follows, self._step = before.step == self._step, after.step
+        if not follows:  # nor is this configuration trusted: it may be the wrong one
             self._cells.clear()
-        self._step = after.step
+            return ""
         self._cells.update((cell, before.cell(cell)) for cell in _only_of(before, after))
         self._cells.pop(before.head, None)
         back = [(cell, self._cells.pop(cell, None)) for cell in _only_of(after, before)]
