@@ -354,6 +354,7 @@ NOTES: Final = {
     "derived_fields": "Members that a user interface computed from the rest; not kept.",
     "trace_warnings": "Warnings that Jaeger attached to a whole trace; not kept.",
     "not_a_trace": "Found in a directory or by a glob, and no trace: passed over.",
+    "start_event": "Events whose clock does not count their host, read as its first event.",
     "unmatched_text": "Lines of a log, not blank, that belong to no event.",
     "unread_time": "Events of a log whose date or time stamp is in no known shape; kept as "
     "`log.date` or `log.timestamp`, and the event has no time.",

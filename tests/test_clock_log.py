@@ -427,11 +427,40 @@ def test_a_broken_clock_is_refused_with_its_line(clock, found, tmp_path):
     rest = log(text, tmp_path, keep_going=True)
     assert [name for _h, _c, name in spans_of(rest.table)[0]] == ["one", "three"]
     assert [error.place for error in rest.left_out] == ["line 3, clock"]
+    if found == "has no count of it":
+        return  # as a host's first event, it is a start
     first = text.split("\n", 2)[2]  # the broken one is now the first
     with pytest.raises(TraceError, match=found) as caught:
         log(first, tmp_path)
     assert caught.value.place == "line 1, clock"
     assert spans_of(log(first, tmp_path, keep_going=True).table) == [[("a", {"a": 3}, "three")]]
+
+
+def test_a_model_checkers_states_are_read_with_their_start(tmp_path):
+    states = [("Init", '"none"', 0, 0), ("Ask", "a", 1, 0), ("Idle", "b", 0, 1)]
+    text = "".join(
+        f"State {i}: <{action} line 1, col 1 of module M>\n/\\ x = 1\n/\\ Host = {host}\n"
+        f'/\\ Clock = "{{\\"a\\":{a},\\"b\\":{b}}}"\n/\\ y = <<>>\n\n'
+        for i, (action, host, a, b) in enumerate(states, 1)
+    )
+    assert spans_of(log(text, tmp_path).table) == [
+        [
+            ("none", {"none": 1}, "Init"),
+            ("a", {"a": 1, "none": 1}, "Ask"),
+            ("b", {"b": 1, "none": 1}, "Idle"),
+        ]
+    ]
+
+
+def test_starts_of_hosts_keep_the_order_of_the_vectors(tmp_path):
+    text = 'a {\\"a\\":0} up\nb {} up\na {\\"a\\":1} sent\nc {\\"a\\":1,\\"c\\":1} got\n'
+    clocks = [clock for _host, clock, _name in spans_of(log(text, tmp_path).table)[0]]
+    assert sorted(clocks, key=lambda clock: (sum(clock.values()), *clock)) == [
+        {"a": 1},
+        {"b": 1},
+        {"a": 2, "b": 1},
+        {"a": 2, "b": 1, "c": 1},
+    ]
 
 
 def test_broken_utf8_and_lines_without_end(tmp_path):

@@ -35,7 +35,7 @@ def test_a_line_a_history_says_every_level(capsys):
     status, out, _err = told(capsys, UPDATE, "--format", "ndjson")
     (line,) = map(json.loads, out.splitlines())
     assert status == 1
-    assert list(line) == ["id", "levels", "algorithm", "reasons"]
+    assert list(line) == ["id", "levels", "algorithm", "reasons", "assumptions"]
     assert line["id"] == "two-buyers"
     assert list(line["levels"]) == list(LEVELS[TRANSACTIONS])
     assert line["levels"]["snapshot-isolation"] == "violated"

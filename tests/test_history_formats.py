@@ -261,7 +261,7 @@ def test_times_are_the_recorders_if_all_events_have_them():
               {:process 0 :type :ok     :f :write :value 1 :index 6 %s}"""
     assert told(history_of_text(text % ":time 90"))[0][3:5] == (70, 90)
     assert told(history_of_text(text % ""))[0][3:5] == (5, 6)
-    assert told(history_of_text(text % ":time 60"))[0][3:5] == (5, 6)  # a clock that went back
+    assert told(history_of_text(text % ":time 60"))[0][3:5] == (70, 71)  # a clock that went back
     assert told(history_of_text(text.replace(":index", ":n") % ""))[0][3:5] == (0, 1)
 
 
@@ -439,7 +439,7 @@ def frozen(value: Any) -> Any:
         ("# What this is\nand what not", "line 1", "no event"),
         ("; [section]\nname = value", "line 2", "no event"),
         ("{:type :invoke :f :read}\n{:f :read}", "line 2", "without a type"),
-        ("{:type :invoke :f :raed}", "line 1", "'raed' is no function"),
+        ("{:type :invoke :f :write}\n{:type :invoke :f :raed}", "line 2", "'raed' is no function"),
         (
             "{:type :invoke :f :read :process 1}\n{:type :ok :f :read :process 1 :value x}",
             "line 2",

@@ -106,7 +106,7 @@ for line in sys.stdin:
         ("del r['echo']", 1, "it has no 'echo'"),
         ("del r['in_reply_to']", 1, "without a number in_reply_to"),
         ("r['type'] = 'read_ok'", 1, "expected echo_ok"),
-        ("r |= {'type': 'error', 'code': 11}", 3, "unknown whether"),
+        ("r |= {'type': 'error', 'code': 11}", 3, "nothing succeeded"),
     ],
 )
 def test_a_flaw_of_a_node_is_named(tmp_path, flaw, status, reason):

@@ -36,13 +36,15 @@ A user's own object is named module:attribute, a spanproof.Spec.
 
 try:
   spanproof consistency history.edn --object register
+  spanproof consistency store/latest --levels read-your-writes,monotonic-writes
   spanproof consistency history.edn --why linearizable --around 20
   spanproof consistency traces.jsonl --mapping spanproof.toml -o answer.html
   spanproof consistency histories.jsonl --levels serializable --format ndjson
 
 exit status: 0 the levels asked for hold, 1 one is violated, 2 usage or unreadable input,
-3 unknown. Without --levels: linearizable, or strict-serializable; where nothing was timed,
-sequential, or serializable
+3 unknown, or nothing was answered.
+Without --levels: linearizable, or strict-serializable; where nothing was timed, sequential,
+or serializable
 """
 
 
@@ -56,14 +58,16 @@ def parser() -> argparse.ArgumentParser:
             **{lattice: _wrapped(levels) for lattice, levels in LEVELS.items()},
         ),
     )
-    parser.add_argument("paths", nargs="+", metavar="FILE", help="a history file, or -")
+    parser.add_argument(
+        "paths", nargs="+", metavar="FILE", help="a history file, a directory of Jepsen's, or -"
+    )
     options.add_output(parser, FORMATS)
     parser.add_argument(
         "--levels",
         metavar="LEVEL,…",
         default="",
-        help="check only these; they decide the exit status (default: all, and the strongest that "
-        "the data can answer decides it)",
+        help="check only these, as promised together; they decide the exit status (default: "
+        "all, and the strongest that the data can answer decides it)",
     )
     _add_history(parser)
     add_telling(parser).add_argument(
@@ -88,6 +92,17 @@ def _add_history(parser: argparse.ArgumentParser) -> None:
         "--initial", metavar="VALUE", help="each object's initial value: nil, or JSON"
     )
     group.add_argument(
+        "--nil",
+        choices=("empty", "unknown"),
+        help="what an answer of nil means: there was no value (default), or the client does not "
+        "know what there was, as Knossos has it",
+    )
+    group.add_argument(
+        "--ignore-failed-cas",
+        action="store_true",
+        help="a failed cas says nothing about the value that it found",
+    )
+    group.add_argument(
         "--mapping",
         metavar="FILE",
         help="the files are traces, and [history.NAME] in this TOML file says which of their spans "
@@ -110,6 +125,12 @@ def _add_history(parser: argparse.ArgumentParser) -> None:
 
 def add_input(parser: argparse._ActionsContainer) -> None:
     """Options about files of histories, or traces."""
+    parser.add_argument(
+        "--skip",
+        type=lambda told: [name.removeprefix(":") for name in _names(told)],
+        metavar="F,…",
+        help="leave out Jepsen's operations with these functions: they change nothing",
+    )
     parser.add_argument(
         "--keep-going",
         action="store_true",
@@ -159,6 +180,9 @@ def run(args: argparse.Namespace) -> int:
             ids=_names(args.id),
             complete=False if args.incomplete else None,
             settling=args.settling,
+            nil=args.nil,
+            skip=args.skip or (),
+            ignore_failed_cas=args.ignore_failed_cas,
             budget=args.budget,
             **how,
         )

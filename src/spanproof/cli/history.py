@@ -62,7 +62,11 @@ def run(args: argparse.Namespace) -> int:
 
     form = options.output_form(args, FORMATS, args.paths)
     with options.reading(args, *args.paths) as how:
-        found = list(histories_in(args.paths, kind=args.object, mapping=args.mapping, **how))
+        found = list(
+            histories_in(
+                args.paths, kind=args.object, mapping=args.mapping, skip=args.skip or (), **how
+            )
+        )
     if args.id is not None:
         found = [each for each in found if args.id in (each.id, each.path)]
     several = len(found) > 1

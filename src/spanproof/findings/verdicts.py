@@ -133,6 +133,7 @@ class Judgement:
     figures: dict[str, Any] = field(default_factory=dict)
     lacking: str = ""
     missing: tuple[str, ...] = ()
+    assumed: tuple[str, ...] = ()  # what it took for granted, each with what changes it
     properties: tuple[Judgement, ...] = ()
     explains: dict[str, dict[str, int]] = field(default_factory=dict)
     cause_of: Callable[[Finding], str] | None = field(default=None, compare=False, repr=False)
@@ -168,6 +169,7 @@ class Judgement:
             covered=total(part.covered for part in parts),
             lacking="; ".join(dict.fromkeys(reasons)),
             missing=tuple(dict.fromkeys(name for part in parts for name in part.missing)),
+            assumed=tuple(dict.fromkeys(told for part in parts for told in part.assumed)),
             properties=tuple(Judgement.merged(*each, limit) for each in properties.items()),
         )
 

@@ -35,7 +35,10 @@ _CONTROL: Final = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f]")
 COLOUR: Final = re.compile(rb"\x1b\[[0-9;]{0,32}m")  # as a terminal's log has it
 _SOON: Final = 128
 _LOG_HEAD: Final = 16384
-_CLOCK: Final = re.compile(rb'[^\s,:\[{] \{ ?"[^"\n]+" ?: ?[0-9]|^[^{"\n][^"\n]*\(\?P?<clock>')
+_CLOCK: Final = re.compile(
+    rb'[^\s,:\[{] \{ ?"[^"\n]+" ?: ?[0-9]|^[^{"\n][^"\n]*\(\?P?<clock>'
+    rb'|(?m:^[^{"\n]+ "?\{ ?\\"[^"\n]+" ?: ?[0-9])'  # escaped, and not within JSON
+)
 _EVENT: Final = re.compile(
     rb"[^|\n\x00-\x1f]{1,256}\|[a-z]{1,16}\([^()\n]{0,4096}\)[|\r\n]"
 )  # of STD

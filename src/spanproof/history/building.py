@@ -22,6 +22,7 @@ from spanproof.history.operations import (
     NIL,
     NOTHING,
     TRUE,
+    Assumed,
     History,
     Outcome,
     expect_in_time,
@@ -34,7 +35,8 @@ _SPECIAL: Final = {NIL: None, EMPTY: EMPTY_WORD, FALSE: False, TRUE: True}
 
 
 class Operation(NamedTuple):
-    """One operation. `returned` None: never. `key`: of objects that are no map. An argument or an
+    """One operation. `returned` None: never. `key`: which of several objects, or which entry
+    of a map; a map also takes it as its argument: `key`, or `[key, value]`. An argument or an
     answer that nobody knows is `...`."""
 
     f: str
@@ -198,7 +200,13 @@ def history_from(kind: str, told: Columns, *, initial: Any = ..., complete: bool
         keys=keys.array(),
         row=rows if (rows >= 0).any() else np.zeros(0, np.int64),
         complete=complete,
+        assumed=assumed_first(initial),
     )
+
+
+def assumed_first(initial: Any) -> frozenset[Assumed]:
+    """What is assumed of a history that is given this first value; `...` is none."""
+    return frozenset({Assumed.INITIAL} if initial is ... else ())
 
 
 def operation(history: History, row: int) -> Operation:
@@ -263,7 +271,7 @@ class Names:
 def _arguments(kind: str, told: Columns) -> tuple[Sequence[Hashable], list[Any], list[Any]]:
     """(keys, arguments, what a cas writes); `...` where there is none."""
     if kind == "kv":
-        pairs = [arg if isinstance(arg, list | tuple) else (arg, ...) for arg in told.arg]
+        pairs = list(map(_entry, told.f, told.key, told.arg))
         _check(told.f, pairs, "a map's function takes a key, or [key, value]")
         return [key for key, _value in pairs], [value for _key, value in pairs], []
     arg = [
@@ -277,6 +285,18 @@ def _arguments(kind: str, told: Columns) -> tuple[Sequence[Hashable], list[Any],
     _check(told.f, pairs, "a cas takes [expected, new]")
     first = [pair[0] if f == "cas" else a for f, a, pair in zip(told.f, arg, pairs, strict=True)]
     return told.key, first, [new for _expected, new in pairs]
+
+
+def _entry(f: str, key: Hashable, arg: Any) -> Any:
+    """(key, value) of a map's function. Raises UsageError where it names two keys."""
+    if key is None:
+        return arg if isinstance(arg, list | tuple) else (arg, ...)
+    if f in {"put", "append"}:
+        twice = isinstance(arg, list | tuple) and len(arg) == 2 and arg[0] == key
+        return arg if twice else (key, arg)
+    if arg is not None and arg is not ... and arg != key:
+        raise UsageError(f"{f} of {arg!r:.40} has the key {key!r:.40} too", "give the key once")
+    return key, ...
 
 
 def _check(f: Sequence[str], pairs: Sequence[Any], shape: str) -> None:

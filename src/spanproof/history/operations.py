@@ -6,7 +6,7 @@ Decides how an operation is stored. Refuses to know formats, spans and what an o
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from enum import IntEnum
+from enum import IntEnum, StrEnum
 from typing import Any, Final
 
 import numpy as np
@@ -33,6 +33,16 @@ class Outcome(IntEnum):
     OK = 0  # it took effect between its invocation and its return
     FAIL = 1  # it certainly had no effect
     INFO = 2  # it may have taken effect at any time after its invocation, or never
+
+
+class Assumed(StrEnum):
+    """What a reader took for granted, since neither the file nor the caller said it."""
+
+    OBJECT = "object"
+    INITIAL = "initial"
+    EMPTY = "empty"  # a removal that answered nil found its container empty
+    DRAIN = "drain"  # removals of one process that begin together were in the order of their rows
+    FAILED_CAS = "failed-cas"  # it found another value
 
 
 def _names() -> pa.StringArray:
@@ -68,7 +78,8 @@ class History:
     `values` are distinct: int64 where all are integers, else objects that hash. `initial`: code of
     what each key holds at first; NOTHING for containers. `complete`: no operation is missing, so
     that a value nobody wrote is a violation. `settling`: so long after the last write, all replicas
-    are said to have heard of it; −1: nothing is said.
+    are said to have heard of it; −1: nothing is said. `assumed`: what nobody said. `strange`: the
+    functions of a file of which no object has any, so that it has no operations.
     """
 
     object: str
@@ -91,6 +102,8 @@ class History:
     complete: bool = True
     heard: Int64 = field(default_factory=lambda: np.zeros((0, 2), np.int64))
     settling: int = -1
+    assumed: frozenset[Assumed] = frozenset()
+    strange: tuple[str, ...] = ()
 
     def __len__(self) -> int:
         return int(self.f.size)

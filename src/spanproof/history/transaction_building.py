@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 
 from spanproof.errors import UsageError
-from spanproof.history.building import OUTCOMES, Coder, Names, value_of
+from spanproof.history.building import OUTCOMES, Coder, Names, assumed_first, value_of
 from spanproof.history.operations import NEVER, NOTHING, Outcome, expect_in_time
 from spanproof.history.transactions import Access, Transactions
 from spanproof.vocabulary.consistency import OBJECTS
@@ -91,6 +91,7 @@ def transactions_of(
         keys=keys.array(),
         row=np.array([t.row for t in told] if any(t.row >= 0 for t in told) else [], np.int64),
         complete=complete,
+        assumed=assumed_first(initial),
     )
 
 

@@ -14,7 +14,7 @@ import numpy.typing as npt
 import pyarrow as pa
 
 from spanproof.arrays import Bytes, Int32, Int64
-from spanproof.history.operations import NOTHING
+from spanproof.history.operations import NOTHING, Assumed
 
 
 class Access(IntEnum):
@@ -54,7 +54,7 @@ class Transactions:
     row       int64[t]    the span or the line that it was read from; empty where there are none
 
     `initial`: code of what every key holds at first; NOTHING if nobody wrote anything at first,
-    so that every value read must have been written.
+    so that every value read must have been written. `assumed`: what nobody said.
     """
 
     object: str
@@ -74,6 +74,7 @@ class Transactions:
     keys: pa.StringArray = field(default_factory=_names)
     row: Int64 = field(default_factory=_none)
     complete: bool = True
+    assumed: frozenset[Assumed] = frozenset()
 
     def __len__(self) -> int:
         return int(self.outcome.size)

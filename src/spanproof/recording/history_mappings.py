@@ -20,6 +20,7 @@ from collections.abc import Mapping as Map
 from dataclasses import replace
 from typing import Any, Final, TypeVar
 
+from spanproof.history.operations import Assumed
 from spanproof.history.recorded import Mapping
 from spanproof.history.recorded.mapping import (
     CLOCKS,
@@ -90,7 +91,8 @@ class _Reader(KeyReader):
             call=self._call(table.get("parent_call", OUTERMOST)),
             complete=self._flag(table.get("complete", False), "complete"),
             initial=self._initial(table),
-            level=self._one_of(table.get("level", ""), ("", *sorted(_LEVELS)), "level"),
+            level=self._levels(table.get("level", "")),
+            assumed=frozenset(() if "object" in table else {Assumed.OBJECT}),
             outcome=self._outcomes(table.get("outcome", {})),
             clock=self._one_of(time.get("clock", CLOCKS[0]), CLOCKS, "time", "clock"),
             widen_ns=time.get("widen_ns", 0),
@@ -142,6 +144,11 @@ class _Reader(KeyReader):
 
     def _call(self, value: Any) -> str | Source:
         return value if value in (OUTERMOST, SELF) else self._source(value, "parent_call")
+
+    def _levels(self, told: Any) -> str:
+        """One, or a list of those that are promised together."""
+        several = told if isinstance(told, list) else [told]
+        return ",".join(self._one_of(one, ("", *sorted(_LEVELS)), "level") for one in several)
 
     def _initial(self, table: Map[str, Any]) -> Any:
         """TOML has no null: the text nil is that."""

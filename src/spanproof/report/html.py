@@ -143,6 +143,7 @@ def _caveats(report: Report) -> list[tuple[str, str, str]]:
         if result.verdict is Verdict.UNKNOWN:
             reasons.setdefault(result.reason, []).append(result.check)
     found = [("unknown", "unknown", f"{', '.join(of)}: {why}") for why, of in reasons.items()]
+    found += [("plain", "assumed", f"{r.check}: {a}") for r in report.checks for a in r.assumed]
     if n_unread := sum(len(read.left_out) for read in report.inputs):
         found.append(("warning", "left out", f"{unread(n_unread)}: see Inputs"))
     for word, counts in (("ignored", report.ignored), ("in the baseline", report.known)):

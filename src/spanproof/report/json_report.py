@@ -69,6 +69,7 @@ def _check(result: CheckResult) -> dict[str, Any]:
         "covered": dict(result.covered),
         "reason": result.reason,
         **({"missing": list(result.missing)} if result.missing else {}),
+        **({"assumed": list(result.assumed)} if result.assumed else {}),
     }
 
 

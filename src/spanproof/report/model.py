@@ -28,6 +28,7 @@ class CheckResult:
     covered: dict[str, Any]
     reason: str  # why violated or unknown; what was found where it holds
     missing: tuple[str, ...] = ()  # the fields for want of which it is unknown
+    assumed: tuple[str, ...] = ()  # what it took for granted, each with what changes it
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -59,6 +59,7 @@ def result_of(
         covered=judgement.covered,
         reason=reason,
         missing=judgement.missing if verdict is Verdict.UNKNOWN else (),
+        assumed=judgement.assumed,
     )
 
 

@@ -198,6 +198,9 @@ def _foot(report: Report, told: list[Group], *, verbose: bool) -> Iterator[Line]
     for reason, checks in reasons.items():
         unknown = ("unknown", VERDICT_STYLE[Verdict.UNKNOWN])
         yield Line(0, unknown, f": {', '.join(checks)}: {printable(reason, _MESSAGE_MAX)}")
+    for result in report.checks:
+        for assumed in result.assumed:
+            yield Line(0, f"assumed: {result.check}: {printable(assumed, _MESSAGE_MAX)}")
     for why, counts in (("ignored", report.ignored), ("in the baseline", report.known)):
         if counts:
             yield Line(

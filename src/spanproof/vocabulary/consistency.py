@@ -151,6 +151,16 @@ EDGES: Final[dict[str, tuple[Edge, ...]]] = {
     WORKLOADS: (),
 }
 
+GUARANTEES: Final = (
+    "monotonic-reads", "read-your-writes", "monotonic-writes", "writes-follow-reads",
+)  # fmt: skip
+"""Of sessions (Terry et al. 1994). Promised together, they speak of one view."""
+SAME_TOGETHER: Final = {
+    ("pram", "writes-follow-reads"): "cm",  # Brzeziński, Sobaniec & Wawrzyniak 2004
+    ("prefix", "psi"): "snapshot-isolation",  # Cerone et al. 2015: it has the axioms of both
+}
+"""Levels that are another one where a single order has to keep them all."""
+
 
 class Kind(NamedTuple):
     """An object: which lattices speak of it, and its functions with what each returns.

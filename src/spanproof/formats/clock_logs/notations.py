@@ -44,6 +44,11 @@ _FORMATS: Final = {  # of shapes that fit a text alike, the first is taken
     "clock and event": rf"^{_HOST} (?P<clock>\{{.*?\}})(?:[ \t]+(?P<event>.*))?$",
     # Looks ahead, or a line without an end to its clock would be searched once for each word.
     "event and clock": rf"^(?=.*\}}[ \t]*$)(?P<event>\S.*) {_HOST} {_CLOCK}[ \t]*$",
+    # A state of TLC's with the variables Host and Clock, one below the other.
+    "model checker": (
+        r'^State \d+: <(?P<event>\w+).*\n(?:/\\ (?!Host ).*\n)*/\\ Host = "?(?P<host>[^"\n]+)"?\n'
+        r'/\\ Clock = "(?P<clock>\{.*\})"(?:\n/\\ .*)*'
+    ),
 }
 _TOKEN: Final = re.compile(
     r"\\k<(?P<back>\w+)>|\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|(?P<group>\(\?<(?![=!]))", re.DOTALL
@@ -194,11 +199,19 @@ def _fit(
     return _Fit(left_over, gaps, -events, first) if events else None
 
 
+def counts_of(clock: str) -> dict[str, int]:
+    """A clock in JSON, or in JSON within a string, as TLC prints it. Raises TraceError."""
+    escaped = clock.lstrip('"{ ').startswith('\\"')
+    return clock_of_json(clock.strip('"').replace('\\"', '"') if escaped else clock)
+
+
 def _counts_itself(host: str, clock: str) -> bool:
+    """Or counts nothing, as that of a start does."""
     try:
-        return host in clock_of_json(clock)
+        counts = counts_of(clock)
     except TraceError:
         return False
+    return host in counts or (not counts and clock != "{}")
 
 
 def pattern_of(regex: str) -> re.Pattern[str]:

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from contextlib import suppress
 from hashlib import blake2b
 from typing import Any, Final
 
@@ -21,6 +22,7 @@ import numpy as np
 
 from spanproof.errors import LimitError, NotATraceError, TraceError
 from spanproof.formats.clock_logs.notations import (
+    counts_of,
     executions,
     header_of,
     n_lines,
@@ -34,7 +36,7 @@ from spanproof.formats.json_values import Gaps, below
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.otlp.wire import text as text_field
 from spanproof.vocabulary.attributes import INSTANT, SERVICE_NAME, VECTOR_CLOCK
-from spanproof.vocabulary.clock_text import clock_json, clock_of_json
+from spanproof.vocabulary.clock_text import clock_json
 from spanproof.vocabulary.otlp import SpanKind
 
 BYTES_MAX: Final = 2**28  # text may take four times as much in memory
@@ -44,7 +46,8 @@ _BOM: Final = b"\xef\xbb\xbf"
 _READ: Final = frozenset({"host", "clock", "event", "date", "timestamp"})
 _LONG: Final = re.compile(rf"^.{{{LINE_CHARS_MAX + 1},}}$", re.MULTILINE)
 _HEAD: Final = 2**16  # characters that tell how events look
-_OWN_HINT: Final = "each event's clock counts its own host, from 1"
+_STARTS_MAX: Final = 64  # each clock is compared with each
+_OWN_HINT: Final = "each event's clock counts its own host, from 1; only a start may have 0"
 
 
 def looks_like(head: bytes) -> bool:
@@ -149,26 +152,30 @@ class _Reader:
             text[at:end].encode("utf-8", "replace"),
         )
         n_before = self.n_events
-        for found in shape.finditer(text, at, end):
-            if found.end() == found.start():
-                continue
+        events = [found for found in shape.finditer(text, at, end) if found.end() > found.start()]
+        starts, hosts = _starts(events), set[str]()
+        self.notes["start_event"] += len(starts)
+        for found in events:
             self.notes["unmatched_text"] += n_lines(text, at, found.start())
             at = found.end()
             self.n_events += 1
             span = Span(kind=SpanKind.INTERNAL, trace_id=trace_id)
             span.span_id = _hash(SPAN_ID_BYTES, trace_id, b"%d" % (self.n_events - n_before))
             with self._gaps.at(f"line {self._line_at(max(found.span('clock')[0], found.start()))}"):
-                host = self._take_event(found, span)
+                host = found["host"] or ""
+                clock = _clock(found["clock"] or "", host, starts, first=host not in hosts)
+                hosts.add(host)
+                span.tell(VECTOR_CLOCK, clock)
+                self._take_event(found, span)
                 grouped.add(attribute(1, SERVICE_NAME, host), scope, span.encoded())
         self.notes["unmatched_text"] += n_lines(text, at, end)
         self.notes += Counter()  # without zeros
         return grouped.messages()[0]
 
-    def _take_event(self, found: re.Match[str], span: Span) -> str:
-        """The event's host; all else goes into the span."""
+    def _take_event(self, found: re.Match[str], span: Span) -> None:
+        """All but its host and its clock goes into the span."""
         groups = {name: told for name, told in found.groupdict().items() if told is not None}
-        host, event = groups.get("host", ""), groups.get("event", "")
-        span.tell(VECTOR_CLOCK, _clock(groups.get("clock", ""), host))
+        event = groups.get("event", "")
         span.name = event[:NAME_CHARS_MAX]
         span.tell(INSTANT, True)
         if len(event) > NAME_CHARS_MAX:
@@ -176,7 +183,6 @@ class _Reader:
         self._take_time(span, groups)
         for name in sorted(groups.keys() - _READ):
             span.tell(f"log.{name}", groups[name])
-        return host
 
     def _take_time(self, span: Span, groups: dict[str, str]) -> None:
         """Both ends, by the first of timestamp and date that is a time; the rest is kept."""
@@ -198,17 +204,41 @@ class _Reader:
         return self._line
 
 
-def _clock(told: str, host: str) -> str:
-    """The clock's canonical JSON; the host's own count must be in it."""
+def _starts(events: list[re.Match[str]]) -> dict[str, dict[str, int]]:
+    """Hosts whose first event does not count itself, with its clock: a model checker's start."""
+    firsts = {found["host"] or "": found["clock"] or "" for found in reversed(events)}
+    starts = {}
+    for host, told in firsts.items():
+        with suppress(TraceError):  # it is told when the event is read
+            if host and host not in (counts := counts_of(told)):
+                starts[host] = counts
+    hosts_are_wrong = len(starts) > _STARTS_MAX or len(starts) == len(events)
+    return {} if hosts_are_wrong else starts
+
+
+def _clock(told: str, host: str, starts: dict[str, dict[str, int]], *, first: bool) -> str:
+    """The clock's canonical JSON, which counts its own host.
+
+    A start becomes the first event of its host, and every clock that is greater counts it.
+    """
     try:
-        counts = clock_of_json(told)
+        counts = counts_of(told)
     except TraceError as error:
         raise below(error, ", clock") from None
-    if host not in counts:
+    if host not in counts and not (first and host in starts):
         raise TraceError(
             f"the clock of host {host[:NAME_CHARS_MAX]!r} has no count of it", ", clock", _OWN_HINT
         )
-    return clock_json(counts)
+    known = {
+        other: counts.get(other, 0) + 1
+        for other, start in starts.items()
+        if other == host or other in counts or _less(start, counts)
+    }
+    return clock_json(counts | known)
+
+
+def _less(one: dict[str, int], other: dict[str, int]) -> bool:
+    return one != other and all(other.get(host, 0) >= n for host, n in one.items())
 
 
 def _hash(n_bytes: int, *parts: bytes) -> bytes:

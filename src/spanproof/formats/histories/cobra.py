@@ -42,7 +42,7 @@ def transactions(path: str, initial: Any, max_bytes: int | None) -> Transactions
         t._replace(ops=[(f, key, values.get(write, write)) for f, key, (write, _value) in t.ops])
         for t in found
     ]
-    return transactions_of("transactions", told, initial=first)
+    return transactions_of("transactions", told, initial=initial)
 
 
 def _values(writes: list[tuple[str, Any, Any]], first: Any) -> dict[int, Any]:

@@ -11,12 +11,12 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.formats.histories.events import OK, Calls, Events
 from spanproof.formats.histories.notation import Tokens
 from spanproof.history import NOTHING, Access, Outcome, Transactions
-from spanproof.history.building import Coder, Names
+from spanproof.history.building import Coder, Names, assumed_first
 from spanproof.vocabulary.consistency import OBJECTS
 
 KINDS: Final = ("list-append", "rw-register", "transactions")
@@ -30,7 +30,7 @@ _OUTCOMES: Final = np.array([0, Outcome.OK, Outcome.FAIL, Outcome.INFO], np.uint
 
 def transactions(events: Events, calls: Calls, kind: str, initial: Any) -> Transactions:
     """Transactions in the order of their invocations. Raises TraceError. O(tokens)."""
-    tokens = events.tokens
+    tokens, coder, keys, sessions = events.tokens, Coder(), Names(), Names()
     known = calls.outcome == OK
     answer = np.where(known, events.value[calls.answered], -1)
     value = np.where(answer < 0, events.value[calls.asked], answer)
@@ -39,9 +39,14 @@ def transactions(events: Events, calls: Calls, kind: str, initial: Any) -> Trans
         raise TraceError("a transaction without a value", place, SHAPE)
     begins, op = tokens.inside(value)
     f, key, last = _parts(tokens, op)
+    if (events.key >= 0).any():  # each key of jepsen.independent has registers of its own
+        outer = tokens.plain(np.repeat(events.key[calls.asked], np.diff(begins)))
+        named = [f"{a}/{b}" for a, b in zip(outer, tokens.plain(key), strict=True)]
+        key_codes = np.array(keys.codes(named), np.int32)
+    else:
+        key_codes = tokens.coded(key, keys.codes)
     if kind == "list-append":
         f[f == Access.READ] = Access.READ_LIST
-    coder, keys, sessions = Coder(), Names(), Names()
     column = np.full(op.size, NOTHING, np.int32)
     told = np.repeat(known, np.diff(begins))  # of others, nobody knows what was read
     plain = np.flatnonzero(np.where(f == Access.READ, told, f != Access.READ_LIST))
@@ -59,7 +64,7 @@ def transactions(events: Events, calls: Calls, kind: str, initial: Any) -> Trans
         outcome=_OUTCOMES[calls.outcome],
         first=begins,
         f=f.astype(np.uint8),
-        key=tokens.coded(key, keys.codes),
+        key=key_codes,
         value=column,
         initial=NOTHING if first is NotImplemented else coder.code(first),
         values=coder.array(),
@@ -68,7 +73,24 @@ def transactions(events: Events, calls: Calls, kind: str, initial: Any) -> Trans
         sessions=sessions.array(),
         keys=keys.array(),
         row=tokens.lines(events.event[calls.asked]),
+        assumed=assumed_first(initial),
     )
+
+
+def are_transactions(tokens: Tokens, values: Int64) -> Mask:
+    """Where a list stands that begins with `[:r …]`, `[:w …]` or `[:append …]`."""
+    found = tokens.are_vectors(values)
+    for depth in range(2):  # the list, then its first operation: a vector that holds something
+        at = values[found] + depth
+        found[found] = tokens.are_vectors(at) & (tokens.value[at] > at + 1)
+    found[found] = tokens.spell(values[found] + 2, ACCESS)
+    return found
+
+
+def reads_lists(tokens: Tokens, values: Int64) -> bool:
+    """Whether any of these transactions has a list as the value of an operation."""
+    _begins, op = tokens.inside(values)
+    return bool(tokens.are_vectors(_parts(tokens, op)[2]).any())
 
 
 def names(tokens: Tokens, values: Int64) -> set[Any]:

@@ -1,8 +1,8 @@
 """Jepsen's events, an invocation or a completion each → calls, one an operation.
 
-Decides which completion belongs to which invocation, and when each was. Reads maps with :type :f
-:process :value (EDN or JSON, one behind the other or in a vector) and the lines of Jepsen's log.
-Refuses to know what an operation does.
+Decides which completion belongs to which invocation, and that events happened in the order of the
+file. Reads maps with :type :f :process :value (EDN or JSON, one behind the other or in a vector)
+and the lines of Jepsen's log. Refuses to know what an operation does.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.formats.histories.notation import Tokens
 from spanproof.history import NEVER
 
 INVOKE, OK, FAIL, INFO = range(4)
 TYPES: Final = {"invoke": INVOKE, "ok": OK, "fail": FAIL, "info": INFO}
-FIELDS: Final = ("type", "f", "process", "value", "time", "index", "key", "error")
+FIELDS: Final = ("type", "f", "process", "value", "time", "index", "key", "error", "tied")
 _EVENT: Final = "an event is written {:type :invoke, :f :read, :process 0, :value nil}"
 
 
@@ -38,6 +38,15 @@ class Events(NamedTuple):
     order: Int64  # as the recorder counted
     key: Int64
     error: Int64
+    tied: Int64  # ours: it is at the very moment of the event before it, not after it
+
+    def does(self, *functions: str) -> Mask:
+        """Where the function is one of these."""
+        return self.tokens.spell(self.f, functions)
+
+    def keep(self, rows: Mask) -> Events:
+        """These events alone."""
+        return Events(self.tokens, *(column[rows] for column in self[1:]))
 
 
 class Calls(NamedTuple):
@@ -97,13 +106,14 @@ def logged(tokens: Tokens) -> Events:
     type_ = _types(tokens, event + 2)
     event, type_ = event[type_ >= 0], type_[type_ >= 0]
     none = np.full(event.size, -1, np.int64)
-    return _of_clients(
-        Events(tokens, event, type_, event + 3, event + 1, event + 4, none, none, none, none)
-    )
+    return _of_clients(Events(tokens, event, type_, event + 3, event + 1, event + 4, *[none] * 5))
 
 
-def calls_of(events: Events) -> Calls:
-    """Each completion with the last invocation of its process; without processes, of its like."""
+def calls_of(events: Events, room: Int64 | int = 0) -> Calls:
+    """Each completion with the last invocation of its process; without processes, of its like.
+
+    `room`: how long after the event before it each event is, at least.
+    """
     n = events.type.size
     process = np.where(events.process < 0, -1, events.tokens.value[events.process])
     group = process if (events.process >= 0).all() else _alike(events, process)
@@ -125,13 +135,9 @@ def calls_of(events: Events) -> Calls:
     answered = answered[asked]
     outcome = np.where(answered < 0, INFO, events.type[answered])
     begun = np.where(events.type[asked] == INVOKE, asked, before[asked])
-    invoke = returned = asked
-    for time in _times(events):
-        invoke = time[begun]
-        returned = np.where(outcome == INFO, NEVER, time[answered])
-        if (invoke <= returned).all():
-            break
-    return Calls(asked, answered, outcome, process[asked], invoke, returned)
+    time = _times(events, room)
+    returned = np.where(outcome == INFO, NEVER, time[answered])
+    return Calls(asked, answered, outcome, process[asked], time[begun], returned)
 
 
 def _types(tokens: Tokens, picked: Int64) -> Int64:
@@ -148,19 +154,25 @@ def _types(tokens: Tokens, picked: Int64) -> Int64:
 def _of_clients(events: Events) -> Events:
     """Those whose process is an integer, or not told: others disturb, or repair."""
     strange = (events.process >= 0) & (events.tokens.kind[events.process] & 7 != 0)
-    if not strange.any():
-        return events
-    return Events(events.tokens, *(column[~strange] for column in events[1:]))
+    return events.keep(~strange) if strange.any() else events
 
 
-def _times(events: Events) -> list[Int64]:
-    """The clocks of a history, the best first: times, the recorder's count, the order of lines."""
-    told = [
-        events.tokens.value[column]
-        for column in (events.time, events.order)
-        if (column >= 0).all() and not (events.tokens.kind[column] & 7).any()
-    ]
-    return [*told, np.arange(events.type.size, dtype=np.int64)]
+def _times(events: Events, room: Int64 | int) -> Int64:
+    """Times in the order of the file: :time, else :index, moved on where it says otherwise.
+
+    Intervals that touch overlap, so an invocation is put after the completion that it follows.
+    """
+    tokens, time = events.tokens, np.arange(events.type.size, dtype=np.int64)
+    for column in (events.order, events.time):
+        if column.size and (column >= 0).all() and not (tokens.kind[column] & 7).any():
+            told = tokens.value[column]
+            time = told if told.min() < told.max() or events.tied.max() >= 0 else time
+    follows = np.zeros(time.size, bool)
+    follows[1:] = (events.type[1:] == INVOKE) & (events.type[:-1] != INVOKE)
+    follows[1:] |= time[1:] < time[:-1]
+    least = np.cumsum(np.maximum(follows & (events.tied < 0), room))
+    moved: Int64 = least + np.maximum.accumulate(time - least)
+    return moved
 
 
 def _alike(events: Events, process: Int64) -> Int64:

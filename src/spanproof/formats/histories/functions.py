@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
-from typing import Final
+from dataclasses import replace
+from typing import Final, TypeVar
 
 from spanproof.errors import TraceError
+from spanproof.history import History, Transactions
+from spanproof.history.operations import Assumed
 from spanproof.vocabulary.consistency import OBJECTS
+
+H = TypeVar("H", History, Transactions)
 
 _REMOVE: Final = ("remove", "dequeue", "take")
 FOREIGN: Final[dict[str, dict[str, str]]] = {  # kind: {foreign name: ours}
@@ -25,10 +30,10 @@ FOREIGN: Final[dict[str, dict[str, str]]] = {  # kind: {foreign name: ours}
     "mutex": {"lock": "acquire", "unlock": "release"},
     "semaphore": {"acquire": "try_acquire", "decr": "try_acquire", "incr": "release"},
 }
-# The first kind that has all functions of a history is what the history is about.
+# The first kind that has most functions of a history is what the history is about.
 _LIKELY: Final = (
     "register", "cas-register", "kv", "mutex", "counter", "stack", "queue", "set", "bank",
-    "multi-register", "priority-queue", "deque", "fetch-add", "semaphore",
+    "multi-register", "priority-queue", "deque", "fetch-add", "semaphore", "id-generator",
 )  # fmt: skip
 
 
@@ -41,10 +46,12 @@ def own_name(kind: str, function: str) -> str:
     return FOREIGN.get(kind, {}).get(name, function)
 
 
-def functions_of(kind: str, names: Iterable[str], place: Callable[[int], str]) -> list[str]:
+def functions_of(
+    kind: str, names: Iterable[str], place: Callable[[int], str], *, skippable: bool = False
+) -> list[str]:
     """What we call each. Raises TraceError for one that an object of ours does not have.
 
-    `place`: where the i-th name stands.
+    `place`: where the i-th name stands. `skippable`: the reader can leave a function out.
     """
     known, own, found = OBJECTS.get(kind), dict[str, str](), []
     for i, name in enumerate(names):
@@ -52,14 +59,26 @@ def functions_of(kind: str, names: Iterable[str], place: Callable[[int], str]) -
             own[name] = own_name(kind, name)
             if known is not None and own[name] not in known.functions:
                 hint = f"it has {', '.join(known.functions)}; --object says what a file is about"
+                hint += f"; if it changes nothing, leave it out with --skip {name}" * skippable
                 raise TraceError(f"{name!r} is no function of the object {kind!r}", place(i), hint)
         found.append(own[name])
     return found
 
 
+def guessed(history: H, kind: str | None) -> H:
+    """The history, which says that its object is assumed unless somebody named a `kind`."""
+    return history if kind else replace(history, assumed=history.assumed | {Assumed.OBJECT})
+
+
 def kind_of(functions: Collection[str]) -> str | None:
-    """The object that has all of these functions."""
-    for kind in _LIKELY:
-        if all(own_name(kind, f) in OBJECTS[kind].functions for f in functions):
-            return kind
-    return None
+    """The object that has most of these functions; None where there are some, and none has any.
+
+    Where none has all, a function that few objects have says more than `read` does.
+    """
+    having = [
+        [kind for kind in _LIKELY if own_name(kind, f) in OBJECTS[kind].functions]
+        for f in sorted(functions)
+    ]
+    if having and not any(having):
+        return None
+    return max(_LIKELY, key=lambda kind: sum(1 / len(kinds) for kinds in having if kind in kinds))

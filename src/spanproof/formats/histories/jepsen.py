@@ -2,21 +2,21 @@
 
 Decides what :value means for each object. How arguments and answers are stored, by object:
 
-    bank            read: a tuple of (account, balance), sorted; transfer: the pairs of its map,
-                    (("amount", 5), ("from", 1), ("to", 2))
+    bank            read: a tuple of (account, balance), sorted, or of balances; transfer: the pairs
+                    of its map, (("amount", 5), ("from", 1), ("to", 2))
     set, comments   read: a tuple of elements, sorted if the file has a set
     counter         add: what is added; read: the number
     multi-register  txn: a tuple of ("r" | "w", key, value), with what was read where that is known,
                     else nil
 
-A failed `cas` says nothing in a history of Knossos (it did not happen), but in a log of Jepsen's
-that the register held something else (`failed_cas`): as Porcupine reads it. Operations on
-independent keys, [key value], are known by their reads, which otherwise are invoked with nil.
+A failed `cas` says nothing (it did not happen), but in an old log of Jepsen's that the register
+held something else (`failed_cas`): as Porcupine reads it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -25,18 +25,23 @@ from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.formats.histories import elle
 from spanproof.formats.histories.events import FAIL, INVOKE, OK, Calls, Events, calls_of
-from spanproof.formats.histories.functions import functions_of, kind_of
+from spanproof.formats.histories.functions import functions_of, guessed, own_name
+from spanproof.formats.histories.jepsen_drains import DRAIN, drained
+from spanproof.formats.histories.jepsen_objects import by_key, object_of
 from spanproof.formats.histories.notation import Tokens
 from spanproof.history import EMPTY, FALSE, NIL, NOTHING, TRUE, History, Outcome, Transactions
-from spanproof.history.building import Coder, Names
+from spanproof.history.building import Coder, Names, assumed_first, history_of
+from spanproof.history.operations import Assumed
 from spanproof.vocabulary.consistency import CONTAINERS, OBJECTS
 
 OUTCOMES: Final = np.array([Outcome.INFO, Outcome.OK, Outcome.FAIL, Outcome.INFO], np.uint8)
 """By what the events say."""
 OBSERVED: Final = "not-equal"
 """The :error of a failed `cas` that saw another value: ours, others write it as any failure."""
-OF_ELEMENTS: Final = {"counter": "set", "register": "comments"}
-"""What has the same functions, and answers with all that was added or written."""
+_DRAINED: Final = {
+    "queue": ("enq", "deq"), "stack": ("push", "pop"), "priority-queue": ("insert", "poll"),
+}  # fmt: skip
+"""What adds an element, and what a drain does again and again."""
 _FIRST: Final = {"register": None, "cas-register": None, "kv": ""}
 """What such files find at first, where ours find something else."""
 
@@ -51,6 +56,7 @@ class _Said(NamedTuple):
     key: Int64
     asked: Int64
     told: Int64  # of those that are known to have taken effect
+    empty: Mask  # the last removal of a drain
 
     def does(self, *names: str) -> Mask:
         """Where the function is one of these."""
@@ -63,32 +69,84 @@ class _Said(NamedTuple):
 
 
 def history(
-    events: Events, kind: str | None, initial: Any, *, failed_cas: bool = False
+    events: Events,
+    kind: str | None,
+    initial: Any,
+    *,
+    skip: Collection[str] = (),
+    failed_cas: bool = False,
 ) -> History | Transactions:
-    """The history that the events tell; `kind` None: what its functions are most likely about.
+    """The history that the events tell; `kind` None: what they are most likely about.
 
-    Raises TraceError. O(tokens).
+    `skip`: functions to leave out. Raises TraceError. O(tokens).
     """
-    calls, names, tokens = calls_of(events), Names(), events.tokens
-    f = tokens.coded(events.f[calls.asked], names.codes)
+    events = by_key(events.keep(~events.does(*skip)) if skip else events)
+    names = Names()
+    events.tokens.coded(events.f, names.codes)
     spelled = names.told()
-    kind = kind or _kind(events, spelled)
-    if kind in elle.KINDS:
-        return elle.transactions(events, calls, kind, initial)
-    functions = list(OBJECTS[kind].functions) if kind in OBJECTS else spelled
+    about = kind or object_of(events, spelled)
+    if about is None:
+        return replace(history_of("register", []), strange=tuple(spelled))
+    if about in elle.KINDS:
+        _expect_transactions(events)
+        return guessed(elle.transactions(events, calls_of(events), about, initial), kind)
+    if about in {"register", "cas-register"} and kind:
+        _expect_no_transactions(events, about)
+    found = _operations(*_said(events, about, spelled), initial, failed_cas=failed_cas)
+    return guessed(found, kind)
+
+
+def _expect_transactions(events: Events) -> None:
+    """Raise TraceError for an operation that is something else, by its name and by its value."""
+    tokens = events.tokens
+    named = Names()
+    tokens.coded(events.f[elle.are_transactions(tokens, events.value)], named.codes)
+    other = ~events.does("txn", *elle.ACCESS, *named.told()) & (events.f >= 0)
+    if other.any():
+        at = int(other.argmax())
+        (name,) = tokens.plain(events.f[at : at + 1])
+        hint = f"{elle.SHAPE}; if it changes nothing, leave it out with --skip {name}"
+        raise TraceError(f"{name!r} is no transaction", tokens.place(int(events.event[at])), hint)
+
+
+def _expect_no_transactions(events: Events, kind: str) -> None:
+    lists = events.event[elle.are_transactions(events.tokens, events.value)]
+    if lists.size:
+        place, hint = events.tokens.place(int(lists[0])), "leave out --object"
+        raise TraceError(f"this is a transaction, not an operation on a {kind}", place, hint)
+
+
+def _said(events: Events, kind: str, spelled: list[str]) -> tuple[_Said, Calls]:
+    """The calls, with the functions of this kind of object."""
+    tokens, names, same = events.tokens, Names(), dict[str, str]()
+    if kind in _DRAINED and DRAIN in spelled:
+        put, same[DRAIN] = _DRAINED[kind]
+        puts = events.does(*(name for name in spelled if own_name(kind, name) == put))
+        calls, told, empty = drained(events, puts)
+    else:
+        calls = calls_of(events)
+        told = np.where(calls.outcome == OK, events.value[calls.answered], -1)
+        empty = np.zeros(told.size, bool)
+    if kind == "multi-register":
+        same = dict.fromkeys(elle.ACCESS, "txn")
+    f = tokens.coded(events.f[calls.asked], names.codes)
+    functions = list(OBJECTS[kind].functions) if kind in OBJECTS else names.told()
     own = functions_of(
-        kind, spelled, lambda i: tokens.place(int(events.event[calls.asked[f == i][0]]))
+        kind,
+        [same.get(name, name) for name in names.told()],
+        lambda i: tokens.place(int(events.event[calls.asked[f == i][0]])),
+        skippable=True,
     )
-    number = [functions.index(name) for name in [*own, functions[-1]]]  # the last: without :f
+    number = [functions.index(name) for name in [*own, *functions[-1:]]]  # the last: without :f
+    key = events.key[calls.asked]
     said = _Said(
         events, kind, functions, np.array(number, np.uint8)[f],
-        key=events.key[calls.asked],
-        asked=events.value[calls.asked],
-        told=np.where(calls.outcome == OK, events.value[calls.answered], -1),
+        key=np.where((key < 0) & (calls.outcome == OK), events.key[calls.answered], key),
+        asked=events.value[calls.asked], told=told, empty=empty,
     )  # fmt: skip
     lonely = events.type[calls.asked] != INVOKE  # only its answer is in the file
     said.asked[lonely & said.returns("value")] = -1
-    return _operations(_split(said, lonely), calls, initial, failed_cas=failed_cas)
+    return said, calls
 
 
 def _operations(said: _Said, calls: Calls, initial: Any, *, failed_cas: bool) -> History:
@@ -101,8 +159,12 @@ def _operations(said: _Said, calls: Calls, initial: Any, *, failed_cas: bool) ->
         if failed_cas:
             seen &= tokens.pairs(answer)[0] >= 0  # not :timed-out
         else:
-            seen &= [told == OBSERVED for told in tokens.plain(np.where(seen, error, -1))]
+            seen &= tokens.spell(error, (OBSERVED,))
         ret[seen], outcome[seen] = FALSE, Outcome.OK
+    assumed = set(assumed_first(initial))
+    assumed |= {Assumed.FAILED_CAS} if failed_cas and seen.any() else set()
+    assumed |= {Assumed.EMPTY} if (ret[~said.empty] == EMPTY).any() else set()
+    assumed |= {Assumed.DRAIN} if said.empty.any() else set()
     key, unnamed = np.zeros(said.key.size, np.int32), said.key < 0
     if not unnamed.all():
         key = tokens.coded(said.key, keys.codes)
@@ -128,6 +190,7 @@ def _operations(said: _Said, calls: Calls, initial: Any, *, failed_cas: bool) ->
         processes=processes.array(),
         keys=keys.array(),
         row=tokens.lines(said.events.event[calls.asked]),
+        assumed=frozenset(assumed),
     )
 
 
@@ -157,7 +220,7 @@ def _answers(said: _Said, coder: Coder) -> Int32:
     ret[said.returns("flag") & (ret != TRUE) & (ret != FALSE)] = NOTHING
     ret[(cas | (said.does("try_acquire") & (ret == NOTHING))) & ok] = TRUE
     if said.kind in CONTAINERS:
-        ret[ret == NIL] = EMPTY
+        ret[(ret == NIL) | said.empty] = EMPTY
     return ret
 
 
@@ -170,34 +233,3 @@ def _atomic(tokens: Tokens, whole: Int64) -> Iterator[Any]:
             place = tokens.place(token) if token >= 0 else ""
             raise TraceError("this is no list of reads and writes", place, elle.SHAPE)
         yield tuple((op[0][0], *op[1:]) for op in operations)
-
-
-def _split(said: _Said, lonely: Mask) -> _Said:
-    """The same on independent keys, if all values are pairs of a key and a value."""
-    tokens = said.events.tokens
-    if not tokens.are_vectors(said.asked[said.does("read") & ~lonely]).any():
-        return said
-    (key, value), (other, told) = tokens.pairs(said.asked), tokens.pairs(said.told)
-    if ((key < 0) & (said.asked >= 0)).any() or ((other < 0) & (said.told >= 0)).any():
-        return said
-    return said._replace(key=np.where(key < 0, other, key), asked=value, told=told)
-
-
-def _kind(events: Events, functions: list[str]) -> str:
-    """What the functions are about; transactions by what stands in them."""
-    if set(functions) - {"txn"}:
-        kind = kind_of(functions) or "register"
-        return OF_ELEMENTS[kind] if kind in OF_ELEMENTS and _elements(events) else kind
-    inner = elle.names(events.tokens, events.value)
-    if "append" in inner:
-        return "list-append"
-    return "rw-register" if inner <= {"r", "w"} else "multi-register"
-
-
-def _elements(events: Events) -> bool:
-    """Are several values answered, where each was asked for alone? What is added is an element."""
-    asked, told = (
-        any(isinstance(value, tuple) for value in events.tokens.plain(events.value[of_type]))
-        for of_type in (events.type == INVOKE, events.type == OK)
-    )
-    return told and not asked

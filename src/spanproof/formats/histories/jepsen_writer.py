@@ -1,7 +1,8 @@
 """Events as Jepsen, Knossos and Elle have them, in EDN or JSON (jepsen.py).
 
 Decides the order of events at one time: all invocations, then all completions, but for one process
-one after the other. Where a history has several keys, or one with a name, :key says which.
+one after the other: `:tied true` then says that the invocation is no later than the completion
+before it. Where a history has several keys, or one with a name, :key says which.
 """
 
 from __future__ import annotations
@@ -62,6 +63,8 @@ def text(history: History | Transactions, form: str) -> str:
             **call.more,
             "value": call.asked if asks else call.told,
         }
+        if asks and touching[row] >= 0:
+            event["tied"] = True
         if call.outcome == Outcome.FAIL and not asks and call.told is ...:
             event |= {"value": call.asked, "error": OBSERVED}
         found.append(_edn(event) if form == "edn" else as_json(event))
@@ -136,11 +139,17 @@ def _operations(history: History) -> Iterator[_Call]:
         if f == "txn":
             asked = [["r", key, None] if op == "r" else [op, key, v] for op, key, v in asked]
         if history.object == "bank":
-            asked, answer = (dict(v) if isinstance(v, tuple) else v for v in (asked, answer))
+            asked, answer = map(_as_map, (asked, answer))
         if outcome != Outcome.OK and answer is not ...:
             answer = asked
         more = {} if keys in ([], [""]) else {"key": keys[history.key[row]]}
         yield _Call(f, asked, answer, outcome, more)
+
+
+def _as_map(value: Any) -> Any:
+    """Pairs as the map that they were; a vector of balances as it is."""
+    pairs = isinstance(value, tuple) and all(isinstance(v, tuple) and len(v) == 2 for v in value)
+    return dict(value) if pairs else value
 
 
 def _answer(f: str, returns: str, asked: Any, ret: Any) -> Any:

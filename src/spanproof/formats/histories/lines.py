@@ -21,7 +21,7 @@ import numpy as np
 from msgspec import UNSET, Struct, UnsetType
 
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats.histories.functions import functions_of, kind_of
+from spanproof.formats.histories.functions import functions_of, guessed, kind_of
 from spanproof.history import NEVER, History, Transaction, Transactions, transactions_of
 from spanproof.history.building import Columns, history_from
 from spanproof.vocabulary.consistency import OBJECTS
@@ -110,7 +110,7 @@ def operations(data: bytes, kind: str | None, initial: Any) -> History:
 
 def transactions(data: bytes, kind: str | None, initial: Any) -> Transactions:
     """The history whose transactions these are."""
-    return _transactions(_in_order(decoded(Unit, data)), kind, initial)
+    return guessed(_transactions(_in_order(decoded(Unit, data)), kind, initial), kind)
 
 
 def _in_order(units: list[Unit]) -> list[Unit]:
@@ -152,10 +152,10 @@ def _named(kind: str | None) -> str | None:
 
 
 def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
-    kind = kind or _likely(calls)
+    said, kind = kind, kind or _likely(calls)
     columns = Columns(
         f=functions_of(kind, (call.f for call in calls), lambda i: f"operation {i + 1}"),
-        arg=[call.value if call.f == "write" and call.arg is None else call.arg for call in calls],
+        arg=[call.value if _writes_value(call) else call.arg for call in calls],
         ret=[call.value if call.ret is ... else call.ret for call in calls],
         invoke=[call.invoke for call in calls],
         returned=[call.returned for call in calls],
@@ -164,7 +164,9 @@ def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
         key=[call.key for call in calls],
         row=[call.span for call in calls],
     )
-    history = history_from(kind, columns, initial=... if initial in _EMPTY else initial)
+    history = guessed(
+        history_from(kind, columns, initial=... if initial in _EMPTY else initial), said
+    )
     pairs = [(i, update) for i, call in enumerate(calls) for update in call.heard or ()]
     if not pairs:
         return history
@@ -173,6 +175,10 @@ def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
         row, update = pairs[int(np.flatnonzero(strange.any(axis=1))[0])]
         raise TraceError(f"operation {row} heard of {update}, which is no operation")
     return replace(history, heard=heard)
+
+
+def _writes_value(call: Call) -> bool:
+    return call.arg is None and call.f in {"write", "put", "append"}
 
 
 def _likely(calls: list[Call]) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
 from functools import cache
 from secrets import randbits
@@ -150,6 +150,26 @@ class Tokens:
         from spanproof.kernels.notation import VECTOR
 
         return self._kinds(tokens) == VECTOR
+
+    def are_maps(self, tokens: Int64) -> Mask:
+        """Where a map stands."""
+        from spanproof.kernels.notation import MAP
+
+        return self._kinds(tokens) == MAP
+
+    def are_sets(self, tokens: Int64) -> Mask:
+        """Where a set stands."""
+        from spanproof.kernels.notation import SET
+
+        return self._kinds(tokens) == SET
+
+    def spell(self, tokens: Int64, names: Collection[str]) -> Mask:
+        """Where one of these names stands. No other word has to mean anything."""
+        from spanproof.kernels.notation import ATOM
+
+        atoms = np.where(self._kinds(tokens) == ATOM, self.value[tokens], -1)
+        there = np.flatnonzero(np.bincount(atoms + 1)[1:]).tolist()
+        return np.isin(atoms, [atom for atom in there if self.spelled(atom) in names])
 
     def pairs(self, tokens: Int64) -> tuple[Int64, Int64]:
         """(first, second) form of each vector of two; −1 for anything else."""

@@ -18,7 +18,7 @@ from spanproof.arrays import Int64
 from spanproof.errors import TraceError, UsageError
 from spanproof.formats.histories.notation import Tokens, coded, edn
 from spanproof.history import NOTHING, Access, Outcome, Transactions
-from spanproof.history.building import Coder, Names
+from spanproof.history.building import Coder, Names, assumed_first
 
 _PLUME: Final = "an operation is written r(key,value,session,transaction), or w(…)"
 _AWDIT: Final = "an operation is written r KEY VALUE or w KEY VALUE; ----- and ===== stand between"
@@ -49,7 +49,7 @@ def plume(data: bytes, kind: str | None, initial: Any) -> Transactions:
     number[in_file] = np.arange(in_file.size)
     order, first = np.argsort(number[unit], kind="stable"), first[in_file]
     return _transactions(
-        tokens, kind, 0 if initial is ... else initial, 6 * order, key[order], value[order],
+        tokens, kind, initial, 0, 6 * order, key[order], value[order],
         number[unit][order], session[first], np.where(aborted[first], Outcome.FAIL, Outcome.OK),
     )  # fmt: skip
 
@@ -72,16 +72,20 @@ def awdit(data: bytes, kind: str | None, initial: Any) -> Transactions:
         np.cumsum(between > 0)[op], return_index=True, return_inverse=True
     )
     return _transactions(
-        tokens, kind, NotImplemented if initial is ... else initial, op, tokens.value[op + 1],
+        tokens, kind, initial, NotImplemented, op, tokens.value[op + 1],
         tokens.value[op + 2], unit, np.cumsum(between == 2)[op[first]], np.zeros_like(units),
     )  # fmt: skip
 
 
 def _transactions(
-    tokens: Tokens, kind: str | None, initial: Any, op: Int64, key: Int64, value: Int64,
+    tokens: Tokens, kind: str | None, initial: Any, usual: Any, op: Int64, key: Int64, value: Int64,
     unit: Int64, session: Int64, outcome: Int64,
 ) -> Transactions:  # fmt: skip
-    """Of each operation, sorted by unit: op, key, value, unit. Of each unit: session, outcome."""
+    """Of each operation, sorted by unit: op, key, value, unit. Of each unit: session, outcome.
+
+    `usual`: what the format has a key hold at first.
+    """
+    held = usual if initial is ... else initial
     kind = kind or "transactions"
     if kind not in _KINDS:
         raise UsageError(f"reads and writes are no {kind}", f"--object {' or '.join(_KINDS)}")
@@ -100,11 +104,12 @@ def _transactions(
         f=f.astype(np.uint8),
         key=coded(key, keys.codes),
         value=coded(value, coder.codes),
-        initial=NOTHING if initial is NotImplemented else coder.code(initial),
+        initial=NOTHING if held is NotImplemented else coder.code(held),
         values=coder.array(),
         sessions=sessions.array(),
         keys=keys.array(),
         row=tokens.lines(op[first[:-1]]),
+        assumed=assumed_first(initial),
     )
 
 

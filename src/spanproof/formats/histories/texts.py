@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.histories import sessions
-from spanproof.formats.histories.functions import functions_of, kind_of
+from spanproof.formats.histories.functions import functions_of, guessed, kind_of
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.building import Columns, history_from
 from spanproof.vocabulary.consistency import CONTAINERS, OBJECTS
@@ -65,15 +65,15 @@ def _rows(data: bytes, form: re.Pattern[str], shape: str) -> tuple[list[int], Ro
     return numbers, rows
 
 
-def _kind(data: bytes, kind: str | None, functions: set[str]) -> str:
-    """The object's kind: as asked for, as a comment names it, or as its functions let guess."""
+def _named(data: bytes, kind: str | None) -> str | None:
+    """The object's kind: as asked for, or as a comment names it."""
     if kind is not None:
         return kind
     for found in _OBJECT.finditer(data):
         name = found[1].decode()
         if _KINDS.get(name, name) in OBJECTS:
             return _KINDS.get(name, name)
-    return kind_of(functions) or "queue"
+    return None
 
 
 def _value(text: str | None) -> Any:
@@ -100,12 +100,13 @@ def _calls(data: bytes, kind: str | None, initial: Any) -> History:
         else:
             raise TraceError(f"[{name}] cannot do so here", f"line {numbers[at]}", shape)
     names = [events[at][1] or "" for at in asked]
-    kind = _kind(data, kind, set(names))
+    said = _named(data, kind)
+    kind = said or kind_of(set(names)) or "queue"
     f = functions_of(kind, names, lambda i: f"line {numbers[asked[i]]}")
     told = [_value(events[at][2] or events[at][3]) for at in asked]
     answers = {name for name in f if kind in OBJECTS and OBJECTS[kind].functions[name] == "value"}
     return _history(
-        kind, initial, f,
+        kind, said, initial, f,
         arg=[None if name in answers else value for name, value in zip(f, told, strict=True)],
         ret=[
             value if out is None and value is not None else _value(out or "empty")
@@ -135,7 +136,8 @@ def _intervals(
 ) -> History:
     """Complete operations: (process, begin, end, function, values) of each."""
     names = [str(f) for _process, _begin, _end, f, _values in rows]
-    kind = _kind(data, kind, {name.lower() for name in names})
+    said = _named(data, kind)
+    kind = said or kind_of(set(names)) or "queue"
     f = functions_of(kind, names, lambda i: f"line {numbers[i]}")
     invoke, returned = ([int(row[i] or 0) for row in rows] for i in (1, 2))
     for begin, end, number in zip(invoke, returned, numbers, strict=True):
@@ -146,7 +148,7 @@ def _intervals(
         for name, row in zip(f, rows, strict=True)
     ]
     return _history(
-        kind, 0 if kind == "semaphore" and initial is ... else initial, f,
+        kind, said, 0 if kind == "semaphore" and initial is ... else initial, f,
         arg=[arg for arg, _ret in values],
         ret=[ret for _arg, ret in values],
         invoke=invoke,
@@ -156,10 +158,10 @@ def _intervals(
     )  # fmt: skip
 
 
-def _history(kind: str, initial: Any, f: list[str], **columns: Any) -> History:
+def _history(kind: str, said: str | None, initial: Any, f: list[str], **columns: Any) -> History:
     outcome = ["info" if end is None else "ok" for end in columns["returned"]]
     told = Columns(f=f, outcome=outcome, key=[None] * len(f), **columns)
-    return history_from(kind, told, initial=initial)
+    return guessed(history_from(kind, told, initial=initial), said)
 
 
 def _meaning(kind: str, f: str, values: list[Any]) -> tuple[Any, Any]:

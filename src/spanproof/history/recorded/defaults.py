@@ -17,6 +17,7 @@ import numpy as np
 
 from spanproof.arrays import Mask
 from spanproof.errors import TraceError
+from spanproof.history.operations import Assumed
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import SELF, Condition, Mapping, Part, Source, source
 from spanproof.history.recorded.places import Places
@@ -76,6 +77,7 @@ CONVENTIONS: Final = (
     Mapping(
         name="calls",
         object="kv",
+        assumed=frozenset({Assumed.OBJECT}),
         select=(_is(names.KEY, "*"),),
         f=_OPERATION,
         names=_named(_ASKED),
@@ -136,6 +138,7 @@ def told(places: Places) -> list[tuple[Mapping, Mask]]:
             call=SELF,
             complete=complete is True,
             exact=True,
+            assumed=frozenset({Assumed.OBJECT} if objects[0][row] < 0 else ()),
             initial=initial,
             level="" if level is ... else str(level),
             settling_ns=settling if type(settling) is int else -1,

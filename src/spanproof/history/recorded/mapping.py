@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 from spanproof.errors import UsageError
+from spanproof.history.operations import Assumed
 
 ATTRIBUTE: Final = "attr"
 RESOURCE: Final = "resource"
@@ -128,7 +129,7 @@ class Mapping:
     complete   no operation is missing
     exact      values are as written: 1 and "1" are two
     initial    what every object holds at first; `...`: as the object says
-    level      what clients were promised; "" if nothing
+    level      what clients were promised, with commas between several; "" if nothing
     settling_ns  so long after the last write every replica was to have heard of it; −1: no word
     clock      "order": clocks differ as far as the spans allow; "trust": they are one; "host":
                nothing is known between hosts
@@ -156,4 +157,5 @@ class Mapping:
     clock: str = "order"
     widen_ns: int = 0
     transaction: Grouping | None = None
+    assumed: frozenset[Assumed] = frozenset()  # what nobody said of the history
     found_at: str = ""  # file:line of `object`, if nobody named that file: it may import nothing

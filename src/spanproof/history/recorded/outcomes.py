@@ -79,6 +79,11 @@ UNSURE: Final = Condition(
     ),
 )
 """Errors that leave open whether anything was done, as everybody knows."""
+COMPLETION_UNKNOWN: Final = tuple(
+    Condition(Part("attr", key), ("40003", "08007"))
+    for key in ("db.response.status_code", "error.type")
+)
+"""The database says itself that it does not know, whatever else the span says."""
 
 _ERROR_TYPE: Final = source("attr:error.type")
 _WORDS: Final = {outcome.name.lower(): outcome for outcome in Outcome}
@@ -114,6 +119,7 @@ def ends(places: Places, mapping: Mapping, rows: Mask) -> Ends:
         for mask, what in (
             (places.any_of([UNSURE]), Outcome.INFO),
             (refused, Outcome.FAIL),
+            (places.any_of(COMPLETION_UNKNOWN), Outcome.INFO),
             (places.any_of(mapping.outcome.info), Outcome.INFO),
             (places.any_of(mapping.outcome.fail), Outcome.FAIL),
             (places.any_of(mapping.outcome.ok), Outcome.OK),

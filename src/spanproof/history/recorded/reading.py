@@ -48,7 +48,7 @@ def histories(
             for mapping, rows in own
         ]
     for mapping in CONVENTIONS:
-        found = _history(places, mapping)
+        found = _history(places, replace(mapping, initial=initial))
         if len(found.history) or {*found.lacking} - {NO_ANSWERS}:
             return [found]
     return []

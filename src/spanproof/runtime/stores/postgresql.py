@@ -19,10 +19,10 @@ _BEGIN: Final = {
 
 
 def _cut_off(error: Exception) -> bool:
-    """Whether a commit may have been done all the same: connections that were lost, and servers
-    that went down (SQLSTATE classes 08, 57, 58)."""
+    """Whether a commit may have been done all the same: connections that were lost, servers that
+    went down (SQLSTATE classes 08, 57, 58), and 40003, "statement completion unknown"."""
     state = getattr(error, "sqlstate", None)
-    return state is None or state[:2] in {"08", "57", "58"}
+    return state is None or state.startswith(("08", "40003", "57", "58"))
 
 
 class Postgresql:

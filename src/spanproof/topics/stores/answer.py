@@ -5,19 +5,25 @@ Decides which levels a verdict is about where nobody says: the strongest that th
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
+from dataclasses import replace
 from difflib import get_close_matches
 from typing import Any, Final, Unpack
 
 from spanproof.errors import UsageError, suggestion
+from spanproof.findings import Verdict
 from spanproof.formats.how import How
 from spanproof.history import NEVER, History, Transactions
 from spanproof.recording import Options, Recording, Source
-from spanproof.topics.stores.decision import Budget
+from spanproof.topics.stores.assumptions import NIL_MEANS, WHOLE, assumptions
+from spanproof.topics.stores.decision import Answer, Assumption, Budget
+from spanproof.topics.stores.first_values import unwritten
 from spanproof.topics.stores.levels import levels_of
-from spanproof.topics.stores.report.model import Judged
-from spanproof.topics.stores.sources import histories_in
-from spanproof.vocabulary.consistency import OBJECTS, OPERATIONS, TRANSACTIONS, VERSIONS
+from spanproof.topics.stores.report.model import Judged, first
+from spanproof.topics.stores.sources import Found, histories_in
+from spanproof.topics.stores.together import AND
+from spanproof.topics.stores.untested import untested
+from spanproof.vocabulary.consistency import LEVELS, OBJECTS, OPERATIONS, TRANSACTIONS, VERSIONS
 
 _STRONGEST: Final = {  # lattice: with real time, and where there are sessions alone
     OPERATIONS: ("linearizable", "sequential"),
@@ -36,6 +42,9 @@ def consistency(
     ids: Collection[str] = (),
     complete: bool | None = None,
     settling: int | None = None,
+    nil: str | None = None,
+    skip: Collection[str] = (),
+    ignore_failed_cas: bool = False,
     budget: Budget | None = None,
     **options: Unpack[Options],
 ) -> tuple[Judged, ...]:
@@ -44,16 +53,21 @@ def consistency(
     The source is a file of histories or several, or one history in memory. `kind` and `initial`
     say what the file does not: a name in OBJECTS or "module:attribute" of a `Spec`, and what each
     key holds at first. `mapping` is a file that says which spans of a trace are operations.
-    `levels` are the only ones to be decided, `ids` the only histories.
+    `levels` are the only ones to be decided, as promised together; `ids` the only histories.
     `complete=False`: not every operation was recorded, so that a value may come from elsewhere.
     `settling`: so long after the last write all replicas should agree, in the history's unit.
+    `nil`: an answer of nil means "empty", as is assumed, or "unknown". `skip`: functions of
+    Jepsen's events to leave out. `ignore_failed_cas`: a failed cas says nothing of the register.
     `keep_going`: broken traces are judged by their readable rest, where a violation still is one.
     Raises TraceError for what cannot be read, UsageError for a level that says nothing of the
     object, or where there is no history.
     """
     if kind is not None:
         _expect_known(kind)
+    if nil is not None and nil not in NIL_MEANS:
+        raise UsageError(f"nil cannot mean {nil!r:.40}", f"it means {' or '.join(NIL_MEANS)}")
     how = source.how if isinstance(source, Recording) else How(**options)
+    said = {about for about, told in (("nil", nil), ("complete", complete)) if told is not None}
     found, passed = [], list[str]()
     for each in histories_in(
         source,
@@ -62,6 +76,9 @@ def consistency(
         mapping=mapping,
         complete=complete,
         settling=settling,
+        nil=nil,
+        skip=skip,
+        ignore_failed_cas=ignore_failed_cas,
         **options,
     ):
         name = each.id or each.path
@@ -70,19 +87,37 @@ def consistency(
             continue
         how.progress(f"judging {name}")
         answers = each.decide(levels, budget)
-        found.append(
-            Judged(
-                id=each.id,
-                path=each.path,
-                history=each.history,
-                answers=answers,
-                asked=tuple(levels) or _strongest(each.history, answers),
-                notes=each.notes,
-            )
+        judged = Judged(
+            id=each.id,
+            path=each.path,
+            history=each.history,
+            answers=answers,
+            asked=tuple(answers) if levels else _strongest(each.history, answers),
+            notes=each.notes,
+            assumptions=tuple(a for a in _assumed(each, answers) if a.about not in said),
+            untested=untested(each.history),
         )
+        found.append(replace(judged, notes=(*judged.notes, *_apart(judged))))
     if not found:
         raise UsageError(*_nothing(list(ids), passed))
     return tuple(found)
+
+
+def _assumed(found: Found, answers: dict[str, Answer]) -> Iterator[Assumption]:
+    """That nothing is missing matters where a value was seen before anybody wrote it."""
+    history, spans = found.history, found.recorded is not None
+    yield from assumptions(history, spans=spans)
+    violated = any(answer.verdict is Verdict.VIOLATED for answer in answers.values())
+    if violated and history.complete and not spans and unwritten(history) is not ...:
+        yield WHOLE
+
+
+def _apart(judged: Judged) -> Iterator[str]:
+    """That levels which hold have no order in common, where none is looked for."""
+    ordered = {x for lattice in _STRONGEST for x in LEVELS[lattice] if "eventual" not in x}
+    levels = [x for x in first(judged, judged.asked, Verdict.HOLDS) if x in ordered or AND in x]
+    if len(levels) > 1 and judged.verdict is Verdict.HOLDS:
+        yield f"{' and '.join(levels)} are judged apart: each holds by an order of its own"
 
 
 def _nothing(ids: list[str], passed: list[str]) -> tuple[str, str]:

@@ -19,6 +19,17 @@ class Budget(NamedTuple):
     seconds: float = 0.0
 
 
+class Assumption(NamedTuple):
+    """What is taken to be so, as a clause; `option` changes it. `about`: a name for programs."""
+
+    about: str
+    assumed: str
+    option: str
+
+    def __str__(self) -> str:
+        return f"{self.assumed} ({self.option})"
+
+
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class Answer:
     """One level of one history; `rows` are numbers of its operations, or of its transactions.
@@ -32,6 +43,7 @@ class Answer:
                none too many. unknown: where a search stopped, the prefix it could explain
     anomaly    violated: the field's name for it, such as "lost update"
     evidence   plain data from which the claim can be checked by hand
+    unless     violated: another assumption, with which the level holds
     """
 
     level: str
@@ -43,6 +55,12 @@ class Answer:
     rows: tuple[int, ...] = ()
     anomaly: str = ""
     evidence: Mapping[str, Any] = field(default_factory=dict)
+    unless: Assumption | None = None
+
+    @property
+    def proviso(self) -> str:
+        """`unless` as the end of a sentence; "" if there is none."""
+        return f", unless {self.unless}" if self.unless else ""
 
 
 def holds(level: str, algorithm: str, order: Int64 | None = None, **more: Any) -> Answer:

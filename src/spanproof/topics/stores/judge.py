@@ -9,20 +9,24 @@ vocabulary/consistency.py.
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from spanproof.errors import TraceError
 from spanproof.findings import Finding, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural
-from spanproof.history import History, Transactions, operation, transaction
+from spanproof.history import History, Outcome, Transactions, operation, transaction
 from spanproof.history.recorded import Recorded
 from spanproof.recording import Recording
+from spanproof.topics.stores.assumptions import assumptions
 from spanproof.topics.stores.codes import CODES
-from spanproof.topics.stores.decision import Answer, Budget
+from spanproof.topics.stores.decision import Answer, Assumption, Budget
 from spanproof.topics.stores.lattice import strongest
 from spanproof.topics.stores.levels import levels_of, no_level
 from spanproof.topics.stores.recorded import Timing, decide_recorded
+from spanproof.topics.stores.together import AND
+from spanproof.topics.stores.untested import untested
 from spanproof.vocabulary.consistency import EDGES, WORKLOADS
 
 NAME: Final = "consistency"
@@ -65,6 +69,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             lacking=f"{error.found} ({error.hint})",
         )
     findings: list[Finding] = []
+    assumed: dict[str, list[str]] = {}
     levels, lacking = {}, _nothing(found, len(recording.spans))
     for recorded in found:
         if not len(recorded.history):
@@ -72,15 +77,9 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         answers = _answers(recorded, timing)
         if best := _best(recorded, answers):
             levels[recorded.name] = best
-        promised = [answers[level] for level in _promised(recorded)]
-        if recorded.level and recorded.level not in answers:
-            told = no_level(recorded.level, recorded.history.object)
-            lacking.append(f"{recorded.name}: {told}")
-        lacking += [
-            f"{recorded.name}: cannot decide whether it is {answer.level}: {answer.reason}"
-            for answer in promised
-            if answer.verdict is Verdict.UNKNOWN
-        ]
+        lacking += (f"{recorded.name}: {why}" for why in _undecided(recorded, answers))
+        for each in assumptions(recorded.history, spans=True):
+            assumed.setdefault(_in_check(each), []).append(recorded.name)
         findings += (*_mapping(recorded), *_violations(recorded, answers))
     return Judgement.of(
         NAME,
@@ -93,7 +92,35 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         },
         figures={"consistency.levels": levels} if levels else {},
         lacking="; ".join(lacking),
+        assumed=tuple(f"{_some(names)}: {told}" for told, names in assumed.items()),
     )
+
+
+def _undecided(recorded: Recorded, answers: dict[str, Answer]) -> Iterator[str]:
+    """Why a promise is not known to be kept; without one, that the store never answered."""
+    history, promised = recorded.history, _promised(recorded)
+    yield from (no_level(x, history.object) for x in _named(recorded) if x not in answers)
+    undecided = [a for a in answers.values() if promised and a.verdict is Verdict.UNKNOWN]
+    yield from (f"cannot decide whether it is {a.level}: {a.reason}" for a in undecided)
+    matters = promised or not (history.outcome == Outcome.OK).any()
+    if matters and not undecided and (why := untested(history)):
+        yield why
+
+
+def _in_check(assumption: Assumption) -> str:
+    """With what changes it here: `check` has none of the options of `consistency`."""
+    name, _space, value = assumption.option.partition(" ")
+    if not name.startswith("--"):
+        return str(assumption)
+    here = ""
+    if name == "--initial":
+        (told,) = shlex.split(value)
+        here = f"""initial = {'"nil"' if told == "nil" else told} in a mapping, or """
+    return f"{assumption.assumed} ({here}spanproof consistency {assumption.option})"
+
+
+def _some(names: list[str]) -> str:
+    return names[0] + f" and {len(names) - 1:,} more" * (len(names) > 1)
 
 
 def _nothing(found: Sequence[Recorded], n_spans: int) -> list[str]:
@@ -110,9 +137,13 @@ def _nothing(found: Sequence[Recorded], n_spans: int) -> list[str]:
     ]
 
 
+def _named(recorded: Recorded) -> list[str]:
+    return recorded.level.replace(",", " ").split()
+
+
 def _promised(recorded: Recorded) -> list[str]:
     """What clients were told, and what an object of that kind is by definition."""
-    named = {recorded.level} & set(levels_of(recorded.history.object))
+    named = [level for level in _named(recorded) if level in levels_of(recorded.history.object)]
     return list(dict.fromkeys([*named, *INVARIANTS.get(recorded.history.object, ())]))
 
 
@@ -129,23 +160,26 @@ def _answers(recorded: Recorded, timing: Timing) -> dict[str, Answer]:
 
 def _best(recorded: Recorded, answers: dict[str, Answer]) -> str:
     """The strongest levels that hold, by name."""
+    if untested(recorded.history):
+        return ""
     lattice = next(iter(levels_of(recorded.history.object).values()))
     return ", ".join(strongest(answers, EDGES[lattice]))
 
 
 def _violations(recorded: Recorded, answers: dict[str, Answer]) -> Iterator[Finding]:
     """Promises that were broken; without any, what no level allows. The first of each code."""
-    promised, known = _promised(recorded), levels_of(recorded.history.object)
+    promised, known = bool(_promised(recorded)), levels_of(recorded.history.object)
     told = set()
     for level, answer in answers.items():
-        weakest = not any(edge.stronger == level for edge in EDGES[known[level]])
-        if answer.verdict is not Verdict.VIOLATED or not (level in promised or weakest):
+        part = level.partition(AND)[0]
+        weakest = not any(edge.stronger == level for edge in EDGES[known[part]])
+        if answer.verdict is not Verdict.VIOLATED or not (promised or weakest):
             continue
-        code = _code(level, known[level])
+        code = _code(part, known[part])
         if code in told:
             continue
         told.add(code)
-        yield _finding(recorded, answer, code, promised=level in promised)
+        yield _finding(recorded, answer, code, promised=promised)
 
 
 def _code(level: str, lattice: str) -> str:
@@ -156,10 +190,11 @@ def _code(level: str, lattice: str) -> str:
 def _finding(recorded: Recorded, answer: Answer, code: str, *, promised: bool) -> Finding:
     history = recorded.history
     name = f"{answer.anomaly}: " if answer.anomaly else ""
+    unless = f", unless {_in_check(answer.unless)}" if answer.unless else ""
     return Finding(
         code=code,
         severity=CODES[code].severity if promised else Severity.WARNING,
-        message=f"{recorded.name} is not {answer.level}: {name}{answer.reason}",
+        message=f"{recorded.name} is not {answer.level}: {name}{answer.reason}{unless}",
         rows=_spans(history, answer.rows),
         evidence={
             "history": recorded.name,

@@ -1,7 +1,8 @@
 """Answers for histories as they were recorded, above all by spans.
 
 Decides what the recording leaves open: which clocks timed what, changes that nobody knows in full,
-sessions that do two things at once. Refuses to know how spans became operations.
+sessions that do two things at once, answers that never came.
+Refuses to know how spans became operations.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from functools import cached_property
+from typing import NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -24,8 +26,11 @@ from spanproof.order.skew.reconciling import Reconciled
 from spanproof.order.skew.system import system_of
 from spanproof.recording import Recording
 from spanproof.topics.stores.decision import Answer, Budget, unknown
-from spanproof.topics.stores.levels import decide
+from spanproof.topics.stores.first_values import with_unless
+from spanproof.topics.stores.levels import decide, levels_of
 from spanproof.topics.stores.real_time import Clocks, decide_timed
+from spanproof.topics.stores.together import jointly, with_joint
+from spanproof.topics.stores.untested import is_open, untested
 from spanproof.vocabulary.consistency import OBJECTS
 
 
@@ -122,7 +127,7 @@ def decide_recorded(
         recorded.history,
         recorded.overlaps,
         recorded.lacking,
-        lambda history: decide_timed(history, clocks, levels, budget),
+        _Asked(levels, budget, lambda history, *asked: decide_timed(history, clocks, *asked)),
     )
 
 
@@ -133,25 +138,48 @@ def decide_read(
     budget: Budget | None = None,
 ) -> dict[str, Answer]:
     """As `decide`, of a history in which sessions did these pairs at once."""
-    return _apart(history, overlaps, (), lambda history: decide(history, levels, budget))
+    return _apart(history, overlaps, (), _Asked(levels, budget, decide))
+
+
+class _Asked(NamedTuple):
+    """Levels that are promised together, or none for all; and who decides each of them."""
+
+    levels: Collection[str]
+    budget: Budget | None
+    decide: Callable[[History | Transactions, Collection[str], Budget | None], dict[str, Answer]]
+
+    def answers(
+        self, history: History | Transactions, only: Collection[str] = ()
+    ) -> dict[str, Answer]:
+        """`only`: those that are needed, where no level was named."""
+        if not self.levels:
+            return self.decide(history, only, self.budget)
+        found = self.decide(
+            history, with_joint(self.levels, levels_of(history.object)), self.budget
+        )
+        return found | jointly(history, found, self.budget)
 
 
 def _apart(
-    history: History | Transactions,
-    overlaps: Int64,
-    lacking: Sequence[str],
-    answers_for: Callable[[History | Transactions], dict[str, Answer]],
+    history: History | Transactions, overlaps: Int64, lacking: Sequence[str], asked: _Asked
 ) -> dict[str, Answer]:
-    """Answers without what is not known. Of single operations, judges see overlaps themselves."""
+    """Answers without what is not known. Of single operations, judges see overlaps themselves.
+
+    A history that tests nothing has no level. Only where one is asked for by name, and it is
+    certain what happened, does it hold as its definition says; that is no pass either.
+    """
+    if not lacking and (is_open(history) or not asked.levels) and (why := untested(history)):
+        lacking = [why]
     if isinstance(history, Transactions) and overlaps.size:
         lacking = [*lacking, _at_once(history, overlaps)]
         history = _without_sessions(history)
-    answers = answers_for(history)
+    answers = with_unless(history, asked.answers(history), asked.answers)
     if not lacking:
         return answers
+    silent = is_open(history)  # which is then the one reason for all
     return {
         level: unknown(level, answer.algorithm, "; ".join(lacking))
-        if answer.verdict is Verdict.HOLDS
+        if answer.verdict is Verdict.HOLDS or (silent and answer.verdict is Verdict.UNKNOWN)
         else answer
         for level, answer in answers.items()
     }

@@ -19,14 +19,17 @@ from spanproof.arrays import Int64
 from spanproof.errors import NotATraceError, UsageError
 from spanproof.findings.durations import plural
 from spanproof.formats.histories import read_histories
+from spanproof.formats.histories.jepsen_store import runs_in
 from spanproof.formats.source import pipes_kept
 from spanproof.history import NEVER, History, Transactions
+from spanproof.history.operations import Assumed
 from spanproof.history.recorded import Mapping, Recorded, histories
 from spanproof.history.recorded.sessions import overlaps
 from spanproof.order.names import Names
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import Paths, expand, plainly_paths
 from spanproof.recording.history_mappings import read_mappings
+from spanproof.topics.stores.assumptions import with_nil_unknown, without_failed_cas
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.real_time import aligned
 from spanproof.topics.stores.recorded import Timing, decide_read, decide_recorded
@@ -86,17 +89,21 @@ def histories_in(
     mapping: str | None = None,
     complete: bool | None = None,
     settling: int | None = None,
+    nil: str | None = None,
+    skip: Collection[str] = (),
+    ignore_failed_cas: bool = False,
     **options: Unpack[Options],
 ) -> Iterator[Found]:
     """Every history of the files, or of a trace in memory; or the one that is given.
 
     `kind`, `initial`, `complete` and `settling` say what a file does not, or win over what it says
-    (`History` has their meanings); `mapping` is a file with `[history.NAME]`: then the others are
+    (`History` has their meanings; `consistency` those of the others). `mapping`
+    is a file with `[history.NAME]`: then the others are
     traces. All traces are read as one; `keep_going`: of broken ones the readable rest, and then no
     level is said to hold. Raises TraceError for what cannot be read, UsageError for a bad mapping,
     and for a trace without operations.
     """
-    known = _Known(complete, settling)
+    known = _Known(complete, settling, nil, ignore_failed_cas)
     if isinstance(source, History | Transactions):
         yield _found("history", None, known.of(source))
         return
@@ -115,11 +122,13 @@ def histories_in(
     traces: dict[str, NotATraceError | None] = {}
     max_bytes = options.get("max_bytes")
     with pipes_kept():  # what is no history is read once more, as a trace
-        for name in _named(given):
+        for name in _named(given, stores=not mappings):
             traces[name] = None
             if not mappings:
                 try:
-                    found = read_histories(name, kind=kind, initial=initial, max_bytes=max_bytes)
+                    found = read_histories(
+                        name, kind=kind, initial=initial, skip=skip, max_bytes=max_bytes
+                    )
                 except NotATraceError as error:
                     traces[name] = error
                     continue
@@ -130,10 +139,21 @@ def histories_in(
         yield from _recorded(", ".join(traces), read, mappings or read_mappings(), initial, known)
 
 
-def _named(source: Paths) -> Iterator[str]:
-    """The files; a directory stays whole, since Cobra writes one for each history."""
+def _named(source: Paths, *, stores: bool) -> Iterator[str]:
+    """The files; with `stores`, one for each run of Jepsen's, however many links lead to it.
+
+    Another directory stays whole, since Cobra writes one for each history.
+    """
+    seen: set[Path] = set()
     for path in [source] if isinstance(source, str | os.PathLike) else source:
-        yield from [os.fspath(path)] if Path(path).is_dir() else expand(path)
+        if not os.fspath(path) or not Path(path).is_dir():
+            yield from expand(path)
+            continue
+        runs = runs_in(Path(path)) if stores else []
+        yield from (
+            (str(run) for run in runs if run.resolve() not in seen) if runs else [os.fspath(path)]
+        )
+        seen.update(run.resolve() for run in runs)
 
 
 def _trace(files: dict[str, NotATraceError | None], options: Options) -> Recording:
@@ -150,9 +170,15 @@ class _Known(NamedTuple):
 
     complete: bool | None
     settling: int | None
+    nil: str | None
+    ignore_failed_cas: bool
 
     def of(self, history: Any) -> Any:
         """The history with it."""
+        if self.nil == "unknown":
+            history = with_nil_unknown(history)
+        if self.ignore_failed_cas and isinstance(history, History):
+            history = without_failed_cas(history)
         changes: dict[str, Any] = {}
         if self.complete is not None:
             changes["complete"] = self.complete
@@ -167,7 +193,8 @@ def _found(path: str, id_: str | None, history: History | Transactions) -> Found
     else:
         session, begin, end = history.process, history.invoke, history.returned
     pairs = np.zeros((0, 2), np.int64)
-    if begin.size:  # who never had an answer may have gone on without it
+    if begin.size and Assumed.DRAIN not in history.assumed:  # whose removals share an interval
+        # Who never had an answer may have gone on without it.
         end = np.where(end == NEVER, begin, end)
         pairs = overlaps(session, begin, end, np.ones_like(begin))
     return Found(path, id_, history, partial(decide_read, history, pairs), pairs)
@@ -177,6 +204,7 @@ def _changed(mapping: Mapping, kind: str | None, initial: Any) -> Mapping:
     return replace(
         mapping,
         object=kind or mapping.object,
+        assumed=frozenset() if kind else mapping.assumed,
         initial=mapping.initial if initial is ... else initial,
     )
 

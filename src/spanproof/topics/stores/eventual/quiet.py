@@ -151,4 +151,5 @@ def _replaced(a: Accesses, final: Int64, budget: Budget) -> tuple[int, ...]:
     shown = causal(end, budget)
     if shown.verdict is not Verdict.VIOLATED or shown.algorithm == CIRCLE:
         return ()
-    return tuple(dict.fromkeys(end.row[shown.accused].tolist()))
+    rows = dict.fromkeys(end.row[shown.accused].tolist())
+    return tuple(sorted(rows, key=lambda row: row not in final))

@@ -7,8 +7,12 @@ Decides which promise belongs to which object; each is told by the history alone
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from typing import Final
 
+import numpy as np
+
+from spanproof.findings import Verdict
 from spanproof.history import History, Transactions
 from spanproof.topics.stores.decision import Answer, Budget, unknown
 from spanproof.topics.stores.invariants.bank import no_negative_balance, total_constant
@@ -29,6 +33,8 @@ PROMISES: Final[dict[str, tuple[str, Callable[[History], Answer]]]] = {
     "no-lost-no-unexpected": ("set", no_lost_no_unexpected),
     "strict-serializable": ("comments", strict_serializable),
 }
+_ONE_AT_A_TIME: Final = ("bank", "comments", "log")
+"""Objects whose judges know no keys."""
 
 
 def answers(
@@ -38,9 +44,20 @@ def answers(
     assert isinstance(history, History)
     for level, (kind, promise) in PROMISES.items():
         if level in levels and kind == history.object:
-            yield promise(history)
+            apart = kind in _ONE_AT_A_TIME and len(history.keys) > 1
+            yield _by_key(promise, history) if apart else promise(history)
         elif level in levels:
             yield unknown(level, "none", f"this is promised of a {kind}, not of a {history.object}")
+
+
+def _by_key(promise: Callable[[History], Answer], history: History) -> Answer:
+    """The worst answer of any key, with the rows of the whole."""
+    order, found = np.argsort(history.key, kind="stable"), []
+    for rows in np.split(order, np.flatnonzero(np.diff(history.key[order])) + 1):
+        answer = promise(history.keep(rows))
+        found.append(replace(answer, rows=tuple(rows[list(answer.rows)].tolist()), order=None))
+    worst = Verdict.of([answer.verdict for answer in found])
+    return next(answer for answer in found if answer.verdict is worst)
 
 
 __all__ = ["PROMISES", "answers"]

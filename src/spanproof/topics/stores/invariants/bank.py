@@ -1,6 +1,7 @@
 """Banks: transfers neither make nor lose money, and no account is below zero.
 
-A read is a map of balances: pairs (account, balance). Jepsen's bank workload.
+A read is a map of balances, as pairs (account, balance), or a vector of them, where account n is
+the n-th. Jepsen's bank workload.
 """
 
 from __future__ import annotations
@@ -53,7 +54,7 @@ def no_negative_balance(history: History) -> Answer:
             return unknown(
                 level, BALANCES, f"{who(history, row)} read balances that are no numbers"
             )
-        below = [(account, balance) for account, balance in balances if balance < 0]
+        below = [pair for pair in _accounts(balances) if pair[1] < 0]
         if below:
             account, balance = below[0]
             reason = f"{who(history, row)} read a balance of {balance} on account {account}"
@@ -62,12 +63,17 @@ def no_negative_balance(history: History) -> Answer:
 
 
 def _total(balances: Any) -> Any:
-    """The sum of pairs (account, balance); None if they are none."""
+    """The sum of the balances; None if they are none."""
     if not isinstance(balances, tuple):
         return None
-    if not all(isinstance(p, tuple) and len(p) == 2 and _is_number(p[1]) for p in balances):
+    pairs = _accounts(balances)
+    if not all(isinstance(p, tuple) and len(p) == 2 and _is_number(p[1]) for p in pairs):
         return None
-    return sum(balance for _account, balance in balances)
+    return sum(balance for _account, balance in pairs)
+
+
+def _accounts(balances: tuple[Any, ...]) -> tuple[Any, ...]:
+    return tuple(enumerate(balances)) if all(map(_is_number, balances)) else balances
 
 
 def _is_number(value: Any) -> bool:

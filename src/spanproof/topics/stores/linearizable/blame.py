@@ -14,7 +14,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Mask
 from spanproof.errors import UsageError
-from spanproof.history import History, Outcome
+from spanproof.history import NOTHING, History, Outcome
 from spanproof.kernels.linear_search import ADDS, ANY, OUTSIDE, READS, TABLE
 from spanproof.topics.stores.cores import minimal
 from spanproof.topics.stores.decision import Budget
@@ -137,6 +137,20 @@ def with_additions(history: History, rows: tuple[int, ...]) -> tuple[int, ...]:
         before = before[history.invoke[before] <= history.returned[row]]
         found += before[np.argsort(history.invoke[before], kind="stable")][-1:].tolist()
     return tuple(found)
+
+
+def accused_first(history: History, rows: tuple[int, ...]) -> tuple[int, ...]:
+    """The same, beginning with the answer that came last: until then, all could be explained.
+
+    The first stays where it is an answer, and no other was asked for after it.
+    """
+    answers = [row for row in rows if history.ret[row] != NOTHING]
+    if not answers:
+        return rows
+    if answers[0] == rows[0] and history.invoke[answers].max() <= history.returned[rows[0]]:
+        return rows
+    last = max(answers, key=lambda row: int(history.returned[row]))
+    return (last, *(row for row in rows if row != last))
 
 
 NO_ORDER: Final = "no order explains"

@@ -15,8 +15,10 @@ from spanproof.arrays import Int64
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
 from spanproof.history import History
+from spanproof.history.operations import Assumed
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown, violated
-from spanproof.topics.stores.linearizable.blame import core, reason, with_additions
+from spanproof.topics.stores.linearizable.blame import accused_first, core, reason, with_additions
+from spanproof.topics.stores.linearizable.drains import out_of_order
 from spanproof.topics.stores.linearizable.objects import STEPS
 from spanproof.topics.stores.linearizable.partition import untold, without_unseen, woven
 from spanproof.topics.stores.linearizable.question import question
@@ -31,6 +33,11 @@ _FEW: Final = 2_000
 
 def linearizable(history: History, budget: Budget) -> Answer:
     """The answer; keys of which something is not known are judged by what the others show."""
+    drained = history.object == "queue" and Assumed.DRAIN in history.assumed
+    if drained and (turned := out_of_order(history)):
+        late, early, old, new = (said(history, row) for row in turned)
+        why = f"{late} came after {early} in one drain, but {old} returned before {new} began"
+        return violated(LEVEL, "order of a drain", why, turned)
     if history.object not in STEPS or not (hidden := untold(history)).any():
         return _recorded(history, budget)
     rows = np.flatnonzero(~np.isin(history.key, history.key[hidden]))
@@ -70,7 +77,7 @@ def _judged(history: History, budget: Budget) -> Answer:
             return quick
     ruled = rule(history)
     if ruled.core:
-        return violated(LEVEL, ruled.algorithm, ruled.reason, ruled.core)
+        return violated(LEVEL, ruled.algorithm, ruled.reason, accused_first(history, ruled.core))
     if not ruled.left.any():
         return holds(LEVEL, ruled.algorithm, woven(history, ruled.order))
     rows = np.flatnonzero(ruled.left[history.key])

@@ -17,7 +17,14 @@ from spanproof.topics.stores.report import lattice_svg
 from spanproof.topics.stores.report.json_report import evidence_of
 from spanproof.topics.stores.report.model import Judged, promise
 from spanproof.topics.stores.report.selection import AROUND
-from spanproof.topics.stores.report.sentences import SIGNS, headline, overall, reason, summary
+from spanproof.topics.stores.report.sentences import (
+    SIGNS,
+    assumed,
+    headline,
+    overall,
+    reason,
+    summary,
+)
 from spanproof.topics.stores.report.style import STYLE
 from spanproof.topics.stores.report.svg import document, evidence, told_of, urgent
 from spanproof.topics.stores.report.wording import extent
@@ -74,7 +81,7 @@ def _named(judged: Judged) -> dict[str, Any]:
 def _history(judged: Judged, why: Collection[str], around: int) -> dict[str, Any]:
     return _named(judged) | {
         "extent": extent(judged.history),
-        "notes": [printable(note, 1000) for note in judged.notes],
+        "notes": [printable(note, 1000) for note in judged.notes] + assumed([judged]),
         "evidence": [_evidence(judged, level, around) for level in told_of(judged, why)],
         "lattice": _pictures(lambda width, top: lattice_svg.draw(judged, width, top), "levels"),
         "levels": [_level(judged, level) for level in judged.answers],

@@ -37,7 +37,8 @@ def line(judged: Judged) -> str:
         "id": judged.id,
         "levels": {level: answer.verdict.value for level, answer in answers},
         "algorithm": {level: answer.algorithm for level, answer in answers},
-        "reasons": {level: answer.reason for level, answer in answers if answer.reason},
+        "reasons": {level: a.reason + a.proviso for level, a in answers if a.reason},
+        **_provisos(judged),
     }
     return written(told, indent=None)
 
@@ -60,8 +61,14 @@ def _history(judged: Judged) -> dict[str, Any]:
         "asked": list(judged.asked),
         "strongest": highest(judged),
         "notes": list(judged.notes),
+        **_provisos(judged),
         "levels": {level: _answer(judged, answer) for level, answer in judged.answers.items()},
     }
+
+
+def _provisos(judged: Judged) -> dict[str, Any]:
+    told: dict[str, Any] = {"assumptions": [each._asdict() for each in judged.assumptions]}
+    return told | ({"untested": judged.untested} if judged.untested else {})
 
 
 def _answer(judged: Judged, answer: Answer) -> dict[str, Any]:
@@ -74,7 +81,8 @@ def _answer(judged: Judged, answer: Answer) -> dict[str, Any]:
         "promise": promise(answer.level, judged),
         "algorithm": answer.algorithm,
         "implied_by": source if follows else None,
-        "reason": answer.reason,
+        "reason": answer.reason + answer.proviso,
+        "unless": answer.unless._asdict() if answer.unless else None,
         "anomaly": answer.anomaly,
         "rows": list(answer.rows),
         "witness": [_row(history, row) for row in answer.rows],

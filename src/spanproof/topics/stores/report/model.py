@@ -10,7 +10,8 @@ from dataclasses import dataclass
 
 from spanproof.findings import Verdict
 from spanproof.history import History, Transactions
-from spanproof.topics.stores.decision import Answer
+from spanproof.topics.stores.decision import Answer, Assumption
+from spanproof.topics.stores.together import AND, PROMISE
 from spanproof.vocabulary.consistency import EDGES, LEVELS, Edge
 
 
@@ -25,6 +26,8 @@ class Judged:
     asked     levels that the verdict is about: those asked for, or the strongest ones that the
               data can answer
     notes     what was read or left out to get this history, a sentence each
+    assumptions  what the answers take for granted, each with the option that changes it
+    untested  why nothing in the history could have contradicted a level; "" if something could
     """
 
     id: str | None
@@ -33,11 +36,15 @@ class Judged:
     answers: Mapping[str, Answer]
     asked: tuple[str, ...]
     notes: tuple[str, ...] = ()
+    assumptions: tuple[Assumption, ...] = ()
+    untested: str = ""
 
     @property
     def verdict(self) -> Verdict:
-        """Of the levels asked for together: violated if any is, else unknown if any is."""
-        return Verdict.of([self.answers[level].verdict for level in self.asked])
+        """Of the levels asked for together: violated if any is, else unknown if any is, or
+        if nothing was tested."""
+        verdicts = [self.answers[level].verdict for level in self.asked]
+        return Verdict.of(verdicts + [Verdict.UNKNOWN] * bool(self.untested))
 
     @property
     def name(self) -> str:
@@ -67,11 +74,17 @@ def lattice_of(judged: Judged) -> str:
 
 def edges_of(judged: Judged) -> tuple[Edge, ...]:
     """Which answer implies which."""
-    return EDGES[lattice_of(judged)]
+    joint = (level for level in judged.answers if AND in level)
+    parts = (
+        Edge(level, part, "by the definitions") for level in joint for part in level.split(AND)
+    )
+    return (*EDGES[lattice_of(judged)], *parts)
 
 
 def promise(level: str, judged: Judged) -> str:
     """What a client may rely on where the level holds."""
+    if AND in level:
+        return PROMISE
     lattices = [lattice_of(judged), *LEVELS]
     return next((LEVELS[x][level].promises for x in lattices if level in LEVELS[x]), "")
 
@@ -104,12 +117,16 @@ def roots(judged: Judged) -> list[str]:
 
 def worth_telling(judged: Judged) -> list[str]:
     """Violated levels whose evidence says most: the weakest ones, and before them one that the
-    verdict is about, if fewer operations are enough to show that."""
+    verdict is about, if fewer operations are enough to show that, or another assumption would
+    excuse all of those and not this one."""
     found = roots(judged)
     sizes = {level: len(answer.rows) for level, answer in judged.answers.items()}
     simple = [x for x in judged.asked if judged.answers[x].verdict is Verdict.VIOLATED and sizes[x]]
     best = min(simple, key=lambda level: sizes[level], default="")
-    if best and all(sizes[best] < sizes[level] for level in found):
+    if not best:
+        return found
+    excused = not judged.answers[best].unless and all(judged.answers[x].unless for x in found)
+    if excused or all(sizes[best] < sizes[level] for level in found):
         return [best, *found]
     return found
 
@@ -119,7 +136,7 @@ def alike(judged: Judged, levels: list[str]) -> list[list[str]]:
     found: dict[object, list[str]] = {}
     for level in levels:
         answer = judged.answers[level]
-        same = (answer.reason, answer.rows) if answer.reason else level
+        same = (answer.reason, answer.rows, answer.unless) if answer.reason else level
         found.setdefault(same, []).append(level)
     return list(found.values())
 

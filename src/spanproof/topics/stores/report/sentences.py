@@ -25,9 +25,17 @@ def headline(judged: Judged) -> str:
     of = {verdict: first(judged, judged.asked, verdict) for verdict in Verdict}
     if judged.verdict is Verdict.HOLDS:
         return listed(of[Verdict.HOLDS])
+    if judged.untested and not of[Verdict.VIOLATED]:
+        return printable(judged.untested.partition("; help")[0], _SENTENCE_MAX)
     told = []
     if of[Verdict.VIOLATED]:
-        told.append(f"not {listed(of[Verdict.VIOLATED], 'or')}")
+        provisos = {
+            answer.proviso
+            for answer in map(judged.answers.__getitem__, judged.asked)
+            if answer.verdict is Verdict.VIOLATED
+        }
+        unless = printable(provisos.pop(), _SENTENCE_MAX) if len(provisos) == 1 else ""
+        told.append(f"not {listed(of[Verdict.VIOLATED], 'or')}{unless}")
     if of[Verdict.UNKNOWN]:
         told.append(f"unknown whether {listed(of[Verdict.UNKNOWN])}")
     if held := highest(judged):
@@ -53,9 +61,16 @@ def reason(judged: Judged, level: str) -> str:
     """Why the level is violated or unknown, its anomaly first; long names are cut."""
     answer = judged.answers[level]
     told = printable(_LONG_WORDS.sub(r"\1…", answer.reason), _SENTENCE_MAX)
+    told += printable(answer.proviso, _SENTENCE_MAX)
     if answer.anomaly and not told.startswith(answer.anomaly):
         told = f"{printable(answer.anomaly)}: {told}"
     return told
+
+
+def assumed(histories: Iterable[Judged]) -> list[str]:
+    """A line for each assumption of these histories."""
+    every = dict.fromkeys(each for judged in histories for each in judged.assumptions)
+    return [f"assumed: {printable(str(each), _SENTENCE_MAX)}" for each in every]
 
 
 def listed(names: Iterable[str], last: str = "and") -> str:

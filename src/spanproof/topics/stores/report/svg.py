@@ -19,7 +19,14 @@ from spanproof.topics.stores.report import history_svg, lattice_svg, ring
 from spanproof.topics.stores.report.model import Judged, alike, highest, promise, worth_telling
 from spanproof.topics.stores.report.ring import rings
 from spanproof.topics.stores.report.selection import AROUND, draw
-from spanproof.topics.stores.report.sentences import SIGNS, headline, overall, reason, summary
+from spanproof.topics.stores.report.sentences import (
+    SIGNS,
+    assumed,
+    headline,
+    overall,
+    reason,
+    summary,
+)
 from spanproof.topics.stores.report.style import STYLE
 from spanproof.topics.stores.report.wording import extent
 
@@ -91,6 +98,9 @@ def _history(
     marks = [text(Text(MARGIN_PX, top + 12, head), "st-head")]
     marks.append(text(Text(MARGIN_PX, top + 32, fitted(extent(judged.history), room)), "st-dim"))
     y = top + 50
+    for line in assumed([judged]):
+        marks.append(text(Text(MARGIN_PX, y - 1, fitted(line, room)), "st-dim"))
+        y += _LINE_PX
     for level in told_of(judged, why):
         drawn, y = evidence(judged, level, around, width, y)
         marks += drawn

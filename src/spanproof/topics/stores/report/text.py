@@ -39,6 +39,7 @@ from spanproof.topics.stores.report.ring import rings
 from spanproof.topics.stores.report.selection import AROUND, draw
 from spanproof.topics.stores.report.sentences import (
     SIGNS,
+    assumed,
     headline,
     listed,
     overall,
@@ -116,6 +117,7 @@ def _several(histories: Sequence[Judged]) -> Iterator[Text]:
             sign, " ", name + " " * (width - cell_len(name)), f"  {headline(judged)}"
         )
     yield Text()
+    yield from map(Text, assumed(histories))
     yield Text("help: show one in full with --id NAME")
 
 
@@ -125,6 +127,7 @@ def _one(judged: Judged, width: int, why: Collection[str], around: int) -> Itera
     yield Text()
     yield Text.assemble((printable(judged.name), "bold"), f": {extent(judged.history)}")
     yield from (Text(f"  {printable(note, 1000)}") for note in judged.notes)
+    yield from (Text(f"  {line}") for line in assumed([judged]))
     for levels in [[level] for level in why] or alike(
         judged, [*highest(judged), *worth_telling(judged)]
     ):

@@ -7,7 +7,7 @@ session is an order of all writes and its own reads in which each read sees the 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
@@ -16,10 +16,10 @@ from spanproof.history import History
 from spanproof.history.operations import NOTHING
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown
 from spanproof.topics.stores.lattice import settled
-from spanproof.topics.stores.sessions.accesses import Accesses
 from spanproof.topics.stores.sessions.causal import causal, convergent
+from spanproof.topics.stores.sessions.guarantees import guaranteed
 from spanproof.topics.stores.sessions.own_writes import own_writes
-from spanproof.topics.stores.sessions.reads_from import Case
+from spanproof.topics.stores.sessions.reads_from import Case, Judge
 from spanproof.topics.stores.sessions.reads_writes import (
     ReadsWrites,
     Unordered,
@@ -35,7 +35,7 @@ from spanproof.topics.stores.sessions.views import viewed
 from spanproof.vocabulary.consistency import EDGES, OPERATIONS
 
 # In the order in which they are asked: what is cheap and tells most comes first.
-JUDGES: Final[dict[str, Callable[[Accesses, Budget], Shown]]] = {
+JUDGES: Final[dict[str, Judge]] = {
     "ccv": convergent,
     "cc": causal,
     "cm": viewed("cm"),
@@ -63,18 +63,9 @@ UNSEEN: Final = "values with no write in this file; help: record every operation
 
 def answers(history: History, levels: frozenset[str], budget: Budget) -> Iterable[Answer]:
     """An answer for each of these levels; what follows from another one is not decided again."""
-    read = told(history)
-    if isinstance(read, Unordered):
-        return [unknown(x, "none", read.reason, rows=read.rows) for x in sorted(levels)]
-    read = without_unread(read)
-    found = sources(read)
-    nobody = (read.seen != NOTHING) & (found.many == 0) & ~found.initial
-    if nobody.any():
-        if history.complete:
-            accused = out_of_thin_air(history, read, int(nobody.argmax()))
-            return [replace(accused, level=level) for level in sorted(levels)]
-        read = read.keep(~nobody)._replace(doubts=(*read.doubts, UNSEEN))
-    case = Case(read, history.invoke)
+    case = _case(history)
+    if isinstance(case, Answer):
+        return [replace(case, level=level) for level in sorted(levels)]
     known: dict[str, Answer] = {}
     for level in JUDGES:
         if level in levels and (level not in known or known[level].verdict is Verdict.UNKNOWN):
@@ -83,13 +74,48 @@ def answers(history: History, levels: frozenset[str], budget: Budget) -> Iterabl
     return [known[level] for level in sorted(levels)]
 
 
-def decided(history: History, level: str, case: Case, budget: Budget) -> Answer:
-    """One level, by its own judge."""
+def together(history: History, name: str, parts: frozenset[str], budget: Budget) -> Answer:
+    """One answer for several session guarantees.
+
+    A causally convergent store keeps them all: it may put a late write before one that a session
+    has read already, which no single view shows.
+    """
+    case = _case(history)
+    if isinstance(case, Answer):
+        return replace(case, level=name)
+    answer = decided(history, name, case, budget, guaranteed(parts))
+    if answer.verdict is Verdict.VIOLATED:
+        causal = case.judge(convergent, budget)
+        if causal.verdict is Verdict.HOLDS:
+            return replace(decided(history, "ccv", case, budget), level=name)
+    return answer
+
+
+def _case(history: History) -> Case | Answer:
+    """What there is to judge; or the answer for every level, still without its name."""
+    read = told(history)
+    if isinstance(read, Unordered):
+        return unknown("", "none", read.reason, rows=read.rows)
+    read = without_unread(read)
+    found = sources(read)
+    nobody = (read.seen != NOTHING) & (found.many == 0) & ~found.initial
+    if nobody.any():
+        if history.complete:
+            return out_of_thin_air(history, read, int(nobody.argmax()))
+        read = read.keep(~nobody)._replace(doubts=(*read.doubts, UNSEEN))
+    return Case(read, history.invoke)
+
+
+def decided(
+    history: History, level: str, case: Case, budget: Budget, judge: Judge | None = None
+) -> Answer:
+    """One level, by its own judge or by this one."""
+    judges = JUDGES | ({level: judge} if judge else {})
 
     def ask(level: str, part: ReadsWrites) -> Shown:
-        return Case(part, history.invoke).judge(JUDGES[level], budget)
+        return Case(part, history.invoke).judge(judges[level], budget)
 
-    shown, read = case.judge(JUDGES[level], budget), case.told
+    shown, read = case.judge(judges[level], budget), case.told
     if shown.verdict is Verdict.VIOLATED:
         answer = explained(history, level, read, shown, ask)
         if not touching(history, answer.rows):

@@ -16,6 +16,7 @@ from spanproof.topics.stores.decision import Answer, violated
 from spanproof.topics.stores.sessions.causal import CIRCLE
 from spanproof.topics.stores.sessions.reads_writes import ReadsWrites, with_sources
 from spanproof.topics.stores.sessions.result import Shown
+from spanproof.vocabulary.consistency import GUARANTEES
 
 Ask = Callable[[str, ReadsWrites], Shown]
 
@@ -46,10 +47,17 @@ PATTERNS: Final = {
     "cm": ("CyclicHB", "no order of the writes that respects causes explains this session's reads"),
     "sequential": ("no common order", "no single order of these operations explains all answers"),
 }
+JOINT: Final = (
+    "guarantees in conflict",
+    "each guarantee alone allows that, but no order of the writes keeps them together",
+)
 
 
 def explained(history: History, level: str, told: ReadsWrites, shown: Shown, ask: Ask) -> Answer:
-    """The answer "violated", with a core of which no operation can be left out."""
+    """The answer "violated", with a core of which no operation can be left out.
+
+    The accused is the read that was answered last: until then, all could be explained.
+    """
 
     def violates(rows: Sequence[int]) -> bool:
         return ask(level, with_sources(told, rows)).verdict is Verdict.VIOLATED
@@ -61,9 +69,11 @@ def explained(history: History, level: str, told: ReadsWrites, shown: Shown, ask
     least = with_sources(told, core.kept)
     name, why = _pattern(level, least, ask)
     rows = tuple(least.row.tolist())
+    reads = least.row[least.seen != NOTHING].tolist()
+    last = max(reads or rows, key=lambda row: (history.returned[row], history.invoke[row], row))
     return violated(
-        level, shown.algorithm, f"{_story(history, rows)}: {why}", rows, anomaly=name,
-        evidence={"least": core.least},
+        level, shown.algorithm, f"{_story(history, rows)}: {why}",
+        (last, *(row for row in rows if row != last)), anomaly=name, evidence={"least": core.least},
     )  # fmt: skip
 
 
@@ -89,6 +99,8 @@ def _pattern(level: str, least: ReadsWrites, ask: Ask) -> tuple[str, str]:
     if ask("cc", least).algorithm == CIRCLE:
         return "CyclicCO", "each of these would have to come before itself"
     for weaker, (name, why) in PATTERNS.items():
+        if level not in PATTERNS and weaker not in GUARANTEES:
+            return JOINT
         if weaker == level or ask(weaker, least).verdict is Verdict.VIOLATED:
             return name or _missed(least), why
     return "", ""

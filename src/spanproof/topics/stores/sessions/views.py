@@ -61,19 +61,20 @@ KEPT: Final[dict[str, Callable[[Accesses], Kept]]] = {
 def viewed(level: str) -> Callable[[Accesses, Budget], Shown]:
     """The judge of one of KEPT."""
 
-    def judge(a: Accesses, budget: Budget) -> Shown:
-        kept = KEPT[level](a)
-        order, waits = ordered(kept.first, kept.second)
-        if order.size < len(a):
-            return accuse(CIRCLE, a.near(int(waits.argmax())))
-        views, purse = Views(a, kept, order), Purse(budget)
-        for number in range(len(views)):
-            found = views.seen(number, purse)
-            if isinstance(found, Shown):
-                return found
-        return Shown(Verdict.HOLDS, SETS, views=views)
+    return lambda a, budget: judged(a, KEPT[level](a), budget)
 
-    return judge
+
+def judged(a: Accesses, kept: Kept, budget: Budget) -> Shown:
+    """Whether each session has a view that keeps this in order."""
+    order, waits = ordered(kept.first, kept.second)
+    if order.size < len(a):
+        return accuse(CIRCLE, a.near(int(waits.argmax())))
+    views, purse = Views(a, kept, order), Purse(budget)
+    for number in range(len(views)):
+        found = views.seen(number, purse)
+        if isinstance(found, Shown):
+            return found
+    return Shown(Verdict.HOLDS, SETS, views=views)
 
 
 class Views(Mapping[int, Int64]):

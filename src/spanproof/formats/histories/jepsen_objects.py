@@ -1,0 +1,68 @@
+"""What Jepsen's events are about, by their values first and their functions second.
+
+Decides the object, and whether each value is a pair of a key and a value (jepsen.independent).
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int64, Mask
+from spanproof.formats.histories import elle
+from spanproof.formats.histories.events import INVOKE, OK, Events
+from spanproof.formats.histories.functions import kind_of
+from spanproof.formats.histories.jepsen_drains import DRAIN
+from spanproof.vocabulary.consistency import CONTAINERS
+
+_OF_ELEMENTS: Final = {"counter": "set", "register": "comments"}
+"""What has the same functions, and answers with all that was added or written."""
+_NO_ARGUMENT: Final = ("read", "r", "get", "dequeue", "deq", "pop", "poll", "drain", "txn")
+
+
+def by_key(events: Events) -> Events:
+    """The events with their keys, if all values are `[key value]`.
+
+    That shows where a function without an argument is invoked with a pair, or a `cas` with a pair
+    within a pair. A transaction of two operations is no such pair.
+    """
+    tokens, asks = events.tokens, events.type == INVOKE
+    key, value = tokens.pairs(events.value)
+    if not (key >= 0).any() or elle.are_transactions(tokens, events.value).any():
+        return events
+    nested = events.does("cas") & (tokens.pairs(value)[0] >= 0) & ~tokens.are_vectors(key)
+    shows = asks & (key >= 0) & (events.does(*_NO_ARGUMENT) | nested)
+    other = (asks | (events.type == OK)) & (events.value >= 0) & (key < 0)
+    if not shows.any() or other.any():
+        return events
+    return events._replace(key=key, value=value)
+
+
+def object_of(events: Events, functions: list[str]) -> str | None:
+    """What they are most likely about; None where no object has any of these functions."""
+    tokens = events.tokens
+    lists = events.value[elle.are_transactions(tokens, events.value)]
+    if lists.size or functions == ["txn"]:
+        inner = elle.names(tokens, lists)
+        if "append" in inner or ("w" not in inner and elle.reads_lists(tokens, lists)):
+            return "list-append"
+        knossos = functions == ["txn"] and inner & {"read", "write"}
+        return "multi-register" if knossos else "rw-register"
+    kind = kind_of(functions)
+    if DRAIN in functions and kind not in CONTAINERS:
+        return "queue"
+    if kind not in _OF_ELEMENTS:
+        return kind
+    answers = events.value[(events.type == OK) & events.does("read", "r")]
+    if functions == ["read"] and (tokens.are_maps(answers) | tokens.are_vectors(answers)).any():
+        return "bank"
+    asked = events.value[events.type == INVOKE]
+    several = _are_several(events, answers).any() and not _are_several(events, asked).any()
+    return _OF_ELEMENTS[kind] if several else kind
+
+
+def _are_several(events: Events, values: Int64) -> Mask:
+    tokens = events.tokens
+    found: Mask = np.logical_or(tokens.are_vectors(values), tokens.are_sets(values))
+    return found
