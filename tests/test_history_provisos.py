@@ -59,6 +59,15 @@ def test_what_tests_nothing_never_passes(told, why):
     assert judged(*told, levels=found.asked).verdict is Verdict.UNKNOWN
 
 
+def test_writes_alone_keep_every_level_and_are_no_pass():
+    found = judged("0 write 1", "1 write 2")
+    assert (found.answers["linearizable"].verdict, found.verdict) == (
+        Verdict.HOLDS,
+        Verdict.UNKNOWN,
+    )
+    assert str(found).startswith("unknown: no operation returned a value")
+
+
 @pytest.mark.parametrize("level", ["", "linearizable"])
 @pytest.mark.parametrize("outcome", ["fail", "info"])
 def test_check_does_not_pass_a_store_that_was_down(outcome, level):

@@ -18,7 +18,7 @@ import pyarrow as pa
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import LimitError, UsageError
 from spanproof.findings import Verdict
-from spanproof.history import History, Transactions
+from spanproof.history import History, Outcome, Transactions
 from spanproof.history.recorded import Recorded
 from spanproof.order.clocks import Clocks as Domains
 from spanproof.order.clocks import clocks_of
@@ -165,10 +165,11 @@ def _apart(
 ) -> dict[str, Answer]:
     """Answers without what is not known. Of single operations, judges see overlaps themselves.
 
-    A history that tests nothing has no level. Only where one is asked for by name, and it is
-    certain what happened, does it hold as its definition says; that is no pass either.
+    A history that tests nothing for want of answers has no level. One that is asked for by name
+    holds as its definition says, unless all is open; that is no pass either (`Judged.verdict`).
     """
-    if not lacking and (is_open(history) or not asked.levels) and (why := untested(history)):
+    unanswered = not asked.levels and (history.outcome != Outcome.OK).any()
+    if not lacking and (unanswered or is_open(history)) and (why := untested(history)):
         lacking = [why]
     if isinstance(history, Transactions) and overlaps.size:
         lacking = [*lacking, _at_once(history, overlaps)]
