@@ -131,7 +131,7 @@ def test_rows_names_and_times_do_not_matter_nor_does_another_key(kind):
                 invoke=7 * op.invoke - 100,
                 returned=None if op.returned is None else 7 * op.returned - 100,
                 process=f"p{op.process}",
-                key="here",
+                key=None if kind == "kv" else "here",  # a map's key is in the argument
             )
             for op in r.sample(made, len(made))
         ]

@@ -83,7 +83,8 @@ def are_transactions(tokens: Tokens, values: Int64) -> Mask:
     for depth in range(2):  # the list, then its first operation: a vector that holds something
         at = values[found] + depth
         found[found] = tokens.are_vectors(at) & (tokens.value[at] > at + 1)
-    found[found] = tokens.spell(values[found] + 2, ACCESS)
+    if found.any():
+        found[found] = tokens.spell(values[found] + 2, ACCESS)
     return found
 
 

@@ -29,14 +29,12 @@ def by_key(events: Events) -> Events:
     """
     tokens, asks = events.tokens, events.type == INVOKE
     key, value = tokens.pairs(events.value)
-    if not (key >= 0).any() or elle.are_transactions(tokens, events.value).any():
+    other = (asks | (events.type == OK)) & (events.value >= 0) & (key < 0)
+    if other.any() or elle.are_transactions(tokens, events.value).any():
         return events
     nested = events.does("cas") & (tokens.pairs(value)[0] >= 0) & ~tokens.are_vectors(key)
     shows = asks & (key >= 0) & (events.does(*_NO_ARGUMENT) | nested)
-    other = (asks | (events.type == OK)) & (events.value >= 0) & (key < 0)
-    if not shows.any() or other.any():
-        return events
-    return events._replace(key=key, value=value)
+    return events._replace(key=key, value=value) if shows.any() else events
 
 
 def object_of(events: Events, functions: list[str]) -> str | None:

@@ -168,8 +168,10 @@ class Tokens:
         from spanproof.kernels.notation import ATOM
 
         atoms = np.where(self._kinds(tokens) == ATOM, self.value[tokens], -1)
-        there = np.flatnonzero(np.bincount(atoms + 1)[1:]).tolist()
-        return np.isin(atoms, [atom for atom in there if self.spelled(atom) in names])
+        named = np.bincount(atoms + 1, minlength=1) > 0  # by atom + 1: first whether it occurs
+        for at in np.flatnonzero(named).tolist():
+            named[at] = at > 0 and self.spelled(at - 1) in names
+        return named[atoms + 1]
 
     def pairs(self, tokens: Int64) -> tuple[Int64, Int64]:
         """(first, second) form of each vector of two; −1 for anything else."""
