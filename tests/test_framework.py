@@ -142,7 +142,7 @@ def test_only_one_and_the_same_lock_prevents_a_race(shared, races, recorder, tra
 # -- messages
 
 
-@pytest.mark.parametrize("n_received", [2, 1])
+@pytest.mark.parametrize("n_received", [2, 0])
 def test_a_channel_delivers_and_what_stays_in_it_is_found(n_received, recorder, tracer):
     async def main():
         channel = ChannelTracer(tracer, "orders", 2)

@@ -35,7 +35,9 @@ def channels(records: Records, make: Maker) -> Iterator[Steps]:
         return
     message = make.objects.key(Space.CHANNEL, names.CHANNEL_ID, names.CHANNEL_NAME)
     room = make.objects.key(Space.ROOM, names.CHANNEL_ID, names.CHANNEL_NAME)
-    number = records.numbers(names.MESSAGE_SEQ)
+    turn = records.numbers(names.MESSAGE_SEQ)
+    # Where no number was recorded, one unlike all others: it orders nothing.
+    number = np.where(turn >= 0, turn, _CLOSED + 1 + np.arange(turn.size))
     capacity = records.numbers(names.CHANNEL_CAPACITY)
     broadcast = records.has(names.CHANNEL_KIND, "broadcast")
     handed = (records.has(names.CHANNEL_KIND, "rendezvous") | (capacity == 0)) & ~broadcast
@@ -57,7 +59,7 @@ def channels(records: Records, make: Maker) -> Iterator[Steps]:
         object=room, signal=number - capacity,
     )  # fmt: skip
     yield make(
-        left, SECOND, Op.POST, make.done, object=message, signal=number, chain=message, turn=number
+        left, SECOND, Op.POST, make.done, object=message, signal=number, chain=message, turn=turn
     )
     fetched = receives.had & ~handed
     yield make(fetched, FIRST, Op.TAKE, make.done, object=message, signal=number)

@@ -47,6 +47,12 @@ class Op(IntEnum):
     GIVE_UP = 19  # the last request ended without success: time-out, cancelled
 
 
+ACQUIRES: Final = (Op.ACQUIRE, Op.ACQUIRE_SHARED, Op.WAKE)
+RELEASES: Final = (Op.RELEASE, Op.RELEASE_SHARED, Op.WAIT)
+GIVES: Final = (Op.POST, Op.NOTIFY, Op.NOTIFY_ALL)
+TAKES: Final = (Op.TAKE, Op.WAKE)
+
+
 class Operand(IntEnum):
     """Which names an event's `object` counts in."""
 
@@ -102,11 +108,12 @@ class Execution:
     row      int32   row of the span that the event was read from; empty where there are no spans
     time_ns  int64   Unix time; empty where nothing was timed
     limited  bool    a lock was had by who would not have waited for ever; empty where nobody was
+    unsure   bool    what is not recorded may order it after any earlier event; empty where none is
 
     `complete`: no thread does anything after the last event; else the recording was cut, and a
     thread that seems to wait may yet go on. `non_reentrant`: rows of `locks` that their holder
-    cannot acquire again. `lossy`: accesses were sampled or dropped, so that silence proves
-    nothing.
+    cannot acquire again. `lossy`: operations were sampled or dropped, so that silence proves
+    nothing; `missing` says which, and `partial`, a bool a thread, whose process lost them.
     """
 
     thread: Int32
@@ -118,6 +125,7 @@ class Execution:
     row: Int32 = field(default_factory=lambda: np.empty(0, np.int32))
     time_ns: Nanoseconds = field(default_factory=lambda: np.empty(0, np.int64))
     limited: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
+    unsure: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
     threads: pa.StringArray
     variables: pa.StringArray = field(default_factory=_names)
     locks: pa.StringArray = field(default_factory=_names)
@@ -127,6 +135,8 @@ class Execution:
     complete: bool = False
     non_reentrant: frozenset[int] = frozenset()
     lossy: bool = False
+    missing: str = ""
+    partial: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
 
     def __len__(self) -> int:
         """How many events."""

@@ -1,48 +1,99 @@
-"""Whether a recording is whole: no operation missing, none told twice.
+"""Which processes lost spans, and how that shows; and that no operation is told twice.
 
-Decides what counts as evidence of loss. Refuses to know what the operations were.
+Decides what counts as evidence of loss, and its words. Refuses to know what a judge may still
+conclude. Threads, locks and channels are never shared, so each process answers for itself.
 """
 
 from __future__ import annotations
 
+from collections import Counter
+from typing import Final
+
 import numpy as np
 
+from spanproof.arrays import Integers, Mask
 from spanproof.errors import TraceError
+from spanproof.execution.gaps import Gaps
 from spanproof.execution.records import Records
-from spanproof.execution.steps import Maker, Space
-from spanproof.table import Table
+from spanproof.execution.steps import Maker
+from spanproof.findings.durations import plural
 from spanproof.vocabulary import concurrency as names
 
-
-def incomplete(table: Table, records: Records, make: Maker) -> bool:
-    """Whether spans, or attributes or events of them, are known to be missing. O(n log n)."""
-    columns = ("dropped_attributes_count", "dropped_events_count")
-    return (
-        any(bool(table.numbers("spans", column).any()) for column in columns)
-        or bool(records.named(names.SPANS_DROPPED).any())
-        or _gaps(records, make)
-    )
+_NAMED_MAX: Final = 3
 
 
-def _gaps(records: Records, make: Maker) -> bool:
-    """Each task numbers its operations from 1, also those that are told elsewhere: forks by the
-    child, messages by their receiver, its end by its own span. Of a task whose start was not
-    recorded the first ones may lie before the recording: that is no loss."""
-    told = (
-        (make.objects.key(Space.TASK, names.TASK_PARENT), names.TASK_PARENT_SEQ),
-        (make.objects.key(Space.TASK, names.ACTOR_SENDER), names.ACTOR_SENDER_SEQ),
-        (make.task, names.ACTOR_ANSWERED_SEQ),
-        (make.task, names.TASK_ENDED_SEQ),
-    )
-    task = np.concatenate([make.task, *(whose for whose, _key in told)])
-    seq = np.concatenate([make.seq, *(records.numbers(key) for _whose, key in told)])
-    there = (task >= 0) & (seq > 0)
-    order = np.lexsort((seq[there], task[there]))
-    task, seq = task[there][order], seq[there][order]
-    begins = np.append(True, np.diff(task) != 0)[: task.size]
-    rises = np.diff(seq, prepend=0)
-    started = np.isin(task, make.task[records.named(names.TASK_RUN)])
-    return bool((seq[begins & started] > 1).any() or (rises[~begins] > 1).any())
+class Losses:
+    """What is known to be missing. Whoever sees more evidence adds it by `note`. O(n log n).
+
+    `lossy`, bool[processes]: those of which anything is.
+    """
+
+    def __init__(self, records: Records, make: Maker, unusable: Mask | None = None) -> None:
+        """`unusable`: records that do not say who did them, or to what."""
+        self._records, self._make = records, make
+        self.gaps = Gaps(records, make, unusable)
+        self.lossy = np.zeros(len(records.instances), np.bool_)
+        self._reasons: list[str] = []
+        self._said()
+        self._skipped()
+        if unusable is not None and unusable.any():
+            rows = np.flatnonzero(unusable)
+            kinds = Counter(records.kinds(rows))
+            counted = ", ".join(plural(n, f"{kind} span") for kind, n in sorted(kinds.items()))
+            self.note(rows, f"the thread or the object is not named in {counted}")
+
+    def __str__(self) -> str:
+        """What is missing, for a judge's `lacking`; empty where nothing is."""
+        where = ""
+        if self.lossy.size > 1:
+            called = [self._records.instances[i] for i in np.flatnonzero(self.lossy).tolist()]
+            where = f"in {_few(called)}, "
+        return "; ".join(where + reason for reason in self._reasons)
+
+    def of(self, rows: Integers) -> Mask:
+        """Of each of these records: did its process lose spans?"""
+        return self.lossy[self._records.process[rows]]
+
+    def note(self, rows: Integers, reason: str) -> None:
+        """These records show a loss. Of a process, the first kind of evidence is told."""
+        self._note(self._records.process[rows], reason)
+
+    def _note(self, processes: Integers, reason: str) -> None:
+        if not self.lossy[processes].all():
+            self.lossy[processes] = True
+            if reason not in self._reasons:
+                self._reasons.append(reason)
+
+    def _said(self) -> None:
+        """What the recorder or the SDK counted."""
+        records = self._records
+        self.note(np.flatnonzero(records.named(names.SPANS_DROPPED)), "the recorder dropped spans")
+        for what in ("events", "attributes"):
+            spans = np.flatnonzero(records.table.numbers("spans", f"dropped_{what}_count"))
+            processes = np.intersect1d(records.process_of(spans), records.process)
+            self._note(processes, f"{what} of spans were dropped")
+
+    def _skipped(self) -> None:
+        """Of a task whose start was not recorded, the first operations may lie before the
+        recording: that is no loss."""
+        gaps, make, records = self.gaps, self._make, self._records
+        if not gaps.missing.any():
+            return
+        started = np.isin(gaps.task, make.task[records.named(names.TASK_RUN)])
+        lost = (gaps.missing > 0) & (started | ~gaps.first)
+        if not lost.any():
+            return
+        _space, process, text = make.objects.told(np.unique(gaps.task[lost]))
+        n = int(gaps.missing[lost].sum())
+        who = _few(sorted(records.texts.take(text).to_pylist()))
+        verb = "is" if n == 1 else "are"
+        self._note(process, f"{plural(n, 'operation')} of {who} {verb} missing")
+
+
+def _few(called: list[str]) -> str:
+    more = len(called) - _NAMED_MAX
+    shown = [*called[:_NAMED_MAX], *([f"{more:,} more"] if more > 0 else [])]
+    return " and ".join(filter(None, [", ".join(shown[:-1]), *shown[-1:]]))
 
 
 def check_numbers(records: Records, make: Maker) -> None:

@@ -14,6 +14,7 @@ import numpy as np
 from spanproof.arrays import Int64, Mask
 from spanproof.execution.attributes import NONE
 from spanproof.execution.events import Op
+from spanproof.execution.gaps import Gaps
 from spanproof.execution.numbering import dense
 from spanproof.execution.records import Records
 from spanproof.execution.steps import UNNUMBERED, Maker, Space, Steps
@@ -169,8 +170,13 @@ def _outdated(records: Records, make: Maker, access: Mask, of: Int64) -> Mask:
     step, writes = records.numbers(names.LOOP_STEP), records.has(names.MEMORY_OP, "write")
     first, then = rows[:-1], rows[1:]
     same = (make.task[first] == make.task[then]) & (of[first] == of[then])
+    late = same & ~writes[first] & writes[then] & (step[first] != step[then])
+    first, then = first[late], then[late]
+    if first.size:  # across a gap, it may have read again
+        stretch = Gaps(records, make).stretch(make.task, make.seq)
+        first = first[stretch[first] == stretch[then]]
     found = np.zeros(access.size, np.bool_)
-    found[first[same & ~writes[first] & writes[then] & (step[first] != step[then])]] = True
+    found[first] = True
     return found
 
 

@@ -11,24 +11,19 @@ what they leave open. Source: docs/reference/semantic-conventions.md.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.execution.attributes import NONE
-from spanproof.execution.events import Op
+from spanproof.execution.events import ACQUIRES, GIVES, RELEASES, TAKES, Op
 from spanproof.execution.numbering import dense
 from spanproof.execution.steps import UNNUMBERED, Steps
 
 Edges = tuple[npt.NDArray[Any], npt.NDArray[Any]]
 """(causes, effects): numbers of steps."""
-
-_RELEASES: Final = (Op.RELEASE, Op.RELEASE_SHARED, Op.WAIT)
-_ACQUIRES: Final = (Op.ACQUIRE, Op.ACQUIRE_SHARED, Op.WAKE)
-_GIVES: Final = (Op.POST, Op.NOTIFY, Op.NOTIFY_ALL)
-_TAKES: Final = (Op.TAKE, Op.WAKE)
 
 
 def by_program(steps: Steps, task: Int64) -> Int64:
@@ -57,16 +52,17 @@ def by_program(steps: Steps, task: Int64) -> Int64:
 # Everything below takes steps in program order: tasks one behind the other.
 
 
-def edges(steps: Steps, task: Int64, other: Int64, token: Int64) -> Edges:
+def edges(steps: Steps, task: Int64, other: Int64, token: Int64, stretch: Int64) -> Edges:
     """What must have come before what.
 
     task, other  int64[n]  number of who did a step; of whom a fork, join or its like is about
+    stretch      int64[n]  equal for steps of a task with none missing between; 0 before any gap
     """
     follows = np.flatnonzero(np.diff(task) == 0)
     found = [
         (follows, follows + 1),
         _turns(steps),
-        _releases(steps, task),
+        _releases(steps, task, stretch),
         _signals(steps, token),
         *_lives(steps, task, other),
     ]
@@ -77,14 +73,14 @@ def edges(steps: Steps, task: Int64, other: Int64, token: Int64) -> Edges:
 def tokens(steps: Steps) -> Int64:
     """int64[n]: number of the signal that a step gives or takes; −1 for none."""
     found = np.full(steps.size, NONE, np.int64)
-    rows = np.flatnonzero(np.isin(steps["op"], _GIVES + _TAKES) & (steps["signal"] != UNNUMBERED))
+    rows = np.flatnonzero(np.isin(steps["op"], GIVES + TAKES) & (steps["signal"] != UNNUMBERED))
     found[rows] = dense(steps["object"][rows], steps["signal"][rows])
     return found
 
 
 def _turns(steps: Steps) -> Edges:
     """What an object counted came in that order. Releases have the number of their acquisition."""
-    counted = (steps["chain"] >= 0) & (steps["turn"] >= 0) & ~np.isin(steps["op"], _RELEASES)
+    counted = (steps["chain"] >= 0) & (steps["turn"] >= 0) & ~np.isin(steps["op"], RELEASES)
     rows = np.flatnonzero(counted)
     chain, turn = steps["chain"][rows], steps["turn"][rows]
     order = np.lexsort((steps["part"][rows], turn, chain))
@@ -93,15 +89,16 @@ def _turns(steps: Steps) -> Edges:
     return rows[:-1][rises], rows[1:][rises]
 
 
-def _releases(steps: Steps, task: Int64) -> Edges:
+def _releases(steps: Steps, task: Int64, stretch: Int64) -> Edges:
     """A lock is given back before it is had again; readers give back before the next writer.
 
     A release belongs to the latest acquisition that its task had made, or to the one that it
     names, whichever is later: any task may release a mutex, and the outer release of a
-    re-entrant lock names an earlier acquisition than the inner one.
+    re-entrant lock names an earlier acquisition than the inner one. After a gap it belongs
+    to none: the latest may be missing.
     """
     op = steps["op"]
-    rows = np.flatnonzero((steps["chain"] >= 0) & np.isin(op, _RELEASES + _ACQUIRES))
+    rows = np.flatnonzero((steps["chain"] >= 0) & np.isin(op, RELEASES + ACQUIRES))
     lock = dense(steps["chain"][rows])
     turn = np.append(steps["turn"][rows], NONE)  # so that 0 stands for "unknown"
     turn = dense(turn)[:-1]
@@ -110,7 +107,14 @@ def _releases(steps: Steps, task: Int64) -> Edges:
     order = np.argsort(held, kind="stable")
     reached = np.empty(rows.size, np.int64)
     reached[order] = np.maximum.accumulate(held[order] * size + turn[order]) - held[order] * size
-    known = np.flatnonzero(np.isin(op[rows], _ACQUIRES) & (turn > 0))
+    has = np.isin(op[rows], ACQUIRES)
+    if stretch.any():
+        had = np.zeros(rows.size, np.int64)  # the stretch of the latest acquisition
+        latest = np.maximum.accumulate(np.where(has[order], np.arange(rows.size), 0))
+        latest = order[latest]
+        had[order] = np.where(has[latest] & (held[latest] == held[order]), stretch[rows[latest]], 0)
+        reached[had != stretch[rows]] = 0
+    known = np.flatnonzero(has & (turn > 0))
     exclusive = known[op[rows[known]] != Op.ACQUIRE_SHARED]
     found = []
     for releases, acquires in (
@@ -131,9 +135,9 @@ def _releases(steps: Steps, task: Int64) -> Edges:
 def _signals(steps: Steps, token: Int64) -> Edges:
     """A signal is given before it is taken."""
     giver = np.full(int(token.max(initial=0)) + 1, NONE, np.int64)
-    gives = np.flatnonzero((token >= 0) & np.isin(steps["op"], _GIVES))
+    gives = np.flatnonzero((token >= 0) & np.isin(steps["op"], GIVES))
     giver[token[gives]] = gives
-    takes = np.flatnonzero((token >= 0) & np.isin(steps["op"], _TAKES))
+    takes = np.flatnonzero((token >= 0) & np.isin(steps["op"], TAKES))
     takes = takes[giver[token[takes]] >= 0]
     return giver[token[takes]], takes
 
@@ -153,8 +157,9 @@ def in_time(steps: Steps, task: Int64) -> Int64:
     """int64[n]: the time that decides where a step goes: its own.
 
     Of a fork only its child's start is known: it came no later than its task's next step.
+    A step that may follow from any earlier one goes behind those of the same time.
     """
-    time = steps["time"].copy()
+    time = steps["time"] + (steps["unsure"] & (steps["time"] < np.iinfo(np.int64).max))
     forks = steps["op"] == Op.FORK
     if forks.any():
         ahead = np.where(forks, time.size - 1, np.arange(time.size))

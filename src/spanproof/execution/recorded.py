@@ -6,24 +6,27 @@ what is right. Source: docs/reference/semantic-conventions.md.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.execution import ordering
 from spanproof.execution.actors import letters
 from spanproof.execution.attributes import NONE
 from spanproof.execution.channels import channels
+from spanproof.execution.doubts import Doubts, current
 from spanproof.execution.events import OPERAND, Execution, Op, Operand
-from spanproof.execution.losses import check_numbers, incomplete
+from spanproof.execution.losses import Losses, check_numbers
 from spanproof.execution.meanings import conditions, handing, locks, memory, tasks
+from spanproof.execution.mending import counts_add_up, mended
 from spanproof.execution.naming import labels, places
 from spanproof.execution.numbering import first_met
 from spanproof.execution.records import Records
-from spanproof.execution.steps import Maker, Space, Steps
+from spanproof.execution.sections import matched
+from spanproof.execution.steps import UNNUMBERED, Maker, Space, Steps
 from spanproof.table.identity import Identity
 from spanproof.vocabulary import concurrency as names
 
@@ -33,45 +36,83 @@ _HINT: Final = "if you merged recordings, give each process its own service.inst
 _SHOWN: Final = 6
 
 
-def execution_of(identity: Identity) -> Execution:
+def execution_of(identity: Identity, records: Records | None = None) -> Execution:
     """What the spans and events of the concurrency vocabulary tell, in an order that was
     possible: as tasks, locks, variables and signals counted, by time where they leave it open.
 
     Without such spans the execution is empty. `lossy` says that operations are known to be
-    missing. Raises TraceError, naming the cycle, where counts contradict each other.
-    O(n log n) for n spans and events.
+    missing; what is left then keeps the rules of locks, and `unsure` says where order may be
+    lost. Raises TraceError, naming the cycle, where counts contradict each other.
+    `records`: those of `identity`, where they are at hand. O(n log n) for n spans and events.
     """
-    records = Records(identity)
+    records = Records(identity) if records is None else records
     if not len(records):
         return _nothing()
     make = Maker(records)
     check_numbers(records, make)
     steps = np.concatenate([part for told in _MEANINGS for part in told(records, make)])
     named = _named(steps)
-    nameless = not named.all()
-    if nameless:
+    unusable = np.zeros(len(records), np.bool_)
+    if not named.all():
+        unusable[steps["record"][~named]] = True
         steps = steps.take(np.flatnonzero(named))
+    losses = Losses(records, make, unusable)
+    # What a process's steps mean depends on whether it lost spans, which they may show.
+    while True:
+        n_lossy = int(losses.lossy.sum())
+        execution = _lawful(records, make, losses, steps)
+        if int(losses.lossy.sum()) == n_lossy:
+            return execution
+
+
+class _Ordered(NamedTuple):
+    """Steps in their order; of each who did it, whom it is about, its signal and its stretch."""
+
+    steps: Steps
+    task: Int64
+    other: Int64
+    token: Int64
+    stretch: Int64
+    threads: pa.StringArray
+
+
+def _lawful(records: Records, make: Maker, losses: Losses, steps: Steps) -> Execution:
+    """The execution, with its holds mended where they need it."""
+    found = _ordered(records, make, losses, current(steps, make, losses))
+    mutexes = make.objects.key(Space.LOCK, names.LOCK_ID, names.LOCK_NAME)
+    mutexes = np.unique(mutexes[records.has(names.LOCK_KIND, "mutex")])
+    if not losses.lossy.any() and counts_add_up(found.steps, mutexes):
+        execution = _execution(records, make, losses, found, mutexes)
+        if matched(execution).wrong < 0:
+            return execution
+    steps, stood = mended(found.steps, found.stretch, mutexes, losses)
+    token = np.where(steps["signal"] == UNNUMBERED, NONE, found.token[stood])
+    other = np.where(_OPERANDS[steps["op"]] == Operand.THREAD, found.other[stood], NONE)
+    found = found._replace(steps=steps, task=found.task[stood], other=other, token=token)
+    return _execution(records, make, losses, found, mutexes)
+
+
+def _ordered(records: Records, make: Maker, losses: Losses, steps: Steps) -> _Ordered:
+    """Where counts contradict each other beside losses, that process is left out."""
     task, other, threads = _tasks(records, make, steps)
     order = ordering.by_program(steps, task)
     steps, task, other = steps.take(order), task[order], other[order]
     token = ordering.tokens(steps)
-    edges = ordering.edges(steps, task, other, token)
+    stretch = Doubts(records, make, losses, steps, token).stretch
+    edges = ordering.edges(steps, task, other, token, stretch)
     order, cycle = ordering.extension(ordering.in_time(steps, task), edges)
-    if cycle.size:
+    if not cycle.size:
+        task, other, token, stretch = (column[order] for column in (task, other, token, stretch))
+        return _Ordered(steps.take(order), task, other, token, stretch, threads)
+    process = records.process[steps["record"]]
+    here = process == process[cycle[0]]
+    if stretch[here].any():
+        losses.note(steps["record"][cycle], "the first operations of its tasks are missing")
+    if not losses.lossy[process[cycle[0]]]:
         raise TraceError(
             _contradiction(steps[cycle], threads.take(pa.array(task[cycle]))), "", _HINT
         )
-    parties, met = first_met(np.stack([task[order], other[order]], axis=1).reshape(-1))
-    return _execution(
-        records,
-        make,
-        steps.take(order),
-        thread=parties[::2].copy(),
-        other=parties[1::2],
-        token=first_met(token[order])[0],
-        threads=threads.take(pa.array(met)),
-        lossy=nameless or incomplete(identity.table, records, make),
-    )
+    return _ordered(records, make, losses, steps[~here])
 
 
 def _nothing() -> Execution:
@@ -111,17 +152,12 @@ def _tasks(records: Records, make: Maker, steps: Steps) -> tuple[Int64, Int64, p
 
 
 def _execution(
-    records: Records,
-    make: Maker,
-    steps: Steps,
-    *,
-    thread: Int32,
-    other: Int32,
-    token: Int32,
-    threads: pa.StringArray,
-    lossy: bool,
+    records: Records, make: Maker, losses: Losses, found: _Ordered, mutexes: Int64
 ) -> Execution:
-    """The steps in their final order, with objects and places numbered as they are first met."""
+    """The steps in their final order, with all they name numbered as it is first met."""
+    steps, token = found.steps, first_met(found.token)[0]
+    parties, threads_met = first_met(np.stack([found.task, found.other], axis=1).reshape(-1))
+    thread, other = parties[::2].copy(), parties[1::2]
     operand = _OPERANDS[steps["op"]]
     object_ = np.where(operand == Operand.THREAD, other, NONE).astype(np.int32)
     told: dict[Operand, pa.StringArray] = {}
@@ -137,8 +173,10 @@ def _execution(
     at = np.where(np.isin(steps["op"], _ASKS), asked[steps["record"]], had[steps["record"]])
     place, places_met = first_met(at)
     limited = records.numbers(names.TIMEOUT_MS)[steps["record"]] >= 0
-    mutexes = make.objects.key(Space.LOCK, names.LOCK_ID, names.LOCK_NAME)
-    mutexes = mutexes[records.has(names.LOCK_KIND, "mutex")]
+    partial = np.zeros(threads_met.size, np.bool_)
+    if losses.lossy.any():
+        lossy = losses.of(steps["record"])
+        partial[thread[lossy]] = partial[other[lossy & (other >= 0)]] = True
     return Execution(
         thread=thread,
         op=steps["op"].copy(),
@@ -149,15 +187,26 @@ def _execution(
         row=records.span[steps["record"]],
         time_ns=steps["time"].copy(),
         limited=limited if limited.any() else limited[:0],
-        threads=threads,
+        unsure=_unsure(records, steps),
+        threads=found.threads.take(pa.array(threads_met)),
         variables=told[Operand.VARIABLE],
         locks=told[Operand.LOCK],
         signals=told[Operand.SIGNAL],
         places=texts.take(pa.array(places_met)),
         n_tokens=int(token.max(initial=NONE)) + 1,
         non_reentrant=frozenset(np.flatnonzero(np.isin(locks_met, mutexes)).tolist()),
-        lossy=lossy,
+        lossy=bool(losses.lossy.any()),
+        missing=str(losses),
+        partial=partial,
     )
+
+
+def _unsure(records: Records, steps: Steps) -> Mask:
+    """As `Execution` has it. The first step of a process has nothing to follow from."""
+    unsure = steps["unsure"].copy()
+    if unsure.any():
+        unsure[np.unique(records.process[steps["record"]], return_index=True)[1]] = False
+    return unsure if unsure.any() else unsure[:0]
 
 
 def _contradiction(steps: Steps, threads: pa.StringArray) -> str:

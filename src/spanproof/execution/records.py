@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.errors import TraceError
 from spanproof.execution.attributes import NONE, Attributes, which
 from spanproof.table import Table, views
@@ -66,7 +66,7 @@ class Records:
     """
 
     def __init__(self, identity: Identity) -> None:
-        table = identity.table
+        self.table = table = identity.table
         kinds = _kinds(table, "spans", _KINDS), _kinds(table, "events", EVENTS)
         if not kinds[0].size and not kinds[1].size:
             self.span = np.zeros(0, np.int32)
@@ -81,8 +81,9 @@ class Records:
             np.concatenate([table.numbers("spans", f"{side}_time_unix_nano")[spans], time])
             for side in ("start", "end")
         )
-        self.process, self.instances = _instances(table)
-        self.process = self.process[identity.resource[self.span]]
+        self._identity = identity
+        self._of_resource, self.instances = _instances(table)
+        self.process = self.process_of(self.span)
         hung = self.named(names.CHANNEL_SELECT) & (self.end == 0)
         self.offers = _offers(table, self.span, np.flatnonzero(hung))
         told = pa.array([offer.channel for offer in self.offers], pa.string())
@@ -97,6 +98,14 @@ class Records:
     def named(self, name: str) -> Mask:
         """bool[n]: the spans and events of that name."""
         return self._kind == _KINDS.index(name)
+
+    def kinds(self, rows: Integers) -> list[str]:
+        """The names of these records, which are in the vocabulary."""
+        return [_KINDS[kind] for kind in self._kind[rows].tolist()]
+
+    def process_of(self, spans: Integers) -> Int32:
+        """The process instance of any rows of the table."""
+        return self._of_resource[self._identity.resource[spans]]
 
     @property
     def known(self) -> Mask:

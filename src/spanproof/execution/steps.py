@@ -33,10 +33,18 @@ STEP: Final = np.dtype(
         ("chain", np.int64),  # steps of one chain were done in the order of their turns
         ("turn", np.int64),  # −1 unknown
         ("time", np.int64),  # Unix time in ns
+        ("unsure", np.bool_),  # it may follow from something that is not recorded
     ]
 )
 UNNUMBERED: Final = np.iinfo(np.int64).min
-_ABSENT: Final = {"object": NONE, "lock": NONE, "signal": UNNUMBERED, "chain": NONE, "turn": NONE}
+_ABSENT: Final = {
+    "object": NONE,
+    "lock": NONE,
+    "signal": UNNUMBERED,
+    "chain": NONE,
+    "turn": NONE,
+    "unsure": False,
+}
 
 Steps = npt.NDArray[Any]
 """An array of STEP."""

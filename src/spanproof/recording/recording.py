@@ -31,6 +31,7 @@ from spanproof.table.metrics import Metrics
 
 if TYPE_CHECKING:
     from spanproof.execution import Execution
+    from spanproof.execution.records import Records
     from spanproof.formats.journals.lines import Lines
     from spanproof.history.recorded import Mapping, Recorded
     from spanproof.journal import Journal
@@ -192,13 +193,20 @@ class Recording:
         return self._with(Contents(readings.copy), self.vouched, self.threads)
 
     @cached_property
+    def operations(self) -> Records:
+        """Internal: the spans and events of threads, locks, channels and actors, as columns."""
+        from spanproof.execution.records import Records
+
+        return Records(self.identity)
+
+    @cached_property
     def executions(self) -> tuple[tuple[str, Execution], ...]:
         """What threads did: as spans say it, under the path "", and each file of events."""
         found = self.event_files
         if len(self.spans) or not found:
             from spanproof.execution.recorded import execution_of
 
-            found.insert(0, ("", execution_of(self.identity)))
+            found.insert(0, ("", execution_of(self.identity, self.operations)))
         return tuple((path, assumed(execution, self.threads)) for path, execution in found)
 
     @property

@@ -43,6 +43,7 @@ from spanproof.vocabulary.concurrency import (
     LOCK_SEQ,
     PROC,
     SEQ,
+    SEQ_BEFORE,
     STACK,
     TIMEOUT,
     TIMEOUT_MS,
@@ -103,8 +104,9 @@ class LockSpans:
         `timeout_s`: for how long at most; None or negative: for ever. An exception that ends the
         wait is told as a cancellation.
         """
-        fields = self._asked(mode, tasks.current()) | limit(timeout_s)
-        fields[STACK] = stack()
+        proc = tasks.current()
+        fields = self._asked(mode, proc) | limit(timeout_s)
+        fields[STACK], fields[SEQ_BEFORE] = stack(), proc.n_steps
         if holder:
             fields[LOCK_HOLDER] = holder
         asked_ns = time_ns()

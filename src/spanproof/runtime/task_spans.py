@@ -26,6 +26,7 @@ from spanproof.vocabulary.concurrency import (
     LOCK_OUTCOME,
     PROC,
     SEQ,
+    SEQ_BEFORE,
     STACK,
     TASK_ENDED_SEQ,
     TASK_JOIN,
@@ -100,6 +101,7 @@ class TaskSpans:
         }
         span, otherwise = None, CANCELLED
         if not has_ended():
+            fields[SEQ_BEFORE] = proc.n_steps
             span = self._writer.start(TASK_JOIN, {**fields, **limit(timeout_s), STACK: stack()})
         try:
             yield

@@ -40,6 +40,11 @@ class Proc:
         self.step: Callable[[], int] = itertools.count(1).__next__  # one C call: never torn
         self.home: Context | None = None
 
+    @property
+    def n_steps(self) -> int:
+        """How many numbers were given. A count shows its next one in its `repr` alone."""
+        return int(repr(self.step.__self__)[len("count(") : -1]) - 1  # type: ignore[attr-defined]
+
 
 class _OfThread(threading.local):
     proc: Proc | None = None

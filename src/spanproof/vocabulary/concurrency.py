@@ -63,6 +63,7 @@ SPANS_DROPPED_COUNT: Final = "spanproof.spans.dropped_count"
 # -- every operation: whose it is, and its number there. They stand in `attributes` as well.
 PROC: Final = "spanproof.proc"
 SEQ: Final = "spanproof.seq"
+SEQ_BEFORE: Final = "spanproof.seq_before"  # of a wait: the number of the operation before it
 STACK: Final = "code.stacktrace"
 CODE_PATH: Final = "code.file.path"  # where in the program it was asked for
 CODE_LINE: Final = "code.line.number"
@@ -133,6 +134,7 @@ MESSAGE_CHANNELS: Final = "spanproof.message.channels"  # ids of the channels th
 MESSAGE_ID: Final = "spanproof.message.id"
 MESSAGE_SEQ: Final = "spanproof.message.seq"
 MESSAGE_SENDER_SEQ: Final = "spanproof.message.sender_seq"
+MESSAGE_RECEIVE_SEQ: Final = "spanproof.message.receive_seq"
 
 # -- actors
 ACTOR_TYPE: Final = "actor_type"

@@ -72,6 +72,7 @@ _MESSAGE: Final = _CHANNEL | {
     n.MESSAGE_SENDER_SEQ: "if it went through",
     n.MESSAGE_ID: RECOMMENDED,
     n.MESSAGE_CHANNELS: "if channels were sent",
+    n.SEQ_BEFORE: _WAITED,
     n.STACK: _WAITED,
 }
 _ACTOR: Final = {n.ACTOR_ID: REQUIRED, n.ACTOR_INCARNATION: REQUIRED}
@@ -83,6 +84,7 @@ SPANS: Final = {
         "asked for, until acquired or given up; also a wait for an event or at a barrier",
         _LOCK
         | {n.LOCK_OUTCOME: _ENDED, n.LOCK_HOLDER: _WAITED, n.WAIT_TIME_MS: RECOMMENDED}
+        | {n.SEQ_BEFORE: _WAITED}
         | _WAIT,
     ),
     n.LOCK_RELEASE: Record(
@@ -113,7 +115,7 @@ SPANS: Final = {
     ),
     n.TASK_JOIN: Record(
         "asked for, until the other task had ended or the wait was given up",
-        {n.TASK_JOINED: REQUIRED, n.LOCK_OUTCOME: "if given up", **_WAIT},
+        {n.TASK_JOINED: REQUIRED, n.LOCK_OUTCOME: "if given up", n.SEQ_BEFORE: _WAITED, **_WAIT},
     ),
     n.CHANNEL_SEND: Record(
         "offered, until the channel took the message, or a receiver where there is no room",
@@ -122,7 +124,12 @@ SPANS: Final = {
     ),
     n.CHANNEL_RECV: Record(
         "asked for, until received. Linked to the sending",
-        _MESSAGE | {n.CHANNEL_SUBSCRIBER: "if a broadcast", n.WAIT_TIME_US: RECOMMENDED},
+        _MESSAGE
+        | {
+            n.MESSAGE_RECEIVE_SEQ: RECOMMENDED,
+            n.CHANNEL_SUBSCRIBER: "if a broadcast",
+            n.WAIT_TIME_US: RECOMMENDED,
+        },
         "CONSUMER",
     ),
     n.CHANNEL_SELECT: Record(
@@ -132,6 +139,7 @@ SPANS: Final = {
             n.CHANNEL_CHOSEN: "if one was",
             n.CHANNEL_READY: RECOMMENDED,
             n.CHANNEL_OUTCOME: _ENDED,
+            n.SEQ_BEFORE: _WAITED,
             n.STACK: _WAITED,
         },
     ),

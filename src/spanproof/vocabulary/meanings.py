@@ -27,6 +27,8 @@ ATTRIBUTES: Final = {
                  "used again in its process"), "worker#3"),
         n.SEQ: (_I, ("the operation's number in its task, from 1, rising by 1, taken when it takes "
                 "effect: acquired, release begun, lock given up, message through"), "17"),
+        n.SEQ_BEFORE: (_I, ("of a wait, which has no number until it ends: that of its task's "
+                       "operation before it, 0 for none"), "16"),
         n.CODE_PATH: (_S, "the file in which it was asked for", "shop/stock.py"),
         n.CODE_LINE: (_I, "and the line", "42"),
         n.ASKED_AT: (_S, "where it was asked for, if the two before say where it was had",
@@ -93,6 +95,8 @@ ATTRIBUTES: Final = {
         n.MESSAGE_ID: (_S, "one message", "orders#9/7"),
         n.MESSAGE_SEQ: (_I, "the message's number in the channel", "7"),
         n.MESSAGE_SENDER_SEQ: (_I, "its number among its sender's messages there", "2"),
+        n.MESSAGE_RECEIVE_SEQ: (_I, ("how many messages the channel, or the subscription, has "
+                                "given out, this one included"), "5"),
         n.MESSAGE_CHANNELS: (_SS, "the channels that were sent in it", '["reply#10"]'),
         # -- actors
         n.ACTOR_ID: (_S, "its path", "shop/db"),

@@ -99,9 +99,9 @@ class Offer(End):
 
 
 class Ask(End):
-    """An end that receives."""
+    """An end that receives; `seq` counts what its outlet had given out when it was over."""
 
-    __slots__ = ("outlet",)
+    __slots__ = ("outlet", "seq")
 
     def __init__(self, outlet: Outlet) -> None:
         End.__init__(self, outlet.state)
@@ -116,10 +116,12 @@ class Ask(End):
         if outlet.holds_for(self.party):
             self.message = outlet.take(self.party)
             self.depth = len(outlet.messages)
+            outlet.n_received += 1
         elif self.state.closed or outlet.closed:
             self.closed = True
         else:
             return False
+        self.seq = outlet.n_received
         return True
 
     def stand(self) -> None:

@@ -153,6 +153,7 @@ class Operation:
     def waits(self) -> None:
         """It is about to wait: told at once, in case it does so for ever."""
         fields, self._fields = {**self._fields, names.STACK: stack()}, {}
+        fields[names.SEQ_BEFORE] = self._proc.n_steps
         if self._span is None:
             self._span = self._spans.begin(self._what, None)
         self._spans.wait(self._what, fields, self._span)
@@ -199,6 +200,8 @@ class Operation:
         sends = isinstance(end, Offer)
         took = names.SEND_TIME_US if sends else names.WAIT_TIME_US
         fields[took] = (now_ns - self._what.asked_ns) / 1000
+        if isinstance(end, Ask):
+            fields[names.MESSAGE_RECEIVE_SEQ] = end.seq
         if end.closed:
             fields[names.CHANNEL_OUTCOME] = CLOSED
             return []

@@ -104,13 +104,14 @@ class Outlet:
     `subscriber` tells one outlet of a broadcast from the others.
     """
 
-    __slots__ = ("asks", "closed", "messages", "state", "subscriber")
+    __slots__ = ("asks", "closed", "messages", "n_received", "state", "subscriber")
 
     def __init__(self, state: State, subscriber: str = "") -> None:
         self.state = state
         self.subscriber = subscriber
         self.messages: deque[Message] = deque()
         self.asks: deque[Ask] = deque()
+        self.n_received = 0
         self.closed = False  # this outlet alone: a subscription that ended
         state.outlets.append(self)
 

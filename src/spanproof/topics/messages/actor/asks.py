@@ -13,7 +13,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Mask
 from spanproof.findings.durations import duration
 from spanproof.order import Order
 from spanproof.topics.messages.actor.columns import NONE
@@ -24,9 +24,12 @@ from spanproof.vocabulary import concurrency as names
 _US_NS: Final = 1000
 
 
-def cycles(order: Order, recorded: Recorded) -> Iterator[Fault]:
-    """One for each set of actors that ever stood in a circle, the first time it did."""
-    waits = _Waits(order, recorded)
+def cycles(order: Order, recorded: Recorded, stale: Mask) -> Iterator[Fault]:
+    """One for each set of actors that ever stood in a circle, the first time it did.
+
+    `stale`, bool[n]: questions that have no end and yet may be over.
+    """
+    waits = _Waits(order, recorded, stale)
     seen: set[frozenset[int]] = set()
     in_one: set[int] = set()
     for wait in waits.vain.tolist():
@@ -47,9 +50,10 @@ class _Waits:
     the span of its handling says when it was asked and answered.
     """
 
-    def __init__(self, order: Order, recorded: Recorded) -> None:
+    def __init__(self, order: Order, recorded: Recorded, stale: Mask) -> None:
         columns = recorded.columns
         asks = recorded.named(names.ACTOR_ASK)
+        asks = asks[~stale[asks]]
         failed = (columns.codes(names.RESULT)[asks] >= 0) | (recorded.end[asks] == NEVER_NS)
         parent = order.identity.parent[recorded.rows[asks]].astype(np.int64)
         answered = np.flatnonzero(columns.numbers(names.ACTOR_ANSWERED_SEQ) >= 0)

@@ -12,10 +12,11 @@ from spanproof.errors import TraceError
 from spanproof.table import Table
 from spanproof.table.table import offsets
 from spanproof.table.values import python_value
-from spanproof.topics.messages.actor.recorded import Recorded
+from spanproof.topics.messages.actor.recorded import NEVER_NS, Recorded
 from spanproof.topics.messages.actor.rules import Child, Decision
 from spanproof.vocabulary import concurrency as names
 
+_VERBS: Final = ("restart", "stop", "escalate")
 _TEXTS: Final = {
     "strategy": names.STRATEGY,
     "child": names.SUPERVISOR_CHILD,
@@ -34,11 +35,15 @@ class Decisions:
     """The decisions of each supervisor life, in their order.
 
     `lives` has a list of places (in `recorded`) for each; `of` a decision for each place.
+    `n_unread` spans do not say who decided, or what.
     """
 
     def __init__(self, table: Table, recorded: Recorded) -> None:
         columns = recorded.columns
         rows = recorded.named(names.ACTOR_SUPERVISION)
+        says = np.logical_or.reduce([recorded.has(names.SUPERVISOR_DECISION, v) for v in _VERBS])
+        read = says[rows] & (recorded.actor[rows] >= 0)
+        self.n_unread, rows = int(np.count_nonzero(~read)), rows[read]
         seq, life = columns.numbers(names.SEQ), columns.codes(names.PROC)
         rows = rows[np.lexsort((seq[rows], recorded.start[rows], life[rows], recorded.actor[rows]))]
         cuts = (np.diff(recorded.actor[rows]) != 0) | (np.diff(life[rows]) != 0)
@@ -62,6 +67,7 @@ def _read(table: Table, recorded: Recorded, places: Int64) -> dict[int, Decision
     on_error = table.attribute("spans", names.SUPERVISOR_ON_ERROR)
     events = _Events(table)
     children_of, texts_of = cache(_children), cache(_texts)  # mostly the same ones again
+    dropped = table.numbers("spans", "dropped_events_count")
     found = {}
     for place in places.tolist():
         row = int(recorded.rows[place])
@@ -72,6 +78,7 @@ def _read(table: Table, recorded: Recorded, places: Int64) -> dict[int, Decision
             children=children_of(children[row]),
             error=texts_of(error[row]),
             on_error=texts_of(on_error[row]),
+            all_told=recorded.end[place] != NEVER_NS and not dropped[row],
             exits=bool(exits[place]),
             strategy=told["strategy"],
             child=told["child"],

@@ -3,13 +3,14 @@
 Sound of what was recorded: a decision is held against the rule that was recorded with it, a
 mailbox against its own depths, an ask cycle against the moment when one gave up. Starvation and
 growth have thresholds, which their pages name. Complete for what the spans tell; traces without
-these attributes are not accused. O(spans log spans).
+these attributes, or with spans missing, are unknown and not accused. O(spans log spans).
 Source: Erlang/OTP, supervisor; Agha 1986; Sen 1968.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from spanproof.findings import Judgement
 from spanproof.order import Order
@@ -17,6 +18,7 @@ from spanproof.recording import Recording
 from spanproof.topics.messages.actor import asks, mailboxes, supervision
 from spanproof.topics.messages.actor.codes import CODES
 from spanproof.topics.messages.actor.decisions import Decisions
+from spanproof.topics.messages.actor.losses import Missing
 from spanproof.topics.messages.actor.recorded import Recorded
 from spanproof.topics.messages.shape import Fault
 from spanproof.vocabulary import concurrency as names
@@ -26,11 +28,11 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `actor`; at most `limit` findings each, all of them counted."""
     order = recording.order
     recorded = Recorded(order)
-    findings = (
-        fault.finding(code, CODES) for code, shape in _every(order, recorded) for fault in shape
-    )
+    missing = Missing(recording.operations, recorded)
+    shapes = _every(order, recorded, missing)
+    findings = (fault.finding(code, CODES) for code, shape in shapes for fault in shape)
     handled, lost = recorded.handles.size, recorded.has(names.RESULT, names.DEAD_LETTER).sum()
-    return Judgement.of(
+    judgement = Judgement.of(
         "actor",
         findings,
         limit,
@@ -42,16 +44,19 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             "decisions": int(recorded.named(names.ACTOR_SUPERVISION).size),
         },
         figures={"actor.dead_letters": int(lost)},
-        lacking="" if len(recorded) else "there are no spans of actors",
     )
+    lacking = missing.reasons if len(recorded) else ["there are no spans of actors"]
+    return replace(judgement, lacking="; ".join(lacking))
 
 
-def _every(order: Order, recorded: Recorded) -> Iterator[tuple[str, Iterator[Fault]]]:
+def _every(
+    order: Order, recorded: Recorded, missing: Missing
+) -> Iterator[tuple[str, Iterator[Fault]]]:
     decisions = Decisions(order.table, recorded)
-    yield "actor.supervision", supervision.against_rules(recorded, decisions)
-    yield "actor.never_recovers", supervision.unrecovered(recorded, decisions)
+    yield "actor.supervision", supervision.against_rules(recorded, decisions, missing)
+    yield "actor.never_recovers", supervision.unrecovered(recorded, decisions, missing)
     yield "actor.restart_storm", supervision.storms(recorded, decisions)
-    yield "actor.ask_cycle", asks.cycles(order, recorded)
-    yield "actor.starvation", mailboxes.starving(recorded)
+    yield "actor.ask_cycle", asks.cycles(order, recorded, missing.stale)
+    yield "actor.starvation", mailboxes.starving(recorded, missing.whole)
     yield "actor.mailbox_growth", mailboxes.growing(recorded)
     yield "actor.dead_letter", mailboxes.dead_letters(recorded)

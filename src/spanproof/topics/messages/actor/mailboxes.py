@@ -13,7 +13,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Mask
 from spanproof.findings.durations import duration, plural
 from spanproof.topics.messages.actor.columns import NONE
 from spanproof.topics.messages.actor.recorded import Recorded
@@ -75,11 +75,14 @@ def growing(recorded: Recorded) -> Iterator[Fault]:
         )
 
 
-def starving(recorded: Recorded) -> Iterator[Fault]:
-    """One for each actor during whose work others were not run, with the longest time."""
+def starving(recorded: Recorded, whole: Mask) -> Iterator[Fault]:
+    """One for each actor during whose work others were not run, with the longest time.
+
+    Only where `whole`: else the one that waited may have handled a message unseen.
+    """
     late, since_ns = _late(recorded)
     culprit = _culprits(recorded, late, since_ns)
-    known = culprit >= 0
+    known = (culprit >= 0) & whole[late]
     late, since_ns, culprit = late[known], since_ns[known], culprit[known]
     busy = recorded.actor[culprit]
     for actor in sorted(np.unique(busy).tolist(), key=recorded.told):

@@ -48,6 +48,7 @@ class Decision(NamedTuple):
     error: tuple[str, ...] = ()  # the classes of what the child raised, the nearest first
     on_error: tuple[str, ...] = ()  # the supervisor's rules, such as "stop ValueError"
     retried: bool = False  # the child did not run: its start had failed in a restart
+    all_told: bool = True  # its span has ended, and none of its events was dropped
 
     def rule(self) -> tuple[str, str]:
         """(verb, class) of the rule for the error's nearest class; both empty without one."""
@@ -86,11 +87,22 @@ def wrong(decision: Decision, earlier_ns: list[int]) -> Iterator[Wrong]:
         return
     if len(decision.children) == 0 and (decision.stops or decision.starts):
         return  # who its children were was not recorded
+    if not (decision.all_told and decision.strategy):
+        return  # nor all that it did, or by which rule
     stops, starts = _must(decision)
     yield from _order("stopped", decision, stops, decision.stops)
     if decision.not_started in starts:
         starts = starts[: starts.index(decision.not_started) + 1]
     yield from _order("started", decision, starts, decision.starts)
+
+
+def surely_wrong(decision: Decision, earlier_ns: list[int]) -> list[Wrong]:
+    """What is wrong whichever earlier decisions are missing: one may have been a restart, or left
+    the child to be tried again."""
+    if decision.verb == "escalate" and decision.counted < 0:
+        decision = decision._replace(intensity=-1)
+    first, again = (list(wrong(decision._replace(retried=r), earlier_ns)) for r in (False, True))
+    return [mistake for mistake in first if mistake in again]
 
 
 def _is_chosen(decision: Decision) -> bool:

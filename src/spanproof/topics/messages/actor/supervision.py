@@ -18,8 +18,9 @@ import numpy as np
 from spanproof.arrays import Int64
 from spanproof.findings.durations import duration, plural
 from spanproof.topics.messages.actor.decisions import Decisions
-from spanproof.topics.messages.actor.recorded import NEVER_NS, Recorded
-from spanproof.topics.messages.actor.rules import Decision, wrong
+from spanproof.topics.messages.actor.losses import Missing
+from spanproof.topics.messages.actor.recorded import Recorded
+from spanproof.topics.messages.actor.rules import Decision, surely_wrong, wrong
 from spanproof.topics.messages.shape import Fault
 from spanproof.vocabulary import concurrency as names
 
@@ -31,8 +32,14 @@ _ROWS_MAX: Final = 100
 _REASONS_MAX: Final = 3
 
 
-def against_rules(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
+def against_rules(recorded: Recorded, decisions: Decisions, missing: Missing) -> Iterator[Fault]:
     """One for each thing that a supervisor did otherwise than its strategy says."""
+    if decisions.n_unread:
+        spans = plural(decisions.n_unread, f"{names.ACTOR_SUPERVISION} span")
+        missing.note(
+            f"the supervisor ({names.ACTOR_ID}) or its decision ({names.SUPERVISOR_DECISION}) "
+            f"is not named in {spans}"
+        )
     for life in decisions.lives:
         earlier_ns: list[int] = []
         not_started: set[str] = set()  # in a restart, and not since
@@ -42,7 +49,10 @@ def against_rules(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
                 decision = decision._replace(retried=True)
             not_started -= {decision.child, *decision.starts}
             not_started |= {decision.not_started} - {""}
-            for mistake in wrong(decision, earlier_ns):
+            if not decision.all_told:
+                missing.note("the end of what a supervisor did is missing")
+            rules = wrong if missing.whole[place] else surely_wrong
+            for mistake in rules(decision, earlier_ns):
                 name = recorded.told(int(recorded.actor[place]))
                 evidence = {
                     "supervisor": name,
@@ -116,7 +126,7 @@ def _within(at: Int64, begin: Int64, period_ns: int) -> Int64:
     return np.searchsorted(at, begin + period_ns) - np.searchsorted(at, begin)
 
 
-def unrecovered(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
+def unrecovered(recorded: Recorded, decisions: Decisions, missing: Missing) -> Iterator[Fault]:
     """One for each supervisor that gave up for good, the topmost alone.
 
     A place is told by its name: a process that ended may have been started anew as another one.
@@ -131,15 +141,17 @@ def unrecovered(recorded: Recorded, decisions: Decisions) -> Iterator[Fault]:
         return
     begun_ns, decided_ns = _last_begun(recorded), _last_decided(recorded, decisions)
     stopped_ns = _last_decided(recorded, decisions, by_rule="stop")
-    is_cut = recorded.end.max(initial=0) == NEVER_NS
     for name, place in last.items():
         above, _slash, own = name.rpartition("/")
         if above in last or begun_ns.get(name, 0) >= recorded.end[place]:
             continue
         if stopped_ns.get((above, own), 0) >= recorded.end[place]:
             continue  # the one above has a rule that it stays ended
-        if above and is_cut and decided_ns.get((above, own), 0) < recorded.start[place]:
-            continue  # the recording ends before the one above has decided
+        if not missing.whole[place]:
+            continue  # its next life may be what is missing
+        if above and decided_ns.get((above, own), 0) < recorded.start[place]:
+            missing.note(f"what {above} decided when {own} gave up is missing")
+            continue
         decision = decisions.of[place]
         yield Fault(
             f"{name} gave up when {decision.child} ended ({decision.reason}), and no other "

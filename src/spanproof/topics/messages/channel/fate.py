@@ -2,8 +2,8 @@
 
 Lost is what can be received no more. Either the channel's next message was received and every
 known receiver went on after that, so that this one was passed over; or the process came to rest,
-so that nobody can start a receiver any more, and the channel was closed or all its receivers had
-ended. A recording in which operations are missing proves none of this.
+so that nobody can start a receiver any more, and all its receivers had ended, or it was closed and
+none of them can have drained it unseen. A process whose operations are missing proves none of this.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int64, Mask
-from spanproof.execution.losses import incomplete
 from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.shape import Fault, Shape
 from spanproof.vocabulary import concurrency as names
@@ -29,17 +28,16 @@ class Fate:
     send      int64[m]  their sends
     passed    bool[m]   passed over by every receiver
     deserted  bool[m]   nobody is left to receive them
+    unsure    bool[m]   the channel was closed, and its receivers' last operations may be missing
     """
 
-    def __init__(self, traffic: Traffic) -> None:
+    def __init__(self, traffic: Traffic, whole: Mask, *, complete: bool) -> None:
+        """`whole`, bool[n]: where nothing is known to be missing; `complete`: nor is the end."""
         taken = np.isin(traffic.message[traffic.sent], traffic.message[traffic.received])
         self.send = traffic.sent[~taken & ~traffic.broadcast[traffic.sent]]
         none = np.zeros(self.send.size, np.bool_)
-        self.passed = self.deserted = none
-        self.certain = not self.send.size or not incomplete(
-            traffic.table, traffic.records, traffic.make
-        )
-        if not self.certain or not self.send.size:
+        self.passed = self.deserted = self.unsure = none
+        if not self.send.size:
             return
         channel = traffic.channel[self.send]
         gone, receivers = ended(traffic), traffic.receive & traffic.known
@@ -48,9 +46,14 @@ class Fate:
             until, traffic.channel[receivers], _seen_until(traffic, gone)[traffic.task[receivers]]
         )
         self.passed = _next_received(traffic, self.send) <= until[channel]
+        self.passed &= whole[self.send]
         unended = traffic.any_of(traffic.receive & ~gone[traffic.task])
-        over = (traffic.any_of(receivers) & ~unended) | traffic.any_of(traffic.close)
-        self.deserted = over[channel] & _at_rest(traffic)[self.send]
+        closed = traffic.any_of(traffic.close)
+        over = (traffic.any_of(receivers) & ~unended) | closed
+        self.deserted = over[channel] & (_at_rest(traffic) & whole)[self.send]
+        if not complete:
+            self.unsure = self.deserted & ~self.passed & _may_drain(traffic, gone)[channel]
+            self.deserted &= ~self.unsure
 
     @property
     def lost(self) -> Mask:
@@ -64,6 +67,19 @@ def ended(traffic: Traffic) -> Mask:
     runs = traffic.records.named(names.TASK_RUN) & traffic.known & (traffic.end != 0)
     found[traffic.task[runs]] = True
     return found
+
+
+def _may_drain(traffic: Traffic, gone: Mask) -> Mask:
+    """bool[channels]: those with a receiver that is not known to have stopped receiving.
+
+    It has if it ended, was told that the channel is closed, or closed it as its last use of it.
+    """
+    rows = np.flatnonzero(traffic.receive | traffic.close)
+    rows = rows[np.lexsort((traffic.seq[rows], traffic.task[rows], traffic.channel[rows]))]
+    others = (np.diff(traffic.channel[rows]) != 0) | (np.diff(traffic.task[rows]) != 0)
+    last = np.zeros(traffic.task.size, np.bool_)
+    last[rows[np.append(others, True)[: rows.size]]] = True
+    return traffic.any_of(last & traffic.receive & ~traffic.refused & ~gone[traffic.task])
 
 
 def _seen_until(traffic: Traffic, gone: Mask) -> Int64:

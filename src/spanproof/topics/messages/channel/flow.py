@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from spanproof.arrays import Mask
 from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.shape import Fault, Shape
 from spanproof.topics.messages.trend import DEPTH_LEAST, POINTS_LEAST, growth
@@ -52,13 +53,13 @@ def growing(traffic: Traffic) -> Shape:
     return Shape(found, tell)
 
 
-def starved_branch(traffic: Traffic) -> Shape:
+def starved_branch(traffic: Traffic, whole: Mask) -> Shape:
     """Alternatives that selects of the same ends could have taken READY_LEAST times, and never did.
 
-    O(selects) in Arrow, then O(different choices).
+    Only where `whole`: nothing is missing. O(selects) in Arrow, then O(different choices).
     """
     records = traffic.records
-    selects = np.flatnonzero(records.named(names.CHANNEL_SELECT) & (traffic.end != 0))
+    selects = np.flatnonzero(records.named(names.CHANNEL_SELECT) & (traffic.end != 0) & whole)
     offered, offers = traffic.lists_of(names.CHANNEL_OFFERED)
     able, choices = traffic.lists_of(names.CHANNEL_READY)
     columns = (

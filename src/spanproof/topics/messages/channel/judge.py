@@ -1,7 +1,7 @@
 """Channel: did every message arrive once and in order, and can every end go on?
 
-Sound where the recording is whole: a message that may have been in flight, a wait that somebody
-unseen may end, are no findings. Growth and starvation have thresholds, which their pages name.
+Sound: a message that may have been in flight or received unseen, a wait that somebody unseen
+may end, are no findings. Growth and starvation have thresholds, which their pages name.
 Complete for traces that number their messages. O(operations log operations).
 Source: Hoare 1978, Communicating Sequential Processes; Holt 1972 (knots); Sen 1968 (growth).
 """
@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from spanproof.arrays import Mask
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
 from spanproof.recording import Recording
@@ -17,6 +18,7 @@ from spanproof.topics.messages.channel.codes import CODES
 from spanproof.topics.messages.channel.delivery import duplicate, reordered, use_after_close
 from spanproof.topics.messages.channel.fate import Fate, ended, lost
 from spanproof.topics.messages.channel.flow import growing, starved_branch
+from spanproof.topics.messages.channel.losses import Missing
 from spanproof.topics.messages.channel.scope import out_of_scope
 from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.channel.waits import Waits, abandoned, stalled
@@ -25,17 +27,19 @@ from spanproof.topics.messages.shape import Shape
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `channel`; at most `limit` findings each, all of them counted."""
-    traffic = Traffic(recording.order)
+    traffic = Traffic(recording.operations)
     if not len(traffic):
         return Judgement(
             check="channel",
             covered={"spans": 0, "events": 0},
             lacking="there are no spans of channels",
         )
-    fate, waits = Fate(traffic), Waits(traffic, ended(traffic))
+    missing = Missing(traffic)
+    fate = Fate(traffic, missing.whole, complete=recording.threads.complete)
+    waits = Waits(traffic, ended(traffic), missing.whole)
     findings: list[Finding] = []
     counts: dict[str, int] = {}
-    for code, shape in _every(traffic, fate, waits):
+    for code, shape in _every(traffic, fate, waits, missing.whole):
         if len(shape.found):
             counts[code] = len(shape.found)
         findings += [shape.tell(one).finding(code, CODES) for one in shape.found[:limit]]
@@ -53,11 +57,11 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             "channel.in_flight": int((~fate.lost).sum()),
             "channel.waiting": len(waits.ends),
         },
-        lacking=_lacking(fate, waits),
+        lacking="; ".join([*missing.reasons, *_open(fate, waits)]),
     )
 
 
-def _every(traffic: Traffic, fate: Fate, waits: Waits) -> Iterator[tuple[str, Shape]]:
+def _every(traffic: Traffic, fate: Fate, waits: Waits, whole: Mask) -> Iterator[tuple[str, Shape]]:
     yield "channel.lost", lost(traffic, fate)
     yield "channel.duplicate", duplicate(traffic)
     yield "channel.reordered", reordered(traffic)
@@ -66,16 +70,16 @@ def _every(traffic: Traffic, fate: Fate, waits: Waits) -> Iterator[tuple[str, Sh
     yield "channel.starved_receiver", abandoned(waits, sends=False)
     yield "channel.abandoned_sender", abandoned(waits, sends=True)
     yield "channel.growth", growing(traffic)
-    yield "channel.starved_branch", starved_branch(traffic)
-    yield "channel.out_of_scope", out_of_scope(traffic)
+    yield "channel.starved_branch", starved_branch(traffic, whole)
+    yield "channel.out_of_scope", out_of_scope(traffic, whole)
 
 
-def _lacking(fate: Fate, waits: Waits) -> str:
-    """Why an answer is open: only where what is missing could change it."""
-    if not fate.certain:
-        n = plural(int(fate.send.size), "message")
-        return f"operations are missing from the recording: {n} may have been received unseen"
+def _open(fate: Fate, waits: Waits) -> Iterator[str]:
+    """What the end of the recording leaves open."""
+    if n := int(fate.unsure.sum()):
+        yield (
+            f"{plural(n, 'message')} remained in a closed channel whose receiver is not known to "
+            "have ended: lost, if nothing was cut off (--recording complete)"
+        )
     if waits.unseen:
-        n = plural(waits.unseen, "send")
-        return f"{n} waited on a channel with no recorded receiver"
-    return ""
+        yield f"{plural(waits.unseen, 'send')} waited on a channel with no recorded receiver"

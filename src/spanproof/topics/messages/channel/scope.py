@@ -16,6 +16,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
+from spanproof.arrays import Mask
 from spanproof.execution.attributes import NONE
 from spanproof.execution.steps import Space
 from spanproof.topics.messages.channel.traffic import Traffic
@@ -28,9 +29,10 @@ _ALWAYS = 0
 _LAST = np.iinfo(np.int64).max
 
 
-def out_of_scope(traffic: Traffic) -> Shape:
-    """The first use of each name by each task that was not given it. O(uses · depth of tasks)."""
-    made = np.flatnonzero(traffic.made & traffic.known)
+def out_of_scope(traffic: Traffic, whole: Mask) -> Shape:
+    """The first use of each name by each task that was not given it, where `whole`: nothing is
+    missing. O(uses · depth of tasks)."""
+    made = np.flatnonzero(traffic.made & traffic.known & whole)
     maker = np.full(traffic.n_channels, NONE, np.int64)
     maker[traffic.channel[made]] = traffic.task[made]
     maker = maker[traffic.channel]

@@ -17,7 +17,6 @@ from spanproof.execution.attributes import NONE
 from spanproof.execution.numbering import distinct
 from spanproof.execution.records import Records
 from spanproof.execution.steps import Maker, Space
-from spanproof.order import Order
 from spanproof.table import Table, views
 from spanproof.table.values import python_value
 from spanproof.vocabulary import concurrency as names
@@ -35,12 +34,12 @@ class Traffic:
     seq           int64[n]  the operation's number in its task; −1 unknown
     start, end    int64[n]  Unix time in ns; `end` is 0 where it still went on
     send, receive, close, made    bool[n]   of a known channel
+    through                 bool[n]   it ended well
     sent, received          int64[m]  sends and receives by which a message went through
     """
 
-    def __init__(self, order: Order) -> None:
-        self.records = records = Records(order.identity)
-        self.table = order.table
+    def __init__(self, records: Records) -> None:
+        self.records, self.table = records, records.table
         if not len(records):
             return
         self.make = make = Maker(records)
@@ -58,8 +57,8 @@ class Traffic:
         self.broadcast = records.has(names.CHANNEL_KIND, "broadcast")
         self.refused = records.has(names.CHANNEL_OUTCOME, "closed")
         told = records.codes(names.CHANNEL_OUTCOME) >= 0
-        went = (self.end != 0) & (~told | records.has(names.CHANNEL_OUTCOME, "ok"))
-        went &= self.message >= 0
+        self.through = (self.end != 0) & (~told | records.has(names.CHANNEL_OUTCOME, "ok"))
+        went = self.through & (self.message >= 0)
         self.sent, self.received = (np.flatnonzero(o & went) for o in (self.send, self.receive))
 
     def __len__(self) -> int:

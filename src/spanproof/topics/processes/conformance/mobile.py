@@ -13,7 +13,7 @@ from typing import NamedTuple
 import numpy as np
 
 from spanproof.execution.events import Execution, Op
-from spanproof.execution.losses import incomplete
+from spanproof.execution.losses import Losses
 from spanproof.execution.recorded import execution_of
 from spanproof.execution.records import Records
 from spanproof.execution.steps import Maker
@@ -51,7 +51,7 @@ def case(
     if poset is None:
         return unjudged._replace(gap="its order has a cycle (see spanproof check)"), process
     spans = table.spans.select(["span_id", "name"]).take([event.rows[0] for event in events])
-    lossy = incomplete(table, records, Maker(records))
+    lossy = Losses(records, Maker(records)).lossy.any()
     found = Case(
         unjudged.id,
         poset,

@@ -18,10 +18,11 @@ import numpy as np
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
+from spanproof.topics.threads.certainty import Certainty, missing
 from spanproof.topics.threads.deadlock import sentences_actual, sentences_predicted
 from spanproof.topics.threads.deadlock.classes import class_pairs
 from spanproof.topics.threads.deadlock.dissolved import dissolved
-from spanproof.topics.threads.deadlock.knots import Deadlock, deadlocks
+from spanproof.topics.threads.deadlock.knots import Deadlock, at_the_end
 from spanproof.topics.threads.deadlock.lock_graph import (
     LENGTH_MOST,
     Circle,
@@ -37,7 +38,7 @@ from spanproof.topics.threads.deadlock.prediction import (
     Rules,
     first_meeting,
 )
-from spanproof.topics.threads.deadlock.waits import LOCK, Waits
+from spanproof.topics.threads.deadlock.waits import LOCK
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import Holds, holds_of
 
@@ -52,10 +53,11 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgement:
     """Every code of `deadlock`; at most `limit` findings each, all of them counted."""
     if not len(execution):
-        return Judgement(check="deadlock", covered=_covered(execution), lacking=NOTHING)
+        why = missing(execution) or NOTHING
+        return Judgement(check="deadlock", covered=_covered(execution), lacking=why)
     holds = holds_of(execution)
     names = Names(execution, holds)
-    found, unclear = deadlocks(Waits(execution, holds))
+    found, unclear = at_the_end(execution, holds)
     past, all_past = dissolved(execution, holds)
     ahead = _Ahead(execution, holds, found)
     told: dict[str, tuple[int, Iterator[Finding]]] = {
@@ -91,7 +93,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
             ),
         ),
     }
-    lacking = ["operations were sampled or dropped"] if execution.lossy else []
+    lacking = [missing(execution)] if execution.lossy else []
     lacking += ahead.lacking()
     if not all_past:
         lacking.append("there are too many transient deadlocks to find them all")
@@ -121,14 +123,17 @@ class _Ahead:
         self.class_pairs = class_pairs(self.requests, names, self.circles)
         self._waiting = self._waits_of(found)
         self.meetings: dict[tuple[tuple[int, int], ...], Meeting] = {}  # by what its circle asks
-        self._spent = False
+        self._spent = self._withheld = False
         open_ = [c for c in self.circles if not c.guarded and not self._happened(c)]
         if open_:
             pasts = Pasts(execution, holds, self.requests, open_, Rules.ALL)
             replay = Replay(execution, self.requests)
+            certainty = Certainty(execution)
             for circle in open_:
                 meeting = first_meeting(pasts, circle)
-                if meeting:
+                if meeting and not certainty.together(meeting.events):
+                    self._withheld = True
+                elif meeting:
                     pasts.spend(int(meeting.until.max()))
                     if replay.deadlocks(meeting):
                         self.meetings[circle.asks] = meeting
@@ -160,9 +165,11 @@ class _Ahead:
         return any(self._waiting.issuperset(members) for members in circle.requests)
 
     def lacking(self) -> Iterator[str]:
-        """Budgets that ended the search."""
+        """Budgets that ended the search, and losses that left it open."""
         if self._searched < LENGTH_MOST:
             yield f"there are too many cycles of {self._searched + 1} locks to find them all"
+        if self._withheld:
+            yield "operations not in the recording may keep a cycle of locks from closing"
         if self._spent:
             yield "schedules were not tried for every cycle of locks: too many events"
         if not self.requests.whole:

@@ -5,10 +5,11 @@ Decides the kind of each, who belongs to it and who is merely stuck behind it.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
+from spanproof.execution import Execution
 from spanproof.topics.threads.deadlock.waits import (
     ANYONE,
     CONDITION,
@@ -18,6 +19,7 @@ from spanproof.topics.threads.deadlock.waits import (
     Wait,
     Waits,
 )
+from spanproof.topics.threads.holds import Holds
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,6 +37,18 @@ class Deadlock:
     @property
     def members(self) -> tuple[int, ...]:
         return tuple(wait.thread for wait in self.waits)
+
+
+def at_the_end(execution: Execution, holds: Holds) -> tuple[list[Deadlock], set[int]]:
+    """As `deadlocks`. A process that lost spans is not complete, whatever is said of it."""
+    found, unclear = deadlocks(Waits(execution, holds))
+    partial = set(np.flatnonzero(execution.partial).tolist())
+    if not execution.complete or not partial:
+        return found, unclear
+    cut, open_ = deadlocks(Waits(replace(execution, complete=False), holds))
+    found = [deadlock for deadlock in found if deadlock.members[0] not in partial]
+    found += [deadlock for deadlock in cut if deadlock.members[0] in partial]
+    return sorted(found, key=lambda deadlock: deadlock.since), unclear | (open_ & partial)
 
 
 def deadlocks(waits: Waits) -> tuple[list[Deadlock], set[int]]:

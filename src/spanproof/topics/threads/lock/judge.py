@@ -15,6 +15,7 @@ import numpy as np
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
+from spanproof.topics.threads.certainty import missing
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import holds_of
 from spanproof.topics.threads.lock.convoys import convoys_of
@@ -38,7 +39,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
     }
     if not execution.time_ns.size:
         lacking = "nothing was timed" if len(execution) else "no lock was recorded"
-        return Judgement(check="lock", covered=covered, lacking=lacking)
+        return Judgement(check="lock", covered=covered, lacking=missing(execution) or lacking)
     times = Times(execution, holds_of(execution))
     contended = contentions_of(times)
     convoys = convoys_of(times)
@@ -55,7 +56,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
         counts={code: n for code, (n, _findings) in told.items() if n},
         covered=covered,
         figures=_figures(times, contended),
-        lacking="operations were sampled or dropped" if execution.lossy else "",
+        lacking=missing(execution),
     )
 
 

@@ -156,6 +156,6 @@ def unordered(execution: Execution, where: Room, writer: Int32 | None = None) ->
 
 def picked(execution: Execution, events: slice | Integers) -> Execution:
     """Some events of an execution, with the same names."""
-    names = ("thread", "op", "object", "lock", "token", "place", "row", "time_ns")
+    names = ("thread", "op", "object", "lock", "token", "place", "row", "time_ns", "unsure")
     columns = {name: getattr(execution, name) for name in names}
     return replace(execution, **{k: column[events] for k, column in columns.items() if column.size})

@@ -2,8 +2,8 @@
 
 Sound where a schedule is given, which was run again: `schedulable`, `sync_preserving` and
 `predictable`. `happens_before` may be the consequence of an earlier race, `lockset` is a hint.
-Complete for what each code names, not for every schedule: that is NP-hard. Unknown where accesses
-were dropped. Refuses to know where events come from.
+Complete for what each code names, not for every schedule: that is NP-hard. Where spans were lost,
+only races that none of them can have ordered; else unknown. Refuses to know where events come from.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from spanproof.execution import Execution, Op
 from spanproof.execution.sections import matched
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
+from spanproof.topics.threads.certainty import missing
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.race import happens_before
 from spanproof.topics.threads.race.locksets import unguarded
@@ -58,7 +59,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
     if not covered["accesses"]:
         lacking.append("no access to shared memory was recorded")
     if execution.lossy:
-        lacking.append("accesses were sampled or dropped")
+        lacking.append(missing(execution))
     guarded = not (bare >= 0).any()
     if not guarded and where.n_bytes > happens_before.BYTES_MAX:
         lacking.append(f"the clocks of {where.width:,} threads at once do not fit in memory")
@@ -74,6 +75,8 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
     found = [*(search.every() if whole else search.strongest()), search.hints()]
     findings = [finding for races in found for finding in _told(search, wording, races, limit)]
     counts = {races.code: int(races.event.size) for races in found if races.event.size}
+    if search.withheld:
+        lacking.append("operations not in the recording may order accesses that seem to race")
     tried = search.exhausted
     windows = {
         "events": exact,

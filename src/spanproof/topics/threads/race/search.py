@@ -9,6 +9,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Integers
 from spanproof.execution import Execution, Op
+from spanproof.topics.threads.certainty import Certainty
 from spanproof.topics.threads.race.exact import exhausted
 from spanproof.topics.threads.race.happens_before import Clocks, Pairs, Room
 from spanproof.topics.threads.race.lines import lines
@@ -28,7 +29,10 @@ class Races(NamedTuple):
 
 
 class Search:
-    """`found`: what each code's detector says, the strongest code first."""
+    """`found`: what each code's detector says, the strongest code first.
+
+    `withheld`: some accesses seem to race, but what is not recorded may have ordered them.
+    """
 
     def __init__(
         self,
@@ -46,8 +50,9 @@ class Search:
         self._execution, self._width, self._bare = execution, where.width, bare
         asked = np.flatnonzero(bare >= 0)
         self._clocks = Clocks(execution, where)
+        self._certainty, self.withheld = Certainty(execution), False
         plain = self._clocks.happens_before(asked)
-        schedulable = self._clocks.schedulable(plain)
+        schedulable = self._certain(self._clocks.schedulable(plain))
         searched = asked if whole else self._affordable(asked, schedulable)
         self.lacking = ""
         if searched.size < asked.size:
@@ -57,15 +62,21 @@ class Search:
             )
         self.laid = lines(execution, where, ends)
         self._meetings = Meetings(execution, where, self.laid)
-        meetings = self._meetings.of(searched)
+        meetings = self._certain(self._meetings.of(searched), reordered=True)
         known = [] if whole else [*schedulable.event.tolist(), *meetings.event.tolist()]
         self.exhausted = exhausted(execution, self.laid, bare, exact, known)
         self.found: dict[str, Pairs] = {
             "race.schedulable": schedulable,
             "race.sync_preserving": meetings,
-            "race.predictable": self.exhausted.pairs,
-            "race.happens_before": plain,
+            "race.predictable": self._certain(self.exhausted.pairs, reordered=True),
+            "race.happens_before": self._certain(plain),
         }
+
+    def _certain(self, pairs: Pairs, *, reordered: bool = False) -> Pairs:
+        """Those that nothing missing can have ordered."""
+        kept = self._certainty.unordered(pairs.earlier, pairs.event, reordered=reordered)
+        self.withheld |= not kept.all()
+        return Pairs(pairs.event[kept], pairs.earlier[kept])
 
     def every(self) -> list[Races]:
         """All racy events, under each code that finds them."""
@@ -103,6 +114,7 @@ class Search:
         event, earlier = self._clocks.without_locks(np.flatnonzero(asked))
         hinted = event >= self._bare[object_[event]]  # not while there was a common lock
         hinted[hinted] = ~share_a_lock(self._execution, event[hinted], earlier[hinted])
+        hinted[hinted] = self._certainty.unordered(earlier[hinted], event[hinted], reordered=True)
         event, earlier = event[hinted], earlier[hinted]
         _locations, first, times = np.unique(object_[event], return_index=True, return_counts=True)
         order = np.argsort(first)
