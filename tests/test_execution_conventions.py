@@ -91,5 +91,4 @@ def test_every_name_of_an_attribute_has_a_meaning() -> None:
         if name.isupper() and isinstance(value, str) and value.startswith(names.PREFIX)
     }
     start_records = {value for value in spelt if value.startswith("spanproof.span.")}
-    nobody_writes = {names.MESSAGE_DROPPED}
-    assert spelt - known - start_records - nobody_writes - {names.PREFIX} <= set(ATTRIBUTES)
+    assert spelt - known - start_records - {names.PREFIX} <= set(ATTRIBUTES)

@@ -27,7 +27,13 @@ from spanproof.vocabulary.attributes import (
     SERVICE_NAME,
 )
 
-EVENTS: Final = (names.MEMORY_ACCESS, names.CONDITION_NOTIFY, names.CHANNEL_CLOSE)
+EVENTS: Final = (
+    names.MEMORY_ACCESS,
+    names.CONDITION_NOTIFY,
+    names.CHANNEL_CLOSE,
+    names.CHANNEL_SUBSCRIBE,
+    names.CHANNEL_UNSUBSCRIBE,
+)
 SPANS: Final = (
     names.LOCK_ACQUIRE,
     names.LOCK_RELEASE,

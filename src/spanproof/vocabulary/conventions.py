@@ -75,6 +75,11 @@ _MESSAGE: Final = _CHANNEL | {
     n.SEQ_BEFORE: _WAITED,
     n.STACK: _WAITED,
 }
+_SUBSCRIPTION: Final = _CHANNEL | {
+    n.CHANNEL_SUBSCRIBER: REQUIRED,
+    n.CHANNEL_MAY_MISS: "if so",
+    n.MESSAGE_SEQ: REQUIRED,
+}
 _ACTOR: Final = {n.ACTOR_ID: REQUIRED, n.ACTOR_INCARNATION: REQUIRED}
 _CHILD: Final = {n.SUPERVISOR_CHILD: REQUIRED}
 _ENDING: Final = _CHILD | {n.SUPERVISOR_REASON: REQUIRED}
@@ -128,6 +133,7 @@ SPANS: Final = {
         | {
             n.MESSAGE_RECEIVE_SEQ: RECOMMENDED,
             n.CHANNEL_SUBSCRIBER: "if a broadcast",
+            n.CHANNEL_MAY_MISS: "if so",
             n.WAIT_TIME_US: RECOMMENDED,
         },
         "CONSUMER",
@@ -217,6 +223,14 @@ EVENTS: Final = {
         },
     ),
     n.CHANNEL_NEW: Record("a channel was made whose name only its maker knows", _CHANNEL),
+    n.CHANNEL_SUBSCRIBE: Record(
+        "a subscription to a broadcast began, after that message",
+        _SUBSCRIPTION,
+    ),
+    n.CHANNEL_UNSUBSCRIBE: Record(
+        "it ended, after that message, and what still waited for it was discarded",
+        _SUBSCRIPTION | {n.CHANNEL_DEPTH: RECOMMENDED},
+    ),
     n.CHANNEL_CLOSE: Record(
         "a channel was closed, after that message",
         _CHANNEL | {n.MESSAGE_SEQ: RECOMMENDED, n.CHANNEL_DEPTH: RECOMMENDED},
@@ -227,6 +241,7 @@ EVENTS: Final = {
 WITHIN: Final = {
     n.LOCK_ACQUIRED: (n.LOCK_ACQUIRE, {}),
     n.LOCK_RELEASED: (n.LOCK_RELEASE, {}),
+    n.MESSAGE_DROPPED: (n.CHANNEL_SEND, {}),
     n.ACTOR_COMPLETED: (n.ACTOR_SUPERVISION, _ENDING),
     n.ACTOR_FAILED: (n.ACTOR_SUPERVISION, _ENDING | {n.RESULT: "if it never started"}),
     n.RESTARTING_ACTOR: (n.ACTOR_SUPERVISION, _CHILD),

@@ -12,11 +12,11 @@ from opentelemetry.trace import NoOpTracer, Tracer
 from spanproof.errors import UsageError
 from spanproof.runtime.channels.lock import LOCK
 from spanproof.runtime.channels.rendezvous import Ask, Offer
-from spanproof.runtime.channels.spans import ChannelSpans, Named
+from spanproof.runtime.channels.spans import ChannelSpans, Named, subscription
 from spanproof.runtime.channels.state import Message, Outlet, State
-from spanproof.runtime.lock_spans import identify
+from spanproof.runtime.lock_spans import Fields, identify
 from spanproof.runtime.recording import here
-from spanproof.vocabulary.concurrency import CHANNEL_CLOSE, CHANNEL_DEPTH, MESSAGE_SEQ
+from spanproof.vocabulary import concurrency as names
 
 __all__ = [
     "Broadcast",
@@ -64,7 +64,8 @@ class Sending(Named):
             first, n_sent, depth = not state.closed, state.n_accepted, state.depth
             state.close()
         if first and self.spans and not here.writing:
-            self.spans.tell(CHANNEL_CLOSE, {MESSAGE_SEQ: n_sent, CHANNEL_DEPTH: depth})
+            told: Fields = {names.MESSAGE_SEQ: n_sent, names.CHANNEL_DEPTH: depth}
+            self.spans.tell(names.CHANNEL_CLOSE, told)
 
 
 class Receiving(Named):
@@ -140,11 +141,16 @@ class Broadcast(Sending):
         Named.__init__(topic, other._state)
         return topic
 
-    def _subscribed(self, name: str) -> Outlet:
+    def _subscribed(self, name: str, *, may_miss: bool) -> Outlet:
         """A new subscriber's; closed from the start if the topic is."""
         _name, subscriber, _place = identify(name)
         with LOCK:
-            return Outlet(self._state, subscriber)
+            outlet = Outlet(self._state, subscriber, may_miss=may_miss)
+            n_sent = self._state.n_accepted
+        if self.spans and not here.writing:
+            told = subscription(outlet) | {names.MESSAGE_SEQ: n_sent}
+            self.spans.tell(names.CHANNEL_SUBSCRIBE, told)
+        return outlet
 
 
 class Subscribed(Receiving):
@@ -154,8 +160,13 @@ class Subscribed(Receiving):
 
     def close(self) -> None:
         """Receive no more; what has not been received is gone for this subscriber."""
+        outlet = self._outlet
         with LOCK:
-            self._outlet.close()
+            first, n_sent, depth = not outlet.closed, self._state.n_accepted, len(outlet.messages)
+            outlet.close()
+        if first and self.spans and not here.writing:
+            told = subscription(outlet) | {names.MESSAGE_SEQ: n_sent, names.CHANNEL_DEPTH: depth}
+            self.spans.tell(names.CHANNEL_UNSUBSCRIBE, told)
 
     def __enter__(self) -> Self:
         return self

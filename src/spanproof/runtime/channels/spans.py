@@ -19,13 +19,13 @@ from opentelemetry.trace import Link, SpanKind, Tracer, get_current_span, set_sp
 
 from spanproof.runtime import tasks
 from spanproof.runtime.channels.rendezvous import Ask, End, Offer, Party
-from spanproof.runtime.channels.state import State
+from spanproof.runtime.channels.state import Outlet, State
 from spanproof.runtime.lock_spans import Fields, identify
 from spanproof.runtime.places import place, stack
 from spanproof.runtime.recording import INSTRUMENTATION, Span, SpanWriter, here
 from spanproof.vocabulary import concurrency as names
 
-__all__ = ["ChannelSpans", "Named", "Operation"]
+__all__ = ["ChannelSpans", "Named", "Operation", "subscription"]
 
 OK: Final = "ok"
 CLOSED: Final = "closed"
@@ -236,7 +236,15 @@ def _identity(end: End) -> Fields:
         names.MESSAGING_OPERATION: "receive" if isinstance(end, Ask) else "send",
     }
     if isinstance(end, Ask) and end.outlet.subscriber:
-        fields[names.CHANNEL_SUBSCRIBER] = end.outlet.subscriber
+        fields |= subscription(end.outlet)
+    return fields
+
+
+def subscription(outlet: Outlet) -> Fields:
+    """What each operation of a subscriber says of it, since any other one may be sampled away."""
+    fields: Fields = {names.CHANNEL_SUBSCRIBER: outlet.subscriber}
+    if outlet.may_miss:
+        fields[names.CHANNEL_MAY_MISS] = True
     return fields
 
 

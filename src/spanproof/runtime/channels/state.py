@@ -101,14 +101,14 @@ class State:
 class Outlet:
     """Where messages come out: those that wait there, and those who wait for them.
 
-    `subscriber` tells one outlet of a broadcast from the others.
+    `subscriber` tells one outlet of a broadcast from the others; `may_miss` is what it declared.
     """
 
-    __slots__ = ("asks", "closed", "messages", "n_received", "state", "subscriber")
+    __slots__ = ("asks", "closed", "may_miss", "messages", "n_received", "state", "subscriber")
 
-    def __init__(self, state: State, subscriber: str = "") -> None:
+    def __init__(self, state: State, subscriber: str = "", *, may_miss: bool = False) -> None:
         self.state = state
-        self.subscriber = subscriber
+        self.subscriber, self.may_miss = subscriber, may_miss
         self.messages: deque[Message] = deque()
         self.asks: deque[Ask] = deque()
         self.n_received = 0

@@ -59,9 +59,12 @@ class Topic(_Sender, Broadcast):
     __slots__ = ()
     __doc__ = Broadcast.__doc__
 
-    def subscribe(self, name: str = "subscriber") -> Subscription:
-        """Receive every message that is sent from now on."""
-        return Subscription(self._subscribed(name))
+    def subscribe(self, name: str = "subscriber", *, may_miss: bool = False) -> Subscription:
+        """Receive every message that is sent from now on.
+
+        `may_miss` declares that what it leaves unread is no loss, for `spanproof check`.
+        """
+        return Subscription(self._subscribed(name, may_miss=may_miss))
 
 
 class Subscription(_Receiver, Subscribed):

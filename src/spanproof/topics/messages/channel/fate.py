@@ -17,13 +17,13 @@ from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.shape import Fault, Shape
 from spanproof.vocabulary import concurrency as names
 
-__all__ = ["Fate", "ended", "lost"]
+__all__ = ["Fate", "at_rest", "ended", "lost", "may_drain", "seen_until"]
 
 _NEVER: Final = np.iinfo(np.int64).max
 
 
 class Fate:
-    """m messages that nobody was seen to receive; broadcasts have no receiver to miss them.
+    """m messages that nobody was seen to receive; those of topics are `unread`'s.
 
     send      int64[m]  their sends
     passed    bool[m]   passed over by every receiver
@@ -43,16 +43,16 @@ class Fate:
         gone, receivers = ended(traffic), traffic.receive & traffic.known
         until = np.full(traffic.n_channels, _NEVER - 1)
         np.minimum.at(
-            until, traffic.channel[receivers], _seen_until(traffic, gone)[traffic.task[receivers]]
+            until, traffic.channel[receivers], seen_until(traffic, gone)[traffic.task[receivers]]
         )
         self.passed = _next_received(traffic, self.send) <= until[channel]
         self.passed &= whole[self.send]
         unended = traffic.any_of(traffic.receive & ~gone[traffic.task])
         closed = traffic.any_of(traffic.close)
         over = (traffic.any_of(receivers) & ~unended) | closed
-        self.deserted = over[channel] & (_at_rest(traffic) & whole)[self.send]
+        self.deserted = over[channel] & (at_rest(traffic) & whole)[self.send]
         if not complete:
-            self.unsure = self.deserted & ~self.passed & _may_drain(traffic, gone)[channel]
+            self.unsure = self.deserted & ~self.passed & may_drain(traffic, gone)[channel]
             self.deserted &= ~self.unsure
 
     @property
@@ -69,7 +69,7 @@ def ended(traffic: Traffic) -> Mask:
     return found
 
 
-def _may_drain(traffic: Traffic, gone: Mask) -> Mask:
+def may_drain(traffic: Traffic, gone: Mask) -> Mask:
     """bool[channels]: those with a receiver that is not known to have stopped receiving.
 
     It has if it ended, was told that the channel is closed, or closed it as its last use of it.
@@ -82,7 +82,7 @@ def _may_drain(traffic: Traffic, gone: Mask) -> Mask:
     return traffic.any_of(last & traffic.receive & ~traffic.refused & ~gone[traffic.task])
 
 
-def _seen_until(traffic: Traffic, gone: Mask) -> Int64:
+def seen_until(traffic: Traffic, gone: Mask) -> Int64:
     """int64[tasks]: until when everything that each has done is known."""
     until = np.zeros(traffic.n_tasks, np.int64)
     np.maximum.at(until, traffic.task, np.maximum(traffic.start, traffic.end))
@@ -100,7 +100,7 @@ def _next_received(traffic: Traffic, sends: Int64) -> Int64:
     return np.where(same & (traffic.number[sends] >= 0), traffic.end[following], _NEVER)
 
 
-def _at_rest(traffic: Traffic) -> Mask:
+def at_rest(traffic: Traffic) -> Mask:
     """bool[n]: in the operation's process nothing was going on when the recording ended."""
     process = traffic.records.process
     busy = np.zeros(int(process.max(initial=0)) + 1, np.bool_)

@@ -21,6 +21,7 @@ from spanproof.topics.messages.channel.flow import growing, starved_branch
 from spanproof.topics.messages.channel.losses import Missing
 from spanproof.topics.messages.channel.scope import out_of_scope
 from spanproof.topics.messages.channel.traffic import Traffic
+from spanproof.topics.messages.channel.unread import Unread
 from spanproof.topics.messages.channel.waits import Waits, abandoned, stalled
 from spanproof.topics.messages.shape import Shape
 
@@ -36,13 +37,15 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         )
     missing = Missing(traffic)
     fate = Fate(traffic, missing.whole, complete=recording.threads.complete)
+    unread = Unread(traffic, missing.whole, complete=recording.threads.complete)
     waits = Waits(traffic, ended(traffic), missing.whole)
     findings: list[Finding] = []
     counts: dict[str, int] = {}
-    for code, shape in _every(traffic, fate, waits, missing.whole):
+    for code, shape in _every(traffic, fate, unread, waits, missing.whole):
+        room = None if limit is None else max(limit - counts.get(code, 0), 0)
+        findings += [shape.tell(one).finding(code, CODES) for one in shape.found[:room]]
         if len(shape.found):
-            counts[code] = len(shape.found)
-        findings += [shape.tell(one).finding(code, CODES) for one in shape.found[:limit]]
+            counts[code] = counts.get(code, 0) + len(shape.found)
     return Judgement(
         check="channel",
         findings=tuple(findings),
@@ -54,15 +57,18 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             "messages": int(traffic.sent.size),
         },
         figures={
-            "channel.in_flight": int((~fate.lost).sum()),
+            "channel.in_flight": int((~fate.lost).sum()) + unread.n_in_flight,
             "channel.waiting": len(waits.ends),
         },
-        lacking="; ".join([*missing.reasons, *_open(fate, waits)]),
+        lacking="; ".join([*missing.reasons, *_open(fate, unread, waits)]),
     )
 
 
-def _every(traffic: Traffic, fate: Fate, waits: Waits, whole: Mask) -> Iterator[tuple[str, Shape]]:
+def _every(
+    traffic: Traffic, fate: Fate, unread: Unread, waits: Waits, whole: Mask
+) -> Iterator[tuple[str, Shape]]:
     yield "channel.lost", lost(traffic, fate)
+    yield "channel.lost", unread.shape()
     yield "channel.duplicate", duplicate(traffic)
     yield "channel.reordered", reordered(traffic)
     yield "channel.use_after_close", use_after_close(traffic)
@@ -74,12 +80,14 @@ def _every(traffic: Traffic, fate: Fate, waits: Waits, whole: Mask) -> Iterator[
     yield "channel.out_of_scope", out_of_scope(traffic, whole)
 
 
-def _open(fate: Fate, waits: Waits) -> Iterator[str]:
+def _open(fate: Fate, unread: Unread, waits: Waits) -> Iterator[str]:
     """What the end of the recording leaves open."""
     if n := int(fate.unsure.sum()):
         yield (
             f"{plural(n, 'message')} remained in a closed channel whose receiver is not known to "
             "have ended: lost, if nothing was cut off (--recording complete)"
         )
+    if unread.n_unsure:
+        yield f"a subscriber's receives may be missing, for {plural(unread.n_unsure, 'message')}"
     if waits.unseen:
         yield f"{plural(waits.unseen, 'send')} waited on a channel with no recorded receiver"

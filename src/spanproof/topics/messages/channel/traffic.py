@@ -33,7 +33,7 @@ class Traffic:
     task          int64[n]  dense number of who did it, by process instance
     seq           int64[n]  the operation's number in its task; −1 unknown
     start, end    int64[n]  Unix time in ns; `end` is 0 where it still went on
-    send, receive, close, made    bool[n]   of a known channel
+    send, receive, close, made, subscribe, unsubscribe    bool[n]   of a known channel
     through                 bool[n]   it ended well
     sent, received          int64[m]  sends and receives by which a message went through
     """
@@ -52,8 +52,13 @@ class Traffic:
             records.named(name) & (channel >= 0)
             for name in (names.CHANNEL_SEND, names.CHANNEL_RECV, names.CHANNEL_CLOSE)
         )
+        self.subscribe, self.unsubscribe = (
+            records.named(name) & (channel >= 0)
+            for name in (names.CHANNEL_SUBSCRIBE, names.CHANNEL_UNSUBSCRIBE)
+        )
         # All else that is done to one channel: its name was made.
         self.made = (channel >= 0) & ~(self.send | self.receive | self.close)
+        self.made &= ~(self.subscribe | self.unsubscribe)
         self.broadcast = records.has(names.CHANNEL_KIND, "broadcast")
         self.refused = records.has(names.CHANNEL_OUTCOME, "closed")
         told = records.codes(names.CHANNEL_OUTCOME) >= 0
@@ -87,7 +92,12 @@ class Traffic:
         ids = self._texts_of(names.MESSAGE_ID)
         by_id = np.where(ids >= 0, ids + NUMBER_MAX + 1, NONE)
         key = np.where(self.number >= 0, np.minimum(self.number, NUMBER_MAX), by_id)
-        return np.where(key >= 0, (self.channel << _NUMBER_BITS) | key, NONE)
+        return np.where(key >= 0, self.key(self.channel, key), NONE)
+
+    @staticmethod
+    def key(channel: Int64, number: Int64) -> Int64:
+        """What `message` is for those numbers."""
+        return (channel << _NUMBER_BITS) | number
 
     @cached_property
     def reader(self) -> Int64:
