@@ -304,6 +304,7 @@ def conventions() -> str:
     for name, event in EVENTS.items():
         text += f"\n### {name}\n\n{event.says[0].upper()}{event.says[1:]}.\n\n"
         text += _levels(event.attributes)
+    text += "\n## A program that stands still\n" + _runs("standstill")
     text += "\n## Operations on stores\n\n" + wording.OPERATIONS + "\n" + _operations()
     text += "\n## Runs of Turing machines\n\n" + wording.TURING + _runs("turing")
     text += "\n## Runs of a PRAM\n\n" + wording.PRAM + _runs("pram")

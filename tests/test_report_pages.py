@@ -28,7 +28,7 @@ IN_WORDS = {  # the notation has no resources, attributes or units
     *("structure.time_unit", "structure.cut_trace_id", "structure.self_link"),
     *("structure.unusable_time", "structure.duplicate_attribute", "causality.delivery"),
 }
-WITHOUT_EVENTS = {"deadlock.transient"}  # STD cannot say that somebody gave up
+WITHOUT_EVENTS = {"deadlock.transient", "deadlock.standstill"}  # STD has no time-outs, no stacks
 
 
 class Span(NamedTuple):

@@ -17,7 +17,12 @@ from spanproof.runtime.recorder import Recorder
 
 EXAMPLES = Path(__file__).parent.parent / "examples" / "concurrency"
 SECONDS_MAX = 300
-OF_TIMES = {"lock.contention", "lock.convoy", "actor.starvation"}  # true of a busy machine
+OF_TIMES = {
+    "lock.contention",
+    "lock.convoy",
+    "lock.starvation",
+    "actor.starvation",
+}  # true of a busy machine
 
 
 def recorded(out: Path, *command: str, hangs: bool = False) -> Report:
@@ -32,7 +37,7 @@ def recorded(out: Path, *command: str, hangs: bool = False) -> Report:
     assert process.stderr is not None
     try:
         if hangs:
-            assert any("6 open" in line for line in process.stderr)  # it may pause before, too
+            assert any("7 open" in line for line in process.stderr)  # it may pause before, too
             report = spanproof.check(out)
             assert process.poll() is None
             return report

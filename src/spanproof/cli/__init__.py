@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from importlib import import_module
-from typing import Final, NoReturn, TextIO
+from typing import Any, Final, NoReturn, TextIO
 
 from spanproof.cli.terminal import complain, fitting
 from spanproof.errors import suggestion
@@ -139,28 +141,46 @@ def main(argv: list[str] | None = None) -> int:
     if command not in (*COMMANDS, *_RETIRED):
         return _unknown(command)
     try:
-        return _run(command, rest)
+        with _as_a_command():
+            return _run(command, rest)
     except KeyboardInterrupt:
         sys.stderr.write("spanproof: interrupted\n")
         return 130
 
 
-def _run(command: str, arguments: list[str]) -> int:
+@contextmanager
+def _as_a_command() -> Iterator[None]:
+    """What a command changes in its process; a caller of `main` gets it back."""
     import gc
     import signal
     import threading
     from io import TextIOWrapper
 
+    with ExitStack() as back:
+        # Libraries make some 10^5 objects while they load, all of which stay: looking through
+        # them for garbage again and again would cost a tenth of a second.
+        back.callback(gc.set_threshold, *gc.get_threshold())
+        gc.set_threshold(100_000, 50, 50)
+        if isinstance(stream := sys.stdout, TextIOWrapper):
+            back.callback(_reconfigure, stream, stream.errors)
+            stream.reconfigure(errors="backslashreplace")  # whatever the pipe's encoding
+        handler = signal.getsignal(signal.SIGTERM)  # None: not Python's, and not to be given back
+        if threading.current_thread() is threading.main_thread() and handler is not None:
+            back.callback(signal.signal, signal.SIGTERM, handler)
+            if handler is not signal.SIG_IGN:
+                signal.signal(signal.SIGTERM, _terminated)
+        yield
+
+
+def _reconfigure(stream: Any, errors: str | None) -> None:
+    with suppress(OSError, ValueError):  # it flushes, and the stream may be closed by now
+        stream.reconfigure(errors=errors)
+
+
+def _run(command: str, arguments: list[str]) -> int:
     from spanproof.errors import SpanproofError
     from spanproof.kernels import KernelsError
 
-    # Libraries make some 10^5 objects while they load, all of which stay: looking through
-    # them for garbage again and again would cost a tenth of a second.
-    gc.set_threshold(100_000, 50, 50)
-    if isinstance(sys.stdout, TextIOWrapper):
-        sys.stdout.reconfigure(errors="backslashreplace")  # whatever the pipe's encoding
-    if threading.current_thread() is threading.main_thread():
-        signal.signal(signal.SIGTERM, _terminated)
     try:
         module = import_module(f"spanproof.cli.{command.replace('-', '_')}")
         options = module.parser().parse_args(arguments)

@@ -29,11 +29,13 @@ from spanproof.cli.terminal import complain
 from spanproof.errors import SpanproofError, UsageError
 from spanproof.runtime import tasks
 from spanproof.runtime.instrumentation import instrument, uninstrument
+from spanproof.runtime.interrupts import notice_interrupts
 from spanproof.runtime.recorder import Recorder
 from spanproof.runtime.recorder.settings import named_by
 from spanproof.runtime.recorder.sinks import form_of
 from spanproof.runtime.recording import SpanWriter, tracer_of
 from spanproof.runtime.task_spans import TaskSpans
+from spanproof.runtime.tracebacks import leave_us_out
 from spanproof.runtime.variables import Globals, asking, trace_attributes
 from spanproof.table import Table
 
@@ -64,6 +66,7 @@ def prepared(
     tracer = tracer_of(recorder)
     trace_attributes([name for name in memory if "." in name], tracer)
     instrument(recorder)
+    notice_interrupts(recorder.interrupted)
     atexit.register(uninstrument)  # before the recorder writes the rest
 
     module, source = script or _module(program)  # which may import a package: recorded as well
@@ -87,7 +90,7 @@ def _rehearse(write: Callable[[Table, Table], bytes]) -> None:
     """Load now all that writing needs: later the program would pay for it, or Ctrl-C hit it."""
     recorder = Recorder(environment={})
     recorder.get_tracer("").start_span("").end()
-    write(recorder.table(), Table.empty())
+    write(recorder.table(), recorder.table())
 
 
 def _tell(output: str, pid: int) -> None:
@@ -151,25 +154,24 @@ def run(code: CodeType, module: ModuleType, spans: TaskSpans) -> None:
     try:
         exec(code, vars(module))  # noqa: S102 - this is what was asked for
     except SystemExit:
-        raise
-    except BaseException:
-        _leave_us_out(module)
-        raise
-    finally:
         spans.ended(span, tasks.current())
+        raise
+    except BaseException as error:
+        spans.ended(span, tasks.current(), error)
+        _begin_in(module)
+        raise
+    spans.ended(span, tasks.current())
 
 
-def _leave_us_out(module: ModuleType) -> None:
+def _begin_in(module: ModuleType) -> None:
     """The traceback of an error begins in the program, not in what runs it."""
     hook = sys.excepthook
 
-    def tell(
-        kind: type[BaseException], error: BaseException, traceback: TracebackType | None
-    ) -> None:
-        ours = traceback
-        while traceback is not None and traceback.tb_frame.f_globals is not vars(module):
-            traceback = traceback.tb_next
-        hook(kind, error.with_traceback(traceback or ours), traceback or ours)
+    def tell(kind: type[BaseException], error: BaseException, first: TracebackType | None) -> None:
+        while first is not None and first.tb_frame.f_globals is not vars(module):
+            first = first.tb_next
+        leave_us_out(error.with_traceback(first))
+        hook(kind, error, error.__traceback__)
 
     sys.excepthook = tell
 

@@ -13,7 +13,7 @@ def parser() -> argparse.ArgumentParser:
         "record",
         "Run a Python program, unchanged, and write what its threads and asyncio tasks do with\n"
         "locks, and with the variables that are named, as OTLP spans.",
-        "If the program hangs, the file shows which thread waits for what.\n\n"
+        "If the program hangs, press Ctrl-C and run `spanproof check FILE`: it names the line.\n\n"
         "try:\n"
         "  spanproof record shop.py --port 8080\n"
         "  spanproof record -o run.jsonl --deadlock-after 5 -m shop.server\n"
@@ -31,7 +31,8 @@ def parser() -> argparse.ArgumentParser:
         "--deadlock-after",
         type=options.seconds,
         metavar="SECONDS",
-        help="after this long without progress, write the unfinished spans and report it",
+        help="how long nothing must move to count as a hang, which is then reported (default: 1, "
+        "not reported)",
     )
     parser.add_argument(
         "--memory",

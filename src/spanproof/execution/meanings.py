@@ -10,9 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import numpy as np
+import pyarrow as pa
 
 from spanproof.arrays import Int64, Mask
 from spanproof.execution.attributes import NONE
+from spanproof.execution.attributes import which as among
 from spanproof.execution.events import Op
 from spanproof.execution.gaps import Gaps
 from spanproof.execution.numbering import dense
@@ -143,8 +145,9 @@ def memory(records: Records, make: Maker) -> Iterator[Steps]:
     turn = records.numbers(names.MEMORY_SEQ)
     ops = np.where(records.has(names.MEMORY_OP, "write"), Op.WRITE, Op.READ)
     yield make(access & ~atomic, HAD, ops, make.start, object=of, chain=of, turn=turn)
-    loop = make.objects.key(Space.LOCK, names.LOOP_ID)
-    alone = access & ~atomic & (loop >= 0) & ~_outdated(records, make, access & (loop >= 0), of)
+    within = make.objects.key(Space.LOCK, names.LOOP_ID)
+    loop = _or_own_loop(records, make, within)
+    alone = access & ~atomic & (loop >= 0) & ~_outdated(records, make, access & (within >= 0), of)
     for part, op in (ASKED, Op.ACQUIRE), (HAD + 1, Op.RELEASE):
         yield make(alone, part, op, make.start, object=loop, chain=of, turn=turn)
     if not atomic.any():
@@ -162,6 +165,20 @@ def memory(records: Records, make: Maker) -> Iterator[Steps]:
     yield make(atomic, HAD, Op.POST, make.start, object=handed, signal=own, chain=of, turn=turn)
 
 
+def _or_own_loop(records: Records, make: Maker, loop: Int64) -> Int64:
+    """int64[n]: also what a thread does before and after it runs a loop is never beside that."""
+    loops = np.unique(loop[loop >= 0])
+    if not loops.size:
+        return loop
+    _space, process, text = make.objects.told(loops)
+    ids = records.texts.take(pa.array(text)).to_pylist()
+    thread = among(records.texts, [id_.removeprefix(names.LOOP_OF) for id_ in ids])
+    proc = records.codes(names.PROC)
+    runs = np.where(proc >= 0, thread[proc], NONE)
+    is_its = (loop < 0) & (runs >= 0) & (process[runs] == records.process)
+    return np.where(is_its, loops[runs], loop)
+
+
 def _outdated(records: Records, make: Maker, access: Mask, of: Int64) -> Mask:
     """bool[n]: reads in an event loop after which their task awaited before it wrote: what others
     wrote meanwhile is lost, so the loop does not protect them."""
@@ -171,6 +188,10 @@ def _outdated(records: Records, make: Maker, access: Mask, of: Int64) -> Mask:
     first, then = rows[:-1], rows[1:]
     same = (make.task[first] == make.task[then]) & (of[first] == of[then])
     late = same & ~writes[first] & writes[then] & (step[first] != step[then])
+    # Of tasks whose starts and joins are unknown, only where another did come in between.
+    turn = records.numbers(names.MEMORY_SEQ)
+    followed = np.isin(make.task[first], make.task[records.named(names.TASK_RUN)])
+    late &= followed | (turn[then] != turn[first] + 1)
     first, then = first[late], then[late]
     if first.size:  # across a gap, it may have read again
         stretch = Gaps(records, make).stretch(make.task, make.seq)

@@ -17,6 +17,7 @@ from opentelemetry.trace import Tracer
 from spanproof.errors import UsageError
 from spanproof.runtime.memory import READ, WRITE, Location, itself
 from spanproof.runtime.recording import SpanWriter
+from spanproof.runtime.tracebacks import transparent_methods
 
 __all__ = ["traced_attributes"]
 
@@ -67,6 +68,7 @@ class _Objects:
         return found
 
 
+@transparent_methods
 class _Attribute:
     """A descriptor in front of the object's `__dict__`."""
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 from opentelemetry.trace import Tracer
 
 from spanproof.runtime import tasks
-from spanproof.runtime.lock_spans import Fields, LockSpans, identify, limit
-from spanproof.runtime.places import place, stack
+from spanproof.runtime.lock_spans import Fields, LockSpans, identify, waits
+from spanproof.runtime.places import place
 from spanproof.runtime.recording import Span, SpanWriter
 from spanproof.vocabulary.concurrency import (
     CODE_LINE,
@@ -24,24 +24,23 @@ from spanproof.vocabulary.concurrency import (
     LOCK_SEQ,
     PROC,
     SEQ,
-    STACK,
 )
 
 
 class ConditionSpans:
     """Writes the operations on one condition; `lock` is None where its lock is not traced."""
 
-    __slots__ = ("_fixed", "_lock", "_writer")
+    __slots__ = ("_fixed", "_lock", "_writer", "name")
 
     def __init__(self, name: str | None, tracer: Tracer | None, lock: LockSpans | None) -> None:
-        _shown, key, _made_at = identify(name)
+        _shown, self.name, _made_at = identify(name)
         self._writer = SpanWriter(tracer)
-        self._fixed: Fields = {CONDITION_ID: key}
+        self._fixed: Fields = {CONDITION_ID: self.name}
         self._lock: Fields = lock.known if lock else {}
 
     def waits(self, begun_ns: int, step: int, timeout_s: float | None = None) -> Span:
         """The running task has given the lock up, as its `step`-th operation, and waits."""
-        fields = {**self._here(step), **self._lock, **limit(timeout_s), STACK: stack()}
+        fields = {**self._here(step), **self._lock, **waits(tasks.current(), timeout_s)}
         return self._writer.start(CONDITION_WAIT, fields, start_ns=begun_ns)
 
     def woke(self, span: Span, seq: int | None, generation: int, outcome: str) -> Span:

@@ -20,30 +20,31 @@ from opentelemetry.trace import Tracer
 from spanproof.runtime import tasks
 from spanproof.runtime.lock_spans import LockSpans
 from spanproof.runtime.recording import here
+from spanproof.runtime.tracebacks import transparent
 
 __all__ = ["Handing", "calling_soon", "queueing"]
 
-_KEPT_AT: Final = "_spanproof_items"  # of a queue
+ITEMS_AT: Final = "_spanproof_items"  # of a queue: its `Handing`
 
 
 class Handing:
     """`take(give())`: the first by one task, the second by another. 0 stands for nothing."""
 
     def __init__(self, name: str | None, tracer: Tracer | None) -> None:
-        self._spans, self._numbers = LockSpans("event", name, tracer), itertools.count(1)
+        self.spans, self._numbers = LockSpans("event", name, tracer), itertools.count(1)
 
     def give(self) -> int:
         """The number of what the running task is about to hand on."""
         if here.writing:
             return 0
         number = next(self._numbers)
-        self._spans.released(time_ns(), tasks.current().step(), number)
+        self.spans.released(time_ns(), tasks.current().step(), number)
         return number
 
     def take(self, number: int) -> None:
         """The running task has it now."""
         if number and not here.writing:
-            self._spans.acquired(None, number)
+            self.spans.acquired(None, number)
 
 
 def calling_soon(plain: Callable[..., Any], tracer: Tracer | None = None) -> Callable[..., Any]:
@@ -52,13 +53,8 @@ def calling_soon(plain: Callable[..., Any], tracer: Tracer | None = None) -> Cal
 
     def call_soon_threadsafe(self: Any, callback: Any, *args: Any, context: Any = None) -> Any:
         """Like call_soon(), but thread-safe."""
-        number = calls().give()
-
-        def call() -> None:
-            calls().take(number)
-            callback(*args)
-
-        return plain(self, call, context=context)
+        plain(self, calls().take, calls().give())
+        return plain(self, callback, *args, context=context)
 
     return call_soon_threadsafe
 
@@ -98,7 +94,7 @@ def queueing(queue: type, tracer: Tracer | None = None) -> dict[str, Callable[..
 
     def items_of(self: Any) -> _Items:
         kept = vars(self)
-        found: _Items = kept.get(_KEPT_AT) or kept.setdefault(_KEPT_AT, _Items(tracer))
+        found: _Items = kept.get(ITEMS_AT) or kept.setdefault(ITEMS_AT, _Items(tracer))
         return found
 
     def put(self: Any, item: Any, block: bool = True, timeout: float | None = None) -> None:
@@ -130,4 +126,4 @@ def queueing(queue: type, tracer: Tracer | None = None) -> dict[str, Callable[..
         for number in list(items.done.values()):
             items.take(number)
 
-    return {"put": put, "get": get, "task_done": task_done, "join": join}
+    return {method.__name__: transparent(method) for method in (put, get, task_done, join)}

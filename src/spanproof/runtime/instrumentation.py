@@ -8,23 +8,23 @@ was made before stays as it is and goes on working. `uninstrument()` puts every 
 from __future__ import annotations
 
 import asyncio
-import itertools
 import queue
 import sys
 import threading
 from collections.abc import Callable
-from contextlib import nullcontext
 from functools import partial
 from typing import Any, Final
 
-from opentelemetry.trace import Tracer, TracerProvider
+from opentelemetry.trace import Tracer, TracerProvider, get_tracer_provider
 
 from spanproof.runtime import aio, locks
-from spanproof.runtime.aio import groups
-from spanproof.runtime.handover import calling_soon, queueing
+from spanproof.runtime.handover import queueing
 from spanproof.runtime.locks.thread import joined, run_within, started
+from spanproof.runtime.loops import trace_loops
 from spanproof.runtime.recording import SpanWriter, here, tracer_of, unseen
+from spanproof.runtime.standstill.onlooker import Onlooker
 from spanproof.runtime.task_spans import TaskSpans
+from spanproof.runtime.tracebacks import transparent
 
 __all__ = ["instrument", "uninstrument"]
 
@@ -53,11 +53,8 @@ _IN_ASYNCIO: Final = (
     (asyncio.queues, "LifoQueue"),
     (asyncio.queues, "PriorityQueue"),
 )
-# Where asyncio makes futures that its callers await; those of its own are told by what they do.
-_GIVES_FUTURES: Final = frozenset({"shield", "wrap_future"})
-_ABSENT: Final = object()
 
-_before: Final[list[tuple[Any, str, Any]]] = []  # what to put back, last first
+_undo: Final[list[Callable[[], None]]] = []  # last first
 
 
 def instrument(tracer_provider: TracerProvider | None = None) -> None:
@@ -79,22 +76,25 @@ def instrument(tracer_provider: TracerProvider | None = None) -> None:
         _replace(module, name, _traced(getattr(aio, name), module, name, tracer))
         _replace(asyncio, name, getattr(module, name))
     _trace_threads(spans)
-    _trace_tasks(spans, tracer)
+    trace_loops(tracer, _replace, _is_spared)
+    if attend := getattr(tracer_provider or get_tracer_provider(), "attend", None):  # a `Recorder`
+        attend(Onlooker)
+        _undo.append(partial(attend, None))
 
 
 def uninstrument() -> None:
     """Put back every name that `instrument` replaced. Objects made meanwhile stay traced."""
-    while _before:
-        owner, name, value = _before.pop()
-        if value is _ABSENT:
-            delattr(owner, name)
-        else:
-            setattr(owner, name, value)
+    while _undo:
+        _undo.pop()()
 
 
 def _replace(owner: Any, name: str, value: Any) -> None:
-    _before.append((owner, name, vars(owner).get(name, _ABSENT)))
+    if name in vars(owner):
+        undo = partial(setattr, owner, name, vars(owner)[name])
+    else:
+        undo = partial(delattr, owner, name)
     setattr(owner, name, value)
+    _undo.append(undo)
 
 
 def _traced(traced: Any, module: Any, name: str, tracer: Tracer) -> Any:
@@ -102,7 +102,7 @@ def _traced(traced: Any, module: Any, name: str, tracer: Tracer) -> Any:
     plain = getattr(module, name)
 
     def new(cls: Any, *args: Any, **options: Any) -> Any:
-        if cls is replacement and _is_spared():
+        if cls is replacement and _is_spared(1):
             return plain(*args, **options)
         return object.__new__(cls)
 
@@ -114,7 +114,7 @@ def _traced(traced: Any, module: Any, name: str, tracer: Tracer) -> Any:
 
     namespace = {
         "__new__": new,
-        "__init__": init,
+        "__init__": transparent(init),
         "__slots__": (),
         "__module__": module.__name__,
         "__qualname__": name,
@@ -124,9 +124,11 @@ def _traced(traced: Any, module: Any, name: str, tracer: Tracer) -> Any:
     return replacement
 
 
-def _is_spared() -> bool:
-    """Whether the caller of our caller, or all that this thread does now, is not to be traced."""
-    return here.writing or _is_ours(sys._getframe(2).f_globals.get("__name__"))  # noqa: SLF001
+def _is_spared(above: int) -> bool:
+    """Whether the caller so many frames above ours, or all that this thread does now, is not to be
+    traced."""
+    caller = sys._getframe(above + 1)  # noqa: SLF001 - as `inspect` does, without its cost
+    return here.writing or _is_ours(caller.f_globals.get("__name__"))
 
 
 def _is_ours(module: object) -> bool:
@@ -142,7 +144,7 @@ def _trace_threads(spans: TaskSpans) -> None:
 
     def start(self: threading.Thread) -> None:
         """Start the thread's activity."""
-        if _is_spared():
+        if _is_spared(2):
             run_within(self, partial(plain_start, self), _unseen)
         else:
             started(self, partial(plain_start, self), spans)
@@ -151,58 +153,11 @@ def _trace_threads(spans: TaskSpans) -> None:
         """Wait until the thread terminates."""
         joined(self, partial(plain_join, self), timeout, spans)
 
-    _replace(threading.Thread, "start", start)
-    _replace(threading.Thread, "join", join)
+    _replace(threading.Thread, "start", transparent(start))
+    _replace(threading.Thread, "join", transparent(join))
 
 
 def _unseen(run: Callable[[], None]) -> None:
     """An exporter's thread: whatever it uses, nothing that it does is traced."""
     here.writing = True
     run()
-
-
-def _trace_tasks(spans: TaskSpans, tracer: Tracer) -> None:
-    loop, group = asyncio.BaseEventLoop, asyncio.TaskGroup
-    gathered = asyncio.tasks._GatheringFuture  # type: ignore[attr-defined]  # noqa: SLF001
-    plain_create, plain_future = loop.create_task, loop.create_future
-    factory = aio.task_factory(tracer)
-
-    def create_task(self: Any, coro: Any, **options: Any) -> Any:
-        """Schedule a coroutine object."""
-        if self.get_task_factory() is not None or _is_spared():
-            return plain_create(self, coro, **options)
-        self.set_task_factory(factory)
-        try:
-            return plain_create(self, coro, **options)
-        finally:
-            self.set_task_factory(None)
-
-    def create_future(self: Any) -> Any:
-        """A future attached to the loop."""
-        caller = sys._getframe(1)  # noqa: SLF001
-        module = str(caller.f_globals.get("__name__"))
-        if module.startswith("asyncio.") and caller.f_code.co_name not in _GIVES_FUTURES:
-            return plain_future(self)
-        return aio.Future(loop=self, tracer=tracer)
-
-    plain_run, steps = asyncio.Handle._run, itertools.count(1)  # noqa: SLF001
-
-    def run(self: asyncio.Handle) -> None:
-        here.step = next(steps)
-        plain_run(self)
-
-    plain_until = loop.run_until_complete
-
-    def run_until_complete(self: Any, future: Any) -> Any:
-        """Run until the Future is done."""
-        with future.joining() if isinstance(future, aio.Task) else nullcontext():
-            return plain_until(self, future)
-
-    _replace(asyncio.Handle, "_run", run)
-    _replace(loop, "run_until_complete", run_until_complete)
-    _replace(loop, "call_soon_threadsafe", calling_soon(loop.call_soon_threadsafe, tracer))
-    _replace(loop, "create_task", create_task)
-    _replace(loop, "create_future", create_future)
-    _replace(group, "create_task", groups.creating_in_group(group.create_task))
-    _replace(group, "__aexit__", groups.leaving_group(group.__aexit__, spans))
-    _replace(gathered, "__await__", groups.awaiting_gathered(gathered.__await__))

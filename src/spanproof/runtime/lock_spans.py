@@ -17,7 +17,7 @@ from opentelemetry.trace import Tracer
 from opentelemetry.util.types import AttributeValue
 
 from spanproof.runtime import tasks
-from spanproof.runtime.places import hands_on, place, stack
+from spanproof.runtime.places import hands_on, is_awaited, place, stack
 from spanproof.runtime.recording import Span, SpanWriter
 from spanproof.vocabulary.concurrency import (
     ACQUIRED,
@@ -67,6 +67,14 @@ def limit(timeout_s: float | None) -> Fields:
     return {} if timeout_s is None or timeout_s < 0 else {TIMEOUT_MS: int(timeout_s * 1000)}
 
 
+def waits(proc: tasks.Proc, timeout_s: float | None) -> Fields:
+    """What a task says as it begins to wait: for how long at most, and where."""
+    fields = limit(proc.time_left_s() if proc.limits and is_awaited() else timeout_s)
+    proc.limited = bool(fields)
+    fields[STACK] = stack()
+    return fields
+
+
 class Wait(NamedTuple):
     """A task that is stuck at a lock: its span, and since when (Unix time)."""
 
@@ -105,8 +113,8 @@ class LockSpans:
         wait is told as a cancellation.
         """
         proc = tasks.current()
-        fields = self._asked(mode, proc) | limit(timeout_s)
-        fields[STACK], fields[SEQ_BEFORE] = stack(), proc.n_steps
+        fields = self._asked(mode, proc) | waits(proc, timeout_s)
+        fields[SEQ_BEFORE] = proc.n_steps
         if holder:
             fields[LOCK_HOLDER] = holder
         asked_ns = time_ns()

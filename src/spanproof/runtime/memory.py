@@ -109,8 +109,9 @@ class Location:
         }
         if value:
             fields[MEMORY_VALUE] = value
-        if here.step and (loop := tasks.current_loop()):
-            fields[LOOP_ID], fields[LOOP_STEP] = loop, here.step
+        loop, n_awaits = tasks.current_loop()
+        if loop:
+            fields[LOOP_ID], fields[LOOP_STEP] = loop, n_awaits + 1
         self._writer.event(MEMORY_ACCESS, fields)
 
 

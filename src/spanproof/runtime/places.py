@@ -7,10 +7,11 @@ our own runtime are not, since nobody looks for a mistake there.
 from __future__ import annotations
 
 import sys
+from traceback import walk_tb
 from types import CodeType, FrameType
 from typing import Final
 
-__all__ = ["FRAMES_MAX", "Place", "place", "stack"]
+__all__ = ["FRAMES_MAX", "Place", "place", "raised_at", "stack"]
 
 Place = tuple[str, int]
 
@@ -40,6 +41,12 @@ def place() -> Place:
     return (frame.f_code.co_filename, frame.f_lineno) if frame else ("", 0)
 
 
+def raised_at(error: BaseException) -> str:
+    """`file:line` of the innermost frame of the program that the error has passed; else ""."""
+    lines = [at for at in walk_tb(error.__traceback__) if _program(at[0]) is at[0]]
+    return f"{lines[-1][0].f_code.co_filename}:{lines[-1][1]}" if lines else ""
+
+
 def hands_on() -> bool:
     """Whether the lock that is being made protects what one task leaves there for another, and
     the program does not see: the state of a future, or who has come to a barrier."""
@@ -50,6 +57,17 @@ def hands_on() -> bool:
             return True
         if module != "threading" and not module.startswith(_OURS):
             return False
+        frame = frame.f_back
+    return False
+
+
+def is_awaited() -> bool:
+    """Whether the wait that begins is one of `aio`: no cancellation ends one that blocks."""
+    frame: FrameType | None = sys._getframe(1)  # noqa: SLF001
+    while frame is not None and _program(frame) is not frame:
+        module = str(frame.f_globals.get("__name__"))
+        if module.startswith(("spanproof.runtime.aio.", "spanproof.runtime.locks.")):
+            return module.startswith("spanproof.runtime.aio.")
         frame = frame.f_back
     return False
 

@@ -46,6 +46,7 @@ Attributes = Mapping[str, AttributeValue]
 __all__ = ["Attributes", "Span", "SpanWriter", "here", "tracer_of"]
 
 INSTRUMENTATION: Final = "spanproof"
+RECORDER: Final = "spanproof.runtime.recorder."  # the modules in which its threads begin
 
 
 unseen: Final[WeakSet[threading.Thread]] = WeakSet()
@@ -55,7 +56,6 @@ unseen: Final[WeakSet[threading.Thread]] = WeakSet()
 class _Here(threading.local):
     def __init__(self) -> None:  # in each thread that asks, once
         ident = threading.get_ident()
-        self.step = 0
         self.writing = _is_recorder_s() or any(t.ident == ident and t.is_alive() for t in unseen)
 
 
@@ -64,12 +64,11 @@ def _is_recorder_s() -> bool:
     frame = sys._getframe()  # noqa: SLF001
     while frame.f_back is not None:
         frame = frame.f_back
-    return str(frame.f_globals.get("__name__")).startswith("spanproof.runtime.recorder.")
+    return str(frame.f_globals.get("__name__")).startswith(RECORDER)
 
 
 here: Final = _Here()
-"""Of each thread: `here.writing` is true while a tracer writes for a traced primitive, and
-`here.step` is the number of its event loop's present step, if those are counted."""
+"""Of each thread: `here.writing` is true while a tracer writes for a traced primitive."""
 
 
 def tracer_of(provider: TracerProvider | None = None) -> Tracer:

@@ -15,8 +15,8 @@ from opentelemetry import trace
 from opentelemetry.context import Context
 
 from spanproof.runtime import tasks
-from spanproof.runtime.lock_spans import Fields, limit
-from spanproof.runtime.places import place, stack
+from spanproof.runtime.lock_spans import Fields, waits
+from spanproof.runtime.places import place, raised_at
 from spanproof.runtime.recording import Span, SpanWriter
 from spanproof.vocabulary.concurrency import (
     ACQUIRED,
@@ -27,8 +27,9 @@ from spanproof.vocabulary.concurrency import (
     PROC,
     SEQ,
     SEQ_BEFORE,
-    STACK,
     TASK_ENDED_SEQ,
+    TASK_ERROR,
+    TASK_ERROR_AT,
     TASK_JOIN,
     TASK_JOINED,
     TASK_PARENT,
@@ -82,9 +83,16 @@ class TaskSpans:
         child.home = trace.set_span_in_context(span, home)
         return span
 
-    def ended(self, span: Span, child: tasks.Proc) -> None:
-        """The task does nothing more."""
-        self._writer.end(span, {TASK_ENDED_SEQ: child.step()})
+    def ended(
+        self, span: Span, child: tasks.Proc, error: BaseException | type | None = None
+    ) -> None:
+        """The task does nothing more; of an error that ended it, the class and the place."""
+        fields: Fields = {TASK_ENDED_SEQ: child.step()}
+        if isinstance(error, BaseException):
+            fields[TASK_ERROR_AT], error = raised_at(error), type(error)
+        if error is not None:
+            fields[TASK_ERROR] = error.__qualname__
+        self._writer.end(span, fields)
 
     @contextmanager
     def joining(
@@ -102,7 +110,8 @@ class TaskSpans:
         span, otherwise = None, CANCELLED
         if not has_ended():
             fields[SEQ_BEFORE] = proc.n_steps
-            span = self._writer.start(TASK_JOIN, {**fields, **limit(timeout_s), STACK: stack()})
+            proc.joins = child
+            span = self._writer.start(TASK_JOIN, fields | waits(proc, timeout_s))
         try:
             yield
             otherwise = TIMEOUT

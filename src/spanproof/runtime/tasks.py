@@ -15,13 +15,16 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
+from spanproof.vocabulary.concurrency import LOOP_OF
+
 if TYPE_CHECKING:
     from opentelemetry.context import Context
 
-__all__ = ["Proc", "adopt", "current", "current_loop", "of_task"]
+__all__ = ["Proc", "adopt", "current", "current_loop", "of_task", "of_thread"]
 
 _numbers: Final = itertools.count(1)
-_KEPT_AT: Final = "_spanproof_proc"
+KEPT_AT: Final = "_spanproof_proc"  # of a thread or an asyncio task: its `Proc`
+BEGIN: Final = "_spanproof_begin"
 
 
 class Proc:
@@ -30,15 +33,41 @@ class Proc:
     `step()` gives the number of the task's next operation, from 1; a signal handler or a
     finaliser that steps in between gets a number of its own. `home` is the context of the
     span that stands for the whole task, where there is one: what the task does outside of
-    any other span belongs there.
+    any other span belongs there. `loop` is the event loop that a thread runs, `limited` whether
+    the task's last wait had a time-out, and `joins` whose end it waited for last.
     """
 
-    __slots__ = ("__weakref__", "home", "name", "step")
+    __slots__ = (
+        "__weakref__",
+        "home",
+        "in_step",
+        "joins",
+        "limited",
+        "limits",
+        "loop",
+        "n_awaits",
+        "name",
+        "step",
+    )
 
     def __init__(self, name: str) -> None:
         self.name = f"{name}#{_process}{next(_numbers)}"
         self.step: Callable[[], int] = itertools.count(1).__next__  # one C call: never torn
         self.home: Context | None = None
+        self.loop: Any = None
+        self.limits: tuple[asyncio.Timeout, ...] = ()  # the blocks that it is in
+        self.limited = self.in_step = False
+        self.joins, self.n_awaits = "", 0
+
+    def time_left_s(self) -> float | None:
+        """Until an `asyncio.timeout` cancels the running task; None where none will."""
+        ends = [when for limit in self.limits if (when := limit.when()) is not None]
+        return max(min(ends) - asyncio.get_running_loop().time(), 0) if ends else None
+
+    def awaited(self) -> None:
+        """The step that the task was in is over."""
+        self.in_step = False
+        self.n_awaits += 1
 
     @property
     def n_steps(self) -> int:
@@ -51,6 +80,7 @@ class _OfThread(threading.local):
 
 
 _process = ""  # of a forked child: its number, since it goes on with its parent's names
+_forked_as = ""
 _of_thread: Final = _OfThread()
 
 
@@ -59,14 +89,36 @@ def current() -> Proc:
     loop = asyncio._get_running_loop()  # noqa: SLF001 - documented for this; get_running_loop raises
     if loop is not None and (task := asyncio.current_task(loop)) is not None:
         return of_task(task)
-    return _of_thread.proc or adopt(Proc(_thread_name()))
+    return _of_thread.proc or of_thread()
 
 
-def current_loop() -> str:
-    """The event loop that runs in this thread, called by the thread's own task; "" for none."""
-    if asyncio._get_running_loop() is None:  # noqa: SLF001 - as above
-        return ""
-    return f"event loop of {(_of_thread.proc or adopt(Proc(_thread_name()))).name}"
+def of_thread() -> Proc:
+    """The running thread, whichever task runs in it."""
+    if _of_thread.proc is not None:
+        return _of_thread.proc
+    # Not `current_thread()`: that would list a thread that `threading` did not start.
+    ident = threading.get_ident()
+    thread = next((t for t in threading.enumerate() if t.ident == ident), None)
+    proc = adopt(Proc(thread.name if thread else "thread"))
+    if thread is not None:
+        setattr(thread, KEPT_AT, proc)
+    return proc
+
+
+def current_loop() -> tuple[str, int]:
+    """(the event loop that runs in this thread, how often the running task was seen to await).
+
+    ("", 0) where none runs. Every loop calls back in the order of the requests, so a callback
+    that is asked for now runs before the task's next step.
+    """
+    loop = asyncio._get_running_loop()  # noqa: SLF001 - as above
+    if loop is None:
+        return "", 0
+    thread, proc = of_thread(), current()
+    if proc is not thread and not proc.in_step:
+        proc.in_step = True
+        loop.call_soon(proc.awaited)
+    return LOOP_OF + thread.name, proc.n_awaits
 
 
 def adopt(proc: Proc) -> Proc:
@@ -76,25 +128,39 @@ def adopt(proc: Proc) -> Proc:
 
 
 def of_task(task: asyncio.Task[Any]) -> Proc:
-    """That task, whether it runs or not."""
-    proc: Proc | None = getattr(task, _KEPT_AT, None)
+    """That task, whether it runs or not. One that has a `BEGIN` is told when it gets its name."""
+    proc: Proc | None = getattr(task, KEPT_AT, None)
     if proc is None:
         proc = Proc(task.get_name())
-        setattr(task, _KEPT_AT, proc)
+        setattr(task, KEPT_AT, proc)
+        if begin := getattr(task, BEGIN, None):
+            begin(proc)
     return proc
 
 
-def _thread_name() -> str:
-    """Not `current_thread()`: that would list a thread that `threading` did not start."""
-    ident = threading.get_ident()
-    return next((t.name for t in threading.enumerate() if t.ident == ident), "thread")
+def is_forked() -> bool:
+    """Whether this process is a forked child."""
+    return bool(_process)
+
+
+def is_parent_s(name: str) -> bool:
+    """Whether a task of that name was one of the process from which this one was forked."""
+    return not name.rpartition("#")[2].startswith(_process)
+
+
+def after_fork(name: str) -> str:
+    """What a task is called here: the thread that has forked goes on under another name."""
+    proc = getattr(threading.main_thread(), KEPT_AT, None)
+    return proc.name if proc and name == _forked_as else name
 
 
 def _forked() -> None:
     """In a child process: the thread that goes on is another task than its parent's."""
-    global _process  # noqa: PLW0603 - of the process, as its number is
+    global _process, _forked_as  # noqa: PLW0603 - of the process, as its number is
     _process = f"{os.getpid()}."
+    _forked_as = _of_thread.proc.name if _of_thread.proc else ""
     _of_thread.proc = None
+    vars(threading.current_thread()).pop(KEPT_AT, None)
 
 
 if hasattr(os, "register_at_fork"):

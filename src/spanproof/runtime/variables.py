@@ -21,6 +21,7 @@ from spanproof.errors import UsageError
 from spanproof.runtime.attributes import traced_attributes
 from spanproof.runtime.memory import READ, WRITE, Location, itself
 from spanproof.runtime.recording import SpanWriter
+from spanproof.runtime.tracebacks import transparent_methods
 
 __all__ = ["Globals", "asking", "trace_attributes"]
 
@@ -37,6 +38,7 @@ _SCOPES: Final = {  # what opens a scope, and how `symtable` calls those without
 }
 
 
+@transparent_methods
 class Globals:
     """Global variables of a module, as locations: `self[name]` reads and writes one."""
 

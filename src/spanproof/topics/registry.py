@@ -14,6 +14,7 @@ from spanproof.findings import Code, Judgement, Severity
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary import consensus, operations, parallel, pram, turing
 from spanproof.vocabulary.otlp import StatusCode
+from spanproof.vocabulary.standstill import STANDSTILL
 
 if TYPE_CHECKING:  # listing checks loads neither NumPy nor a judge
     from spanproof.recording import Recording
@@ -60,7 +61,7 @@ def _of_memory(recording: Recording) -> bool:
 
 
 def _of_waits(recording: Recording) -> bool:
-    waits = (names.LOCK_ACQUIRE, names.CONDITION_WAIT, names.TASK_JOIN)
+    waits = (names.LOCK_ACQUIRE, names.CONDITION_WAIT, names.TASK_JOIN, STANDSTILL)
     return recording.mentions(*waits) or bool(recording.event_files)
 
 

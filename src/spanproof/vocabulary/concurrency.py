@@ -105,12 +105,15 @@ MEMORY_VALUE: Final = "spanproof.memory.value"
 MEMORY_SEQ: Final = "spanproof.memory.seq"
 # In an event loop, which runs one step of one task at a time:
 LOOP_ID: Final = "spanproof.loop.id"
+LOOP_OF: Final = "event loop of "  # before the name of its thread, it is a loop's id
 LOOP_STEP: Final = "spanproof.loop.step"
 
 # -- tasks
 TASK_PARENT: Final = "spanproof.task.parent"
 TASK_PARENT_SEQ: Final = "spanproof.task.parent_seq"
 TASK_ENDED_SEQ: Final = "spanproof.task.ended_seq"  # its end, as an operation: none is missing
+TASK_ERROR: Final = "error.type"  # the class of the exception that ended it
+TASK_ERROR_AT: Final = "spanproof.task.error_at"
 TASK_JOINED: Final = "spanproof.task.joined"
 
 # -- channels

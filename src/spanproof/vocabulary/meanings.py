@@ -66,13 +66,15 @@ ATTRIBUTES: Final = {
         n.MEMORY_VALUE: (_S, ("what was read or written: a number as it is, a text by its hash, "
                          "any other object by which one it is"), "42"),
         n.LOOP_ID: (_S, "the event loop that the task runs in", "event loop of MainThread#1"),
-        n.LOOP_STEP: (_I, ("which of its steps this was in: from one `await` to the next nothing "
+        n.LOOP_STEP: (_I, ("changes when the task awaits: from one `await` to the next nothing "
                       "else runs there"), "17"),
         # -- tasks
         n.TASK_PARENT: (_S, "the task that started this one", "MainThread#1"),
         n.TASK_PARENT_SEQ: (_I, "and the number of that operation there", "5"),
         n.TASK_ENDED_SEQ: (_I, "its end, as its last operation: shows if one before is missing",
                            "9"),
+        n.TASK_ERROR: (_S, "the class of the exception that ended the task", "KeyError"),
+        n.TASK_ERROR_AT: (_S, "and where it was raised", "stock.py:42"),
         n.TASK_JOINED: (_S, "the task whose end was waited for", "worker#3"),
         # -- channels
         n.CHANNEL_ID: (_S, "one channel of a process", "orders#9"),

@@ -15,11 +15,13 @@ from opentelemetry.trace import Tracer
 from spanproof.runtime import tasks
 from spanproof.runtime.aio.locks import Lock
 from spanproof.runtime.condition_spans import ConditionSpans
+from spanproof.runtime.tracebacks import transparent_methods
 from spanproof.vocabulary.concurrency import ACQUIRED, CANCELLED
 
 __all__ = ["Condition"]
 
 
+@transparent_methods
 class Condition(asyncio.Condition):
     """`asyncio.Condition`, traced. `Condition(lock=None, name=None, tracer=None)`."""
 

@@ -11,12 +11,14 @@ from opentelemetry.trace import Tracer
 
 from spanproof.runtime import tasks
 from spanproof.runtime.lock_spans import LockSpans
+from spanproof.runtime.tracebacks import transparent_methods
 
 __all__ = ["Future"]
 
 T = TypeVar("T")
 
 
+@transparent_methods
 class Future(asyncio.Future[T]):
     """`asyncio.Future`, traced as an event that is set once."""
 

@@ -11,10 +11,12 @@ from opentelemetry.trace import Tracer
 from spanproof.runtime import tasks
 from spanproof.runtime.lock_spans import LockSpans
 from spanproof.runtime.recording import Span, here
+from spanproof.runtime.tracebacks import transparent_methods
 
 __all__ = ["Lock"]
 
 
+@transparent_methods
 class Lock(asyncio.Lock):
     """`asyncio.Lock`, traced. `Lock(name=None, tracer=None)`; any task may release it.
 
@@ -49,6 +51,10 @@ class Lock(asyncio.Lock):
         begun_ns, step, seq, told = time_ns(), tasks.current().step(), self._n_acquired, self._told
         self.suspend()
         self.spans.released(begun_ns, step, seq, told)
+
+    def holding(self) -> tuple[str | None, Span | None]:
+        """Who has it, and the span of that acquisition; any thread may ask."""
+        return self._holder, self._told
 
     def suspend(self) -> None:
         """Give it up and write nothing: a condition waits."""

@@ -16,10 +16,12 @@ from opentelemetry.trace import Tracer
 
 from spanproof.runtime import tasks
 from spanproof.runtime.lock_spans import LockSpans, Wait
+from spanproof.runtime.tracebacks import transparent_methods
 
 __all__ = ["LifoQueue", "PriorityQueue", "Queue"]
 
 
+@transparent_methods
 class _Traced(asyncio.Queue[Any]):
     """To stand before one of `asyncio`'s queues."""
 

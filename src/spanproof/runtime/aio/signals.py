@@ -13,10 +13,12 @@ from opentelemetry.trace import Tracer
 
 from spanproof.runtime import tasks
 from spanproof.runtime.lock_spans import LockSpans
+from spanproof.runtime.tracebacks import transparent_methods
 
 __all__ = ["Barrier", "BoundedSemaphore", "Event", "Semaphore"]
 
 
+@transparent_methods
 class Semaphore(asyncio.Semaphore):
     """`asyncio.Semaphore`, traced. `Semaphore(value=1, name=None, tracer=None)`."""
 
@@ -47,6 +49,7 @@ class Semaphore(asyncio.Semaphore):
         self.spans.released(begun_ns, tasks.current().step(), self._n_released)
 
 
+@transparent_methods
 class BoundedSemaphore(Semaphore, asyncio.BoundedSemaphore):
     """`asyncio.BoundedSemaphore`, traced."""
 
@@ -56,6 +59,7 @@ class BoundedSemaphore(Semaphore, asyncio.BoundedSemaphore):
         super().__init__(value, name=name, tracer=tracer)
 
 
+@transparent_methods
 class Event(asyncio.Event):
     """`asyncio.Event`, traced. `Event(name=None, tracer=None)`.
 
@@ -87,6 +91,7 @@ class Event(asyncio.Event):
         return True
 
 
+@transparent_methods
 class Barrier(asyncio.Barrier):
     """`asyncio.Barrier`, traced; all that leave together have the same number."""
 

@@ -15,33 +15,53 @@ from typing import Any, TypeVar
 from opentelemetry.trace import Tracer
 
 from spanproof.runtime import tasks
-from spanproof.runtime.recording import Span, SpanWriter
+from spanproof.runtime.recording import Span, SpanWriter, here
 from spanproof.runtime.task_spans import Fork, TaskSpans
+from spanproof.runtime.tracebacks import transparent_methods
 
 __all__ = ["Task", "task_factory"]
 
 T = TypeVar("T")
 
 
+@transparent_methods
 class Task(asyncio.Task[T]):
     """`asyncio.Task`, traced; the first argument writes its spans. `task_factory` makes them."""
+
+    _exception: BaseException | None  # as `asyncio` has it
+    _made = False  # not where it was given no coroutine
 
     def __init__(self, spans: TaskSpans, coro: Any, **options: Any) -> None:
         self._spans = spans
         self._known_to: set[str] = set()
         self._run: Span | None = None
-        fork = spans.forked()
-        # Before its first step, and after whoever makes it has given it a name.
-        options["loop"].call_soon(lambda: self._begin(fork))
+        self._fork: Fork | None = spans.forked()
+        # It begins with its first operation, or before its first step: by then it has its name.
+        eager = options.get("eager_start")
+        if not eager:
+            options["loop"].call_soon(self._named)
         super().__init__(coro, **options)
-        self.add_done_callback(Task._end)
+        self._made = True
+        if eager:
+            self._named()
+        if eager and super().done():
+            self._end()
+        else:
+            self.add_done_callback(Task._end)
 
-    def _begin(self, fork: Fork) -> None:
-        self._run = self._spans.began(tasks.of_task(self), fork)
+    def _named(self) -> None:
+        if self._made:
+            tasks.of_task(self)
+
+    def _spanproof_begin(self, proc: tasks.Proc) -> None:
+        self._run, self._fork = self._spans.began(proc, self._fork), None
 
     def _end(self) -> None:
+        proc = tasks.of_task(self)
+        # Not `exception()`: asyncio would no longer warn that nobody has asked for it.
+        error = asyncio.CancelledError if self.cancelled() else self._exception
         if self._run is not None:
-            self._spans.ended(self._run, tasks.of_task(self))
+            self._spans.ended(self._run, proc, error)
 
     def joining(self) -> AbstractContextManager[None]:
         """Around the running task's wait for this one."""
@@ -50,7 +70,7 @@ class Task(asyncio.Task[T]):
 
     def join(self) -> None:
         """The running task learns that this one has ended; written once for each that does."""
-        if super().done() and tasks.current().name not in self._known_to:
+        if super().done() and not here.writing and tasks.current().name not in self._known_to:
             with self.joining():
                 pass
 

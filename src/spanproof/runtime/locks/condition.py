@@ -19,6 +19,7 @@ from spanproof.runtime import tasks
 from spanproof.runtime.condition_spans import ConditionSpans
 from spanproof.runtime.locks.mutex import Mutex, RLock
 from spanproof.runtime.recording import here
+from spanproof.runtime.tracebacks import transparent_methods
 from spanproof.vocabulary.concurrency import ACQUIRED, CANCELLED, TIMEOUT
 
 __all__ = ["Condition"]
@@ -45,6 +46,7 @@ class _Waiter:
         return self._lock.acquire(True, timeout) if timeout > 0 else self._lock.acquire(False)
 
 
+@transparent_methods
 class Condition(PlainCondition):
     """`threading.Condition`, traced. `Condition(lock=None, name=None, tracer=None)`.
 

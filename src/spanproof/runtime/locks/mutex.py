@@ -8,6 +8,7 @@ that semantics and errors are its own.
 from __future__ import annotations
 
 import itertools
+import sys
 from threading import TIMEOUT_MAX
 from threading import Lock as PlainLock
 from threading import RLock as PlainRLock
@@ -19,6 +20,7 @@ from opentelemetry.trace import Tracer
 from spanproof.runtime import tasks
 from spanproof.runtime.lock_spans import LockSpans, Wait
 from spanproof.runtime.recording import Span, here
+from spanproof.runtime.tracebacks import leave_us_out
 
 __all__ = ["Lock", "Mutex", "RLock"]
 
@@ -41,19 +43,23 @@ class Mutex:
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         """As the plain lock's. Without blocking first: only who must wait says so beforehand."""
-        lock = self._lock
-        if here.writing or _is_refused(blocking, timeout):
-            return lock.acquire(blocking, timeout)
-        wait = None
-        if not lock.acquire(False):
-            got = False
-            if blocking and timeout:
-                with self.spans.waiting(timeout, holder=self._holder) as wait:
-                    got = lock.acquire(True, timeout)
-            if not got:
-                self.spans.gave_up(wait)
-                return False
-        self._took(wait, timeout if blocking else 0)
+        try:
+            lock = self._lock
+            if here.writing or _is_refused(blocking, timeout):
+                return lock.acquire(blocking, timeout)
+            wait = None
+            if not lock.acquire(False):
+                got = False
+                if blocking and timeout:
+                    with self.spans.waiting(timeout, holder=self._holder) as wait:
+                        got = lock.acquire(True, timeout)
+                if not got:
+                    self.spans.gave_up(wait)
+                    return False
+            self._took(wait, timeout if blocking else 0)
+        except BaseException as error:  # as `transparent`, without the cost of a call
+            leave_us_out(error)
+            raise
         return True
 
     __enter__ = acquire
@@ -71,6 +77,20 @@ class Mutex:
 
     def release(self) -> None:
         """As the plain lock's."""
+        try:
+            self._release()
+        except BaseException as error:
+            leave_us_out(error)
+            raise
+
+    def __exit__(self, *_error: object) -> None:
+        try:
+            self._release()
+        except BaseException as error:
+            leave_us_out(error)
+            raise
+
+    def _release(self) -> None:
         if here.writing or not (self._held and self._is_owned()):
             self._lock.release()
             return
@@ -84,8 +104,9 @@ class Mutex:
             self._lock.release()
         self.spans.released(begun_ns, step, seq, span, count=depth)
 
-    def __exit__(self, *_error: object) -> None:
-        self.release()
+    def holding(self) -> tuple[str | None, Span | None]:
+        """Who has it, and the span of that acquisition; any thread may ask."""
+        return self._holder, next((span for _seq, span in self._held[:1]), None)
 
     def suspend(self) -> tuple[Any, list[Held]]:
         """For the holder: give the lock up, however often it is held, and write nothing."""
@@ -144,6 +165,8 @@ class Lock(Mutex):
         return self._lock.locked()
 
     _is_locked = _is_owned = locked  # a condition takes a held lock for its caller's
+    # The plain lock's old names.
+    acquire_lock, release_lock, locked_lock = Mutex.acquire, Mutex.release, locked
 
     def _give_up(self) -> None:
         self._lock.release()
@@ -170,6 +193,12 @@ class RLock(Mutex):
 
     def _is_locked(self) -> bool:
         return self._holder is not None
+
+    if sys.version_info >= (3, 14):
+
+        def locked(self) -> bool:
+            """Whether it is held, by any thread."""
+            return self._lock.locked()
 
     def _give_up(self) -> Any:
         return self._lock._release_save()  # noqa: SLF001

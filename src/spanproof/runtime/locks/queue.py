@@ -16,21 +16,23 @@ from opentelemetry.trace import Tracer
 
 from spanproof.runtime.handover import Handing
 from spanproof.runtime.locks.condition import Condition
+from spanproof.runtime.tracebacks import transparent_methods
 
 __all__ = ["SimpleQueue"]
 
 
+@transparent_methods
 class SimpleQueue:
     """`queue.SimpleQueue`, traced. `SimpleQueue(name=None, tracer=None)`."""
 
     def __init__(self, *, name: str | None = None, tracer: Tracer | None = None) -> None:
         self._items: deque[tuple[int, Any]] = deque()
         self._filled = Condition(name=name, tracer=tracer)
-        self._handing = Handing(name, tracer)
+        self._spanproof_items = Handing(name, tracer)  # as `queue.Queue` has them
 
     def put(self, item: Any, block: bool = True, timeout: float | None = None) -> None:  # noqa: ARG002 - of no use here
         """Never blocks; the two options are there for `queue.Queue`'s sake."""
-        number = self._handing.give()
+        number = self._spanproof_items.give()
         with self._filled:
             self._items.append((number, item))
             self._filled.notify()
@@ -45,7 +47,7 @@ class SimpleQueue:
             if not self._items:
                 raise Empty
             number, item = self._items.popleft()
-        self._handing.take(number)
+        self._spanproof_items.take(number)
         return item
 
     def put_nowait(self, item: Any) -> None:

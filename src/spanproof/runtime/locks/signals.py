@@ -25,10 +25,12 @@ from spanproof.runtime import tasks
 from spanproof.runtime.lock_spans import LockSpans
 from spanproof.runtime.locks.mutex import Lock
 from spanproof.runtime.recording import here
+from spanproof.runtime.tracebacks import transparent_methods
 
 __all__ = ["Barrier", "BoundedSemaphore", "Event", "Semaphore"]
 
 
+@transparent_methods
 class Semaphore(PlainSemaphore):
     """`threading.Semaphore`, traced. `Semaphore(value=1, name=None, tracer=None)`."""
 
@@ -90,6 +92,7 @@ class Semaphore(PlainSemaphore):
         self.release()
 
 
+@transparent_methods
 class BoundedSemaphore(Semaphore, PlainBoundedSemaphore):
     """`threading.BoundedSemaphore`, traced."""
 
@@ -100,6 +103,7 @@ class BoundedSemaphore(Semaphore, PlainBoundedSemaphore):
         self._initial_value = value
 
 
+@transparent_methods
 class Event(PlainEvent):
     """`threading.Event`, traced. `Event(name=None, tracer=None)`.
 
@@ -161,6 +165,7 @@ class Event(PlainEvent):
             return timeout != 0 and self._cond.wait(timeout), awaited
 
 
+@transparent_methods
 class Barrier(PlainBarrier):
     """`threading.Barrier`, traced; all that leave together have the same number."""
 

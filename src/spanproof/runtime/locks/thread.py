@@ -8,17 +8,16 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any
 
 from opentelemetry.trace import Tracer
 
 from spanproof.runtime import tasks
 from spanproof.runtime.recording import SpanWriter, here
 from spanproof.runtime.task_spans import TaskSpans
+from spanproof.runtime.tracebacks import transparent
 
 __all__ = ["Thread", "joined", "started"]
-
-_KEPT_AT: Final = "_spanproof_proc"  # of a thread: the task that it is
 
 
 class Thread(threading.Thread):
@@ -50,10 +49,12 @@ def started(thread: threading.Thread, start: Callable[[], None], spans: TaskSpan
         span = spans.began(child, fork)
         try:
             plain()
-        finally:
-            spans.ended(span, child)
+        except BaseException as error:
+            spans.ended(span, child, error)
+            raise
+        spans.ended(span, child)
 
-    setattr(thread, _KEPT_AT, child)
+    setattr(thread, tasks.KEPT_AT, child)
     run_within(thread, start, run)
 
 
@@ -65,6 +66,7 @@ def run_within(
     """Start the thread by `start`; in it, `run` is called with what the thread would run."""
     own = vars(thread).get("run")  # where somebody has set one on the thread itself
 
+    @transparent
     def instead() -> None:
         put_back()
         run(thread.run)
@@ -90,7 +92,7 @@ def joined(
     spans: TaskSpans,
 ) -> None:
     """Wait for the thread by `join`; written where it was started as a task."""
-    child: tasks.Proc | None = getattr(thread, _KEPT_AT, None)
+    child: tasks.Proc | None = getattr(thread, tasks.KEPT_AT, None)
     if child is None or here.writing or thread is threading.current_thread():
         join(timeout)
         return

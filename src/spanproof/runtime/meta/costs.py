@@ -71,6 +71,7 @@ def _spans(level: int) -> int:
 
 
 def _taken(tracer: Tracer, n: int) -> int:
+    collects = gc.isenabled()
     gc.disable()
     begun = thread_time_ns()
     for _ in range(n):
@@ -82,5 +83,6 @@ def _taken(tracer: Tracer, n: int) -> int:
         span.add_event("sent")
         span.end()
     taken = thread_time_ns() - begun
-    gc.enable()
+    if collects:
+        gc.enable()
     return taken - empty

@@ -2,7 +2,8 @@
 
 Decides who is told and in which way, once for all recorders. A signal handler runs between any
 two steps of the main thread, perhaps while that holds a lock, so it takes none: it has a new
-thread do the work. A handler of the application's own is left in its place.
+thread do the work. A handler of the application's own is left in its place, and ours are taken
+back when the last recorder that needs them is shut down.
 """
 
 from __future__ import annotations
@@ -10,12 +11,17 @@ from __future__ import annotations
 import atexit
 import os
 import signal
-from _thread import start_new_thread
+import sys
+from _thread import allocate_lock, start_new_thread
 from collections.abc import Callable, Iterator
-from functools import cache
-from multiprocessing import util as processes
+from functools import cache, partial
+from signal import getsignal
+from signal import signal as set_handler  # the plain ones, whoever replaces them later
 from typing import Any, Final, Protocol
-from weakref import ref
+from weakref import WeakSet, ref
+
+_LAST: Final = -1000  # among the finalisers of `multiprocessing`: after its queues and children
+_PATIENCE_S: Final = 10.0  # of SIGTERM
 
 
 class Mortal(Protocol):
@@ -32,6 +38,7 @@ class Mortal(Protocol):
 
 
 _known: Final[list[ref[Mortal]]] = []
+_writing: Final[WeakSet[Mortal]] = WeakSet()
 
 
 def know(recorder: Mortal) -> None:
@@ -40,26 +47,43 @@ def know(recorder: Mortal) -> None:
     _arrange_forks()
 
 
-def arrange() -> None:
+def arrange(recorder: Mortal) -> None:
     """See to it that what ends the process tells the recorders first."""
+    _writing.add(recorder)
     _arrange_exit()
-    if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:
+    if getsignal(signal.SIGTERM) is signal.SIG_DFL:
         _handle(signal.SIGTERM, _on_term)
 
 
-def on_signal(number: signal.Signals, action: Callable[[signal.Signals], None]) -> bool:
-    """Have another thread do it whenever the signal comes.
+def release(recorder: Mortal) -> None:
+    """It has nothing more to lose."""
+    _writing.discard(recorder)
+    if not _writing and getsignal(signal.SIGTERM) is _on_term:
+        _handle(signal.SIGTERM, signal.SIG_DFL)
 
-    False outside the main thread: Python lets no other set handlers.
+
+def on_signal(
+    number: signal.Signals, action: Callable[[signal.Signals], None]
+) -> Callable[[], None] | None:
+    """Have another thread do it whenever the signal comes, until what is returned is called.
+
+    None outside the main thread: Python lets no other set handlers.
     """
-    return _handle(number, lambda _number, _frame: start_new_thread(action, (number,)))
+    before = getsignal(number)
+
+    def handler(_number: int, _frame: object) -> None:
+        start_new_thread(action, (number,))
+
+    def give_back() -> None:
+        if getsignal(number) is handler:
+            _handle(number, before)
+
+    return give_back if _handle(number, handler) else None
 
 
-def _handle(
-    number: signal.Signals, handler: Callable[[int, Any], object] | signal.Handlers
-) -> bool:
+def _handle(number: signal.Signals, handler: Any) -> bool:
     try:
-        signal.signal(number, handler)
+        set_handler(number, signal.SIG_DFL if handler is None else handler)
     except ValueError:
         return False
     return True
@@ -74,13 +98,14 @@ def _arrange_forks() -> None:
 @cache
 def _arrange_exit() -> None:
     atexit.register(_end)
-    # Children of multiprocessing leave without atexit, and forget what was arranged before.
-    processes.register_after_fork(_end, _end_with_process)
-    _end_with_process(_end)
+    processes = sys.modules.get("multiprocessing.process")
+    if processes is not None and processes.parent_process() is not None:
+        _end_with_process(_end)
 
 
 def _end_with_process(end: Callable[[], None]) -> None:
-    processes.Finalize(None, end, exitpriority=0)
+    """Children of `multiprocessing` may leave without `atexit`."""
+    sys.modules["multiprocessing.util"].Finalize(None, end, exitpriority=_LAST)
 
 
 def _recorders() -> Iterator[Mortal]:
@@ -88,26 +113,38 @@ def _recorders() -> Iterator[Mortal]:
 
 
 def _end() -> None:
-    _handle(signal.SIGINT, signal.SIG_IGN)  # who presses Ctrl-C twice wants the end, not a loss
-    for recorder in _recorders():
-        recorder.shutdown()
+    """One Ctrl-C meanwhile is passed over: who presses it twice wants the end, not a loss."""
+    before = getsignal(signal.SIGINT)
+    give_back = partial(_handle, signal.SIGINT, before)
+    _handle(signal.SIGINT, lambda _number, _frame: give_back())
+    try:
+        for recorder in _recorders():
+            recorder.shutdown()
+    finally:
+        give_back()
 
 
 def _fork() -> None:
     for recorder in _recorders():
         recorder.begin_anew()
+    if processes := sys.modules.get("multiprocessing.util"):  # it forgets what was arranged before
+        processes.register_after_fork(_end, _end_with_process)
 
 
 def _on_term(number: int, _frame: object) -> None:
-    signal.signal(number, signal.SIG_DFL)  # only the main thread can
-    start_new_thread(_terminate, (number,))
-
-
-def _terminate(number: int) -> None:
-    """What the signal does by default, once nothing can be lost by it.
-
-    That may be nothing: the first process of a container is not ended by SIGTERM.
-    """
-    for recorder in _recorders():
-        recorder.dump()
+    """What the signal does by default, once nothing can be lost by it; the main thread does no
+    more meanwhile. That may be nothing: the first process of a container is not ended by it."""
+    set_handler(number, signal.SIG_DFL)
+    written = allocate_lock()
+    written.acquire()
+    start_new_thread(_dump, (written.release,))
+    written.acquire(timeout=_PATIENCE_S)
     os.kill(os.getpid(), number)
+
+
+def _dump(then: Callable[[], None]) -> None:
+    try:
+        for recorder in _recorders():
+            recorder.dump()
+    finally:
+        then()

@@ -10,10 +10,11 @@ from __future__ import annotations
 import os
 import signal
 from _thread import allocate_lock  # `threading`'s may be a traced one
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from time import time_ns
+from time import monotonic, time_ns
+from types import FrameType
 from typing import Any, BinaryIO, Final
 
 from opentelemetry.trace import TracerProvider
@@ -21,6 +22,7 @@ from opentelemetry.trace import TracerProvider
 from spanproof.errors import UsageError
 from spanproof.formats.otlp.protobuf_writer import encode
 from spanproof.runtime.recorder import lifetime
+from spanproof.runtime.recorder.attendance import LIMIT_S, Attendance, Onlooker
 from spanproof.runtime.recorder.columns import table_of
 from spanproof.runtime.recorder.endpoint import Endpoint
 from spanproof.runtime.recorder.outbox import Outbox
@@ -114,12 +116,14 @@ class Recorder(TracerProvider):
         self._flush_every, self._timeout = flush_every, timeout
         self._deadlock_after, self._stillness = deadlock_after, Stillness()
         self._watcher: Watcher | None = None
-        self._asked_for_room = False
+        self._attendance: Attendance | None = None
+        self._asked_for_room, self._written_s = False, monotonic()
         lifetime.know(self)
         if self._sink is not None:
             self._watch()
-            lifetime.arrange()
-        if dump_on_signal is not None and not lifetime.on_signal(dump_on_signal, self._on_signal):
+            lifetime.arrange(self)
+        self._give_back = dump_on_signal and lifetime.on_signal(dump_on_signal, self._on_signal)
+        if dump_on_signal is not None and self._give_back is None:
             raise UsageError("only the main thread can ask for a signal", "make the recorder there")
 
     # -- what OpenTelemetry asks for
@@ -152,7 +156,11 @@ class Recorder(TracerProvider):
         if watcher is None:
             return
         watcher.stop(self._timeout)
+        self.attend(None)
         self.dump()
+        lifetime.release(self)
+        if self._give_back:
+            self._give_back()
 
     # -- what was recorded
 
@@ -230,12 +238,18 @@ class Recorder(TracerProvider):
 
     def _tick(self) -> None:
         """What the watcher does every now and then."""
-        begun_before_ns = time_ns() - int(self._flush_every * 1e9)
+        attendance = self._attendance
+        begun, news = attendance.look() if attendance else (False, False)
+        due = self._deadlock_after or monotonic() - self._written_s >= self._flush_every
+        if attendance and not (begun or due):
+            return
+        self._written_s = monotonic()
+        before_ns = time_ns() - (0 if begun else int(self._flush_every * 1e9))
         still_open = self._store.divided()[1]
-        self._write([s for s in still_open if not s.told and s.start_ns < begun_before_ns])
+        self._write([s for s in still_open if not s.told and s.start_ns < before_ns])
         if self._deadlock_after and still_open:
             state = (self._store.n_taken, len(self._store.spans))
-            if self._stillness.lasts(state, self._deadlock_after):
+            if news if attendance else self._stillness.lasts(state, self._deadlock_after):
                 self._dump_and_tell(f"no span started or ended for {self._deadlock_after:g} s")
 
     def _dump_and_tell(self, why: str) -> None:
@@ -248,13 +262,38 @@ class Recorder(TracerProvider):
             self._asked_for_room = True
             self._watcher.ask(self.flush)
 
+    # -- a program that stands still
+
+    def attend(self, onlooker: Callable[[Tracer, float], Onlooker] | None) -> None:
+        """Internal: who looks at threads and tasks, made of a tracer and a limit; None: nobody.
+
+        Only where spans go to a file, or `deadlock_after` was given.
+        """
+        before, self._attendance = self._attendance, None
+        if before is not None:
+            before.close()
+        store, watcher = self._store, self._watcher
+        if onlooker and watcher and (self._deadlock_after or isinstance(self._sink, File)):
+            make = partial(onlooker, self._own, self._deadlock_after or LIMIT_S)
+            self._attendance = Attendance(make, lambda: store.n_taken + len(store.spans))
+            watcher.every_s = self._every_s
+            watcher.ask(self._tick)
+
+    def interrupted(self, number: int, frame: FrameType | None) -> None:
+        """Internal: for a signal handler. If the program stands still, it is taken to hang."""
+        if self._attendance is not None and self._watcher is not None:
+            self._attendance.look(signal.Signals(number).name, frame)
+            self._watcher.ask(self.dump)
+
     # -- the process
 
+    @property
+    def _every_s(self) -> float:
+        limit_s = self._deadlock_after or (LIMIT_S if self._attendance else None)
+        return min(self._flush_every, limit_s / 4) if limit_s else self._flush_every
+
     def _watch(self) -> None:
-        every_s = self._flush_every
-        if self._deadlock_after:
-            every_s = min(every_s, self._deadlock_after / 4)
-        self._watcher = Watcher(self._tick, every_s)
+        self._watcher = Watcher(self._tick, self._every_s)
 
     def _on_signal(self, number: signal.Signals) -> None:
         self._dump_and_tell(f"{number.name} received")
@@ -265,6 +304,8 @@ class Recorder(TracerProvider):
         self._lock = allocate_lock()
         self._asked_for_room = False
         self._resource[PROCESS_PID] = os.getpid()
+        if self._attendance is not None:
+            self._attendance.begin_anew()
         if self._watcher is not None:
             self._watch()
 

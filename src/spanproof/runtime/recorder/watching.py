@@ -22,7 +22,7 @@ class Watcher:
     """
 
     def __init__(self, tick: Job, every_s: float) -> None:
-        self._tick, self._every_s = tick, every_s
+        self._tick, self.every_s = tick, every_s
         self._jobs: SimpleQueue[Job | None] = SimpleQueue()
         self._running = allocate_lock()
         self._running.acquire()
@@ -45,16 +45,17 @@ class Watcher:
             self._running.release()
 
     def _work(self) -> None:
-        due = monotonic() + self._every_s
+        due = monotonic() + self.every_s
         while True:
             try:
                 job = self._jobs.get(timeout=max(due - monotonic(), 0))
             except Empty:
-                due = monotonic() + self._every_s
+                due = monotonic() + self.every_s
                 job = self._tick
             if job is None:
                 return
             job()
+            due = min(due, monotonic() + self.every_s)
 
 
 class Stillness:

@@ -12,8 +12,7 @@ CODES: Final[dict[str, Code]] = {
         "deadlock: threads can never continue",
         "None of them can continue, whatever other threads do. Threads that need their locks hang "
         "too.",
-        "Take locks in one order everywhere, and release them before waiting for a thread or "
-        "signal.",
+        "Look at the lines where they wait: each finding says what to do for its kind.",
     ),
     "deadlock.predicted": Code(
         Severity.ERROR,
@@ -34,5 +33,12 @@ CODES: Final[dict[str, Code]] = {
         "A time-out or a cancellation ended a deadlock. Each one costs the whole time-out, and "
         "work may be lost.",
         "Take these locks in one order everywhere: a time-out only hides the bug.",
+    ),
+    "deadlock.standstill": Code(
+        Severity.WARNING,
+        "the program stands still",
+        "It waits for something outside the recording, such as a socket or a child process. "
+        "Whether that will come is unknown.",
+        "Look at the line that is named first: the other threads wait behind it, or beside it.",
     ),
 }

@@ -10,6 +10,8 @@ Source: Knapp 1987; Havelund 2000; Tunç et al. 2023 (SPDOffline).
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
 from itertools import chain, islice
 from typing import Final
 
@@ -41,19 +43,35 @@ from spanproof.topics.threads.deadlock.prediction import (
 from spanproof.topics.threads.deadlock.waits import LOCK
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import Holds, holds_of
+from spanproof.vocabulary.standstill import STANDSTILL
 
 NOTHING: Final = "no operation of a thread on a lock, a signal or another thread was recorded"
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """Every execution of the recording."""
-    return of_each(recording, judge_execution, limit)
+    """Every execution of the recording, and the standstills that its spans end in."""
+    if not recording.mentions(STANDSTILL):
+        return of_each(recording, judge_execution, limit)
+    from spanproof.topics.threads.deadlock.standstill import answer, parties
+
+    standstills = parties.standstills_of(recording.identity)
+    judgement = of_each(recording, partial(judge_execution, seen=bool(standstills)), limit)
+    if not standstills:
+        return judgement
+    return answer.added(judgement, recording.identity, recording.executions[0][1], standstills)
 
 
-def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgement:
-    """Every code of `deadlock`; at most `limit` findings each, all of them counted."""
+def judge_execution(
+    execution: Execution, *, limit: int | None = None, seen: bool = False
+) -> Judgement:
+    """What the events show; at most `limit` findings of a code, all of them counted.
+
+    `seen`: a standstill says better than they do who could yet give a signal.
+    """
+    if seen and execution.row.size:
+        execution = replace(execution, complete=False)
     if not len(execution):
-        why = missing(execution) or NOTHING
+        why = missing(execution) or ("" if seen else NOTHING)
         return Judgement(check="deadlock", covered=_covered(execution), lacking=why)
     holds = holds_of(execution)
     names = Names(execution, holds)
@@ -97,7 +115,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
     lacking += ahead.lacking()
     if not all_past:
         lacking.append("there are too many transient deadlocks to find them all")
-    if unclear and not found:
+    if unclear and not found and not (seen and execution.row.size):
         waiting = few([names.thread(t) for t in sorted(unclear)])
         lacking.append(
             f"at the end {waiting} waited for a signal that no thread in the recording could give: "

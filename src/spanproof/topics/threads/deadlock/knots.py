@@ -113,8 +113,6 @@ def _components(waits: Waits, stuck: set[int]) -> list[tuple[int, ...]]:
 
     A need is a node as well, so that many who wait alike add one edge each.
     """
-    from spanproof.kernels.components import strong_components
-
     rows = sorted(stuck)
     needs = list(dict.fromkeys(waits.of[t].need for t in rows))
     number = {t: i for i, t in enumerate(rows)}
@@ -123,16 +121,23 @@ def _components(waits: Waits, stuck: set[int]) -> list[tuple[int, ...]]:
         *([place[waits.of[t].need]] for t in rows),
         *([number[u] for u in need.on if u in number] for need in needs),
     ]
+    groups: dict[int, list[int]] = {}
+    for t, component in zip(rows, components(targets), strict=False):
+        groups.setdefault(component, []).append(t)
+    return [tuple(group) for group in groups.values()]
+
+
+def components(targets: list[list[int]]) -> list[int]:
+    """Of each node, given the nodes that each points to: the number of its strong component."""
+    from spanproof.kernels.components import strong_components
+
     n = len(targets)
     indptr = np.cumsum([0, *map(len, targets)], dtype=np.int32)
     target = np.array([u for those in targets for u in those], np.int32)
     member = np.full(n, -1, np.int32)
     scratch = np.zeros(n, np.int32), np.zeros(n, np.int32), np.zeros(3 * n, np.int32)
     strong_components(indptr, target, member, *scratch)
-    groups: dict[int, list[int]] = {}
-    for t, component in zip(rows, member.tolist(), strict=False):
-        groups.setdefault(component, []).append(t)
-    return [tuple(group) for group in groups.values()]
+    return member.tolist()
 
 
 class _Behind:

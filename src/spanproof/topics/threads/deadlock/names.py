@@ -7,9 +7,10 @@ anything was found.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 from typing import Any, Final
 
-from spanproof.execution import Execution
+from spanproof.execution import Execution, Op
 from spanproof.findings import Finding, Severity
 from spanproof.findings.durations import plural
 from spanproof.order.names import base
@@ -26,6 +27,11 @@ class Names:
 
     def __init__(self, execution: Execution, holds: Holds) -> None:
         self.execution, self.holds = execution, holds
+
+    @cached_property
+    def ended(self) -> frozenset[int]:
+        """The threads whose end was recorded."""
+        return frozenset(self.execution.thread[self.execution.op == Op.END].tolist())
 
     def thread(self, row: int) -> str:
         return str(self.execution.threads[row].as_py())

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final
 
 from spanproof.execution import Op
 from spanproof.findings import Finding
+from spanproof.topics.threads.deadlock.advice import ADVICE
 from spanproof.topics.threads.deadlock.dissolved import Dissolved
 from spanproof.topics.threads.deadlock.knots import Deadlock
 from spanproof.topics.threads.deadlock.names import Evidence, Names, few, listed, verb
@@ -30,7 +32,8 @@ def actual(names: Names, deadlock: Deadlock) -> Finding:
         "waits": [_told(names, wait) for wait in waits[:_WAITS_MOST]],
         **names.at(deadlock.since, "since_"),
     }
-    return names.finding("deadlock.actual", said, [wait.since for wait in waits], evidence)
+    found = names.finding("deadlock.actual", said, [wait.since for wait in waits], evidence)
+    return replace(found, advice=ADVICE[deadlock.kind])
 
 
 def transient(names: Names, circle: Dissolved) -> Finding:
@@ -84,7 +87,8 @@ def _said(names: Names, wait: Wait, kind: str) -> str:
     if any(names.holds.shared[row] for row in wait.need.held):
         return f"{who} waits to write {what}, which {holders} still {verb(_holders(wait), 'read')}"
     if kind == "orphaned_lock":
-        return f"{who} waits for {what}, which {holders} had when it ended"
+        how = "had when it ended" if names.ended.issuperset(_holders(wait)) else "never released"
+        return f"{who} waits for {what}, which {holders} {how}"
     taken = names.where(int(names.holds.acquired[wait.need.held[0]]))
     return f"{who} waits for {what}, which {holders} {'took' + taken if taken else 'has'}"
 

@@ -19,4 +19,10 @@ CODES: Final[dict[str, Code]] = {
         "Each thread holds the lock briefly, but the queue never empties and slows them all.",
         "Take the lock less often: batch the work, or do it outside the lock.",
     ),
+    "lock.starvation": Code(
+        Severity.WARNING,
+        "starvation: some threads do not get a lock or pool while others go round",
+        "Whoever releases it takes it again before a waiting thread has woken up.",
+        "Serve waiting threads in order: hand each item to the one that has waited longest.",
+    ),
 }

@@ -19,7 +19,8 @@ from spanproof.topics.threads.certainty import missing
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import holds_of
 from spanproof.topics.threads.lock.convoys import convoys_of
-from spanproof.topics.threads.lock.sentences import contention, convoy
+from spanproof.topics.threads.lock.sentences import contention, convoy, starvation
+from spanproof.topics.threads.lock.starvation import starved_of
 from spanproof.topics.threads.lock.times import Contention, Times, contentions_of
 
 _LOCKS_TOLD = 5  # in the figures
@@ -31,7 +32,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 
 
 def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgement:
-    """Both codes of `lock`, a finding a lock, that with the longest waits first."""
+    """Every code of `lock`, a finding a lock, that with the longest waits first."""
     covered = {
         "spans": int(np.unique(execution.row[execution.row >= 0]).size),
         "events": len(execution),
@@ -43,11 +44,13 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
     times = Times(execution, holds_of(execution))
     contended = contentions_of(times)
     convoys = convoys_of(times)
+    starved = [] if execution.lossy else starved_of(execution)
     told: dict[str, tuple[int, Iterator[Finding]]] = {
         "lock.contention": (
             sum(lock.excessive for lock in contended),
             (contention(times, lock) for lock in contended if lock.excessive),
         ),
+        "lock.starvation": (len(starved), (starvation(execution, found) for found in starved)),
         "lock.convoy": (len(convoys), (convoy(times, found) for found in convoys)),
     }
     return Judgement(

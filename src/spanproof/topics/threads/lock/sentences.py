@@ -1,16 +1,21 @@
-"""Contention and convoys in words, with their distributions as evidence."""
+"""Contention, convoys and starvation in words, with their distributions as evidence."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 
 from spanproof.arrays import Int64
+from spanproof.execution import Execution, Op
+from spanproof.execution.events import OPERAND, Operand
 from spanproof.findings import Finding
 from spanproof.findings.durations import duration, plural
+from spanproof.order.names import base
 from spanproof.topics.threads.lock.codes import CODES
 from spanproof.topics.threads.lock.convoys import Convoy
+from spanproof.topics.threads.lock.starvation import Starved
 from spanproof.topics.threads.lock.times import Contention, Times, blockers
 
 _ROWS_MOST = 10  # spans that a finding points to
@@ -84,6 +89,33 @@ def convoy(times: Times, found: Convoy) -> Finding:
             "convoys": found.n_convoys,
         },
     )
+
+
+def starvation(execution: Execution, starved: Sequence[Starved]) -> Finding:
+    """Who waited how long at one lock or pool, and who had it how often during the longest wait."""
+    worst, threads = starved[0], execution.threads
+    op, place = Op(int(execution.op[worst.asked])), int(execution.place[worst.asked])
+    name = str(execution.names(OPERAND[op])[execution.object[worst.asked]].as_py())
+    at = execution.places[place].as_py() if place >= 0 else ""
+    rounds = sorted(worst.rounds.items(), key=lambda other: (-other[1], other[0]))[:_ROWS_MOST]
+    what = f"lock {name}" if OPERAND[op] is Operand.LOCK else f"pool {name}"
+    never = "" if worst.served else " and never got it"
+    message = (
+        f"{plural(len(starved), 'thread')} starved at {what} while others went round: "
+        f"{threads[worst.thread]} waited {duration(worst.wait_ns)}{f' at {base(at)}' * bool(at)}"
+        f"{never}, and {threads[rounds[0][0]]} had it {rounds[0][1]:,} times meanwhile"
+    )
+    rows = (int(execution.row[one.asked]) for one in starved[:_ROWS_MOST] if execution.row.size)
+    evidence = {
+        "lock": name,
+        "place": at,
+        "starved": [
+            {"thread": threads[one.thread].as_py(), "wait_ns": one.wait_ns, "served": one.served}
+            for one in starved[:100]
+        ],
+        "went_round": [{"thread": threads[who].as_py(), "times": n} for who, n in rounds],
+    }
+    return Finding.of(CODES, "lock.starvation", message, tuple(dict.fromkeys(rows)), evidence)
 
 
 def _spread(ns: Int64) -> dict[str, int]:

@@ -76,7 +76,7 @@ class WaitGraph:
     @property
     def happened(self) -> bool:
         """Did it, or is it what another schedule would do?"""
-        return self.code in ("deadlock.actual", "deadlock.transient")
+        return self.code in ("deadlock.actual", "deadlock.standstill", "deadlock.transient")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -15,13 +15,14 @@ from spanproof.findings import Finding, Severity
 from spanproof.topics.threads.pictures.model import Picture
 from spanproof.topics.threads.pictures.race import race
 from spanproof.topics.threads.pictures.sections import Sections, sections
+from spanproof.topics.threads.pictures.standstill import stood
 from spanproof.topics.threads.pictures.timeline import By, timeline
 from spanproof.topics.threads.pictures.waits import foretold, rows_of, wait_graph
 
 DEADLOCKS_MAX: Final = 4
 RACES_MAX: Final = 4
 _RACES: Final = ("race.schedulable", "race.sync_preserving", "race.predictable")
-_HAPPENED: Final = ("deadlock.actual", "deadlock.transient")
+_HAPPENED: Final = ("deadlock.actual", "deadlock.standstill", "deadlock.transient")
 _FORETOLD: Final = ("deadlock.predicted", "deadlock.lock_order")
 
 
@@ -58,16 +59,19 @@ def thread_drawings(
         return ()
     found = sections(execution)
     held = found.where(~found.waits)
-    pictures: list[Picture] = [
-        wait_graph(execution, finding, held)
-        if finding.code in _HAPPENED
-        else foretold(execution, finding)
-        for finding in deadlocks
-    ]
+    pictures: list[Picture] = [_waits(execution, finding, held) for finding in deadlocks]
     pictures += _races(execution, findings, held)
     if (deadlocks or contended or by) and found.lock.size:
         pictures.append(_timeline(execution, found, deadlocks, by or "lock"))
     return tuple(pictures)
+
+
+def _waits(execution: Execution, finding: Finding, held: Sections) -> Picture:
+    if "standstill" in finding.evidence:
+        return stood(finding, len(execution))
+    if finding.code in _HAPPENED:
+        return wait_graph(execution, finding, held)
+    return foretold(execution, finding)
 
 
 def _timeline(

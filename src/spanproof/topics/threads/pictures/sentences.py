@@ -62,7 +62,9 @@ def _deadlock(graph: WaitGraph) -> tuple[str, str]:
                 f"{names} waited for each other",
                 f"until one gave up, at event {graph.n_events:,}",
             )
-    if len(graph.ring) == 1:
+    if graph.code == "deadlock.standstill":
+        title = f"{names} {'stands' if len(graph.members) == 1 else 'stand'} still"
+    elif len(graph.ring) == 1:
         title = f"{names} waits for what it holds itself"
     elif graph.ring:
         title = f"{names} wait for each other"

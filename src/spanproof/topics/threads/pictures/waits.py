@@ -64,7 +64,7 @@ def wait_graph(execution: Execution, finding: Finding, held: Sections) -> WaitGr
     members = rows_of(evidence.get("members") or (), execution)
     victims = rows_of(evidence.get("victims") or (), execution)
     waits = {row: holders.of(row, int(last[row])) for row in members[:MEMBERS_MAX]}
-    ring = _ring(waits)
+    ring = ring_of({row: rows for row, (_wait, rows) in waits.items()})
     shown = ring + [row for row in waits if row not in ring]
     n_members = len(shown)
     shown += [row for row in victims if row not in shown][:VICTIMS_MAX]
@@ -158,13 +158,13 @@ def _numbered(
     )
 
 
-def _ring(waits: Mapping[int, tuple[Wait | None, list[int]]]) -> list[int]:
+def ring_of(waits: Mapping[int, list[int]]) -> list[int]:
     """The shortest circle through the first thread that is in one, each waiting for the next."""
     for first in waits:
         paths = [[first]]
         met = {first}
         for path in paths:  # grows while it is walked: breadth first
-            for row in waits[path[-1]][1]:
+            for row in waits[path[-1]]:
                 if row == first:
                     return path
                 if row in waits and row not in met:

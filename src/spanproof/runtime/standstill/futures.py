@@ -1,0 +1,122 @@
+"""`Wait`, and whose work a future stands for: a task's, an executor's, an event loop's.
+
+Source: the standard library's own records (`concurrent.futures.thread`, `asyncio.tasks`), which
+are private. What is not found where it is expected is left unknown; tests on each version of
+Python say so.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import Iterator, Sequence
+from contextvars import Context
+from functools import cached_property, partial
+from typing import Any, Final, NamedTuple
+
+from spanproof.runtime import aio
+from spanproof.runtime.loops import ASKED_OF, FILLED_BY
+from spanproof.runtime.standstill import frames
+from spanproof.runtime.standstill.parties import Party
+from spanproof.vocabulary.standstill import Doing, EndsBy
+
+_POOLS: Final = "concurrent.futures.thread"
+RUNS_JOB: Final = f"{_POOLS}._WorkItem.run"
+
+
+class Wait(NamedTuple):
+    """What one party is at, as `vocabulary.standstill` has it."""
+
+    doing: Doing
+    ends_by: EndsBy = EndsBy.OUTSIDE
+    object: str = ""
+    on: Sequence[str] = ()
+    held_at: str = ""
+    pid: int = 0
+
+
+class Scene:
+    """All parties, and the ways to find one. Only of those that `stand` are variables read."""
+
+    def __init__(self, parties: Sequence[Party], stand: frozenset[str]) -> None:
+        self.parties, self.stand = parties, stand
+        self.names = {party.name for party in parties}
+        self._of = {id(party.task or party.thread): party for party in parties}
+
+    def name_of(self, task_or_thread: object) -> list[str]:
+        """Its name; none where it has ended."""
+        party = self._of.get(id(task_or_thread)) if task_or_thread is not None else None
+        return [party.name] if party else []
+
+    def all_of(self, futures: Sequence[Any]) -> Wait:
+        """A wait for all of these."""
+        waits = [self.of_future(future) for future in futures if not _is_done(future)]
+        named = [wait for wait in waits if wait.ends_by is EndsBy.ALL]
+        if len(named) > 1:
+            return Wait(Doing.JOIN, EndsBy.ALL, on=sorted({name for w in named for name in w.on}))
+        return next(iter(named or waits), Wait(Doing.FUTURE))
+
+    def any_of(self, futures: Sequence[Any]) -> Wait:
+        """A wait for one of these."""
+        waits = [self.of_future(future) for future in futures if not _is_done(future)]
+        if len(waits) == 1:
+            return waits[0]
+        if waits and all(wait.on for wait in waits):
+            on = sorted({name for wait in waits for name in wait.on})
+            same = all(wait.doing is Doing.QUEUED_JOB for wait in waits)
+            return waits[0]._replace(on=on) if same else Wait(Doing.JOIN, EndsBy.ANY, on=on)
+        return Wait(Doing.FUTURE, EndsBy.ANYONE)
+
+    def of_future(self, future: Any) -> Wait:
+        """A wait for a future of `asyncio` or of `concurrent.futures`."""
+        if on := self.name_of(future):
+            return Wait(Doing.JOIN, EndsBy.ALL, on=on)
+        if children := getattr(future, "_children", None):  # what `gather` gives
+            return self.all_of(children)
+        if (source := getattr(future, FILLED_BY, lambda: None)()) is not None:
+            return self.of_future(source)
+        if asked := getattr(future, ASKED_OF, None):
+            loop = asked[0]()
+            on = [party.name for party in self.parties if loop and party.loop is loop]
+            return Wait(Doing.LOOP_JOB, EndsBy.ALL if on else EndsBy.ANYONE, asked[1], on)
+        name = future.spans.name if isinstance(future, aio.Future) else ""
+        return self._jobs.get(id(future), Wait(Doing.FUTURE, EndsBy.ANYONE, name))
+
+    @cached_property
+    def _jobs(self) -> dict[int, Wait]:
+        """By the id of its future: each job of a thread pool that runs, or is in its queue."""
+        return dict((*self._queued(), *self._running()))
+
+    def _queued(self) -> Iterator[tuple[int, Wait]]:
+        workers: dict[Any, list[str]] = {}
+        for thread, queue in list(getattr(sys.modules.get(_POOLS), "_threads_queues", {}).items()):
+            workers.setdefault(queue, []).extend(self.name_of(thread))
+        for queue, on in workers.items():
+            for _number, job in list(getattr(queue, "_items", ())):  # of a traced queue
+                if job is not None and on:
+                    yield id(job.future), Wait(Doing.QUEUED_JOB, EndsBy.ANY, _name(job), sorted(on))
+
+    def _running(self) -> Iterator[tuple[int, Wait]]:
+        for party in self.parties:
+            for frame in party.stack if party.task is None and party.name in self.stand else ():
+                if frames.called(frame) == RUNS_JOB and (job := frame.f_locals.get("self")):
+                    yield id(job.future), Wait(Doing.JOB, EndsBy.ALL, _name(job), [party.name])
+
+
+def _is_done(future: Any) -> bool:
+    """Without its own method, which would take a lock or be recorded."""
+    return getattr(future, "_state", "PENDING") not in ("PENDING", "RUNNING")
+
+
+def is_ready(future: Any) -> bool:
+    """Whether a future of `asyncio` has its result."""
+    return asyncio.isfuture(future) and _is_done(future)
+
+
+def _name(job: Any) -> str:
+    """Of the function that a job calls."""
+    function = job.task[0] if sys.version_info >= (3, 14) else job.fn
+    while isinstance(function, partial):
+        in_context = isinstance(getattr(function.func, "__self__", None), Context)  # `to_thread`
+        function = function.args[0] if in_context and function.args else function.func
+    return str(getattr(function, "__qualname__", type(function).__qualname__))

@@ -1,0 +1,103 @@
+"""The threads and asyncio tasks of this process, as they are at one moment.
+
+Decides who counts: not the threads of recorders and exporters. A thread whose event loop runs a
+task lends it its stack. Takes no lock that the program may hold, and changes nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import threading
+import weakref
+from collections.abc import Iterator
+from dataclasses import dataclass
+from types import FrameType
+from typing import Any, Final
+
+from spanproof.runtime import tasks
+from spanproof.runtime.recording import RECORDER, here
+from spanproof.runtime.standstill import frames
+from spanproof.runtime.standstill.frames import Stack
+
+_EXPORTER: Final = "opentelemetry.sdk."
+
+
+@dataclass(slots=True, eq=False, kw_only=True)
+class Party:
+    """A thread or a task. `host` is the thread of a task's event loop, and `guest` the task that a
+    thread runs just now."""
+
+    name: str
+    stack: Stack
+    proc: tasks.Proc | None
+    thread: threading.Thread | None = None
+    ident: int = 0
+    task: Any = None
+    host: Party | None = None
+    guest: Party | None = None
+
+    @property
+    def loop(self) -> Any:
+        """The event loop that a thread runs, or None."""
+        return self.proc.loop if self.proc else None
+
+    @property
+    def awaits(self) -> Any:
+        """The future that a task is suspended on, or None."""
+        return getattr(self.task, "_fut_waiter", None)
+
+    @property
+    def progress(self) -> object:
+        """Changes with each recorded operation, each `await`, and each task that a loop runs."""
+        awaited = None if self.awaits is None else weakref.ref(self.awaits)
+        return self.proc and self.proc.n_steps, awaited, self.guest and self.guest.name
+
+    @property
+    def position(self) -> object:
+        """Changes when it gets to another line, or to the same by another way."""
+        return [(id(frame.f_code), frame.f_lineno) for frame in self.stack]
+
+
+def parties(interrupted: FrameType | None = None) -> list[Party]:
+    """All of them. A signal handler gives the frame in which it has `interrupted` its thread."""
+    innermost = sys._current_frames()  # noqa: SLF001 - documented, for just this
+    if interrupted is not None:
+        innermost[threading.get_ident()] = interrupted
+    threads = {thread.ident: thread for thread in threading.enumerate()}
+    found = []
+    for ident, frame in innermost.items():
+        thread, stack = threads.get(ident), frames.of_thread(frame)
+        if not _traces(stack):
+            proc = getattr(thread, tasks.KEPT_AT, None)
+            name = proc.name if proc else f"{thread.name if thread else 'thread'} ({ident})"
+            party = Party(name=name, stack=stack, proc=proc, thread=thread, ident=ident)
+            found += [party, *_tasks_of(party)]
+    return found
+
+
+def _traces(stack: Stack) -> bool:
+    """Whether the thread was begun to write spans."""
+    modules = (str(frame.f_globals.get("__name__")) for frame in reversed(stack))
+    skipped = ("threading", "spanproof.runtime.")
+    first = next((m for m in modules if m.startswith(RECORDER) or not m.startswith(skipped)), "")
+    return first.startswith((RECORDER, _EXPORTER))
+
+
+def _tasks_of(host: Party) -> Iterator[Party]:
+    if (loop := host.loop) is None:
+        return
+    running = asyncio.current_task(loop)
+    before, here.writing = here.writing, True  # to ask whether a task is done would join it
+    try:
+        every = asyncio.all_tasks(loop)
+    finally:
+        here.writing = before
+    for task in every:
+        proc = getattr(task, tasks.KEPT_AT, None)
+        stack = host.stack if task is running else frames.of_coroutine(task.get_coro())
+        name = proc.name if proc else f"{task.get_name()} ({id(task):x})"
+        party = Party(name=name, stack=stack, proc=proc, task=task, host=host)
+        if task is running:
+            host.guest = party
+        yield party

@@ -1,0 +1,261 @@
+"""What a stack that stands waits for, and who could end that.
+
+Decides by the outermost function that is known to wait, among those that the program has called
+last: `Future.result` says more than the condition within it. Whatever is not known is taken to end
+by itself, so that no deadlock is claimed of it.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Mapping
+from pathlib import PurePath
+from typing import Any, Final
+
+from spanproof.runtime import tasks
+from spanproof.runtime.handover import ITEMS_AT
+from spanproof.runtime.standstill import frames
+from spanproof.runtime.standstill.futures import RUNS_JOB, Scene, Wait, is_ready
+from spanproof.runtime.standstill.parties import Party
+from spanproof.vocabulary.concurrency import CODE_LINE, CODE_PATH
+from spanproof.vocabulary.standstill import Doing, EndsBy
+
+Locals = Mapping[str, Any]
+Reader = Callable[[Scene, Locals], Wait]
+
+_LOCKS: Final = "spanproof.runtime.locks."
+_AIO: Final = "spanproof.runtime.aio."
+_RUNS_LOOP: Final = "spanproof.runtime.loops._running.<locals>.run_forever"
+_POLLS_LOOP: Final = "asyncio.base_events.BaseEventLoop._run_once"
+_SLEEPS: Final = ("sleep", "_sleep", "select", "poll")
+_OF_SOCKETS: Final = frozenset(
+    {"_accept", "connect", "getaddrinfo", "recv", "recv_into", "recvfrom", "recvmsg", "sendall"}
+)
+
+
+def wait_of(scene: Scene, party: Party) -> Wait:
+    """Of a party that has neither moved nor done anything."""
+    if party.guest is not None:
+        return Wait(Doing.LOOP, EndsBy.ALL, on=[party.guest.name])
+    if is_idle_loop(party):
+        return _idle_loop(scene, party)
+    suspended = party.host is not None and party.host.guest is not party
+    if suspended and _is_unwoken(scene, party):
+        return Wait(Doing.WAKEUP, EndsBy.ANYONE)
+    within = frames.machinery(party.stack)
+    known = [frame for frame in within if frames.called(frame) in _READERS]
+    if _is_idle_worker(within):
+        return Wait(Doing.IDLE, EndsBy.ANYONE)
+    if known:  # but a lock within a queue, and one thread at the exit, say more
+        frame = known[0] if _READERS[frames.called(known[0])] in (_lock, _join) else known[-1]
+        wait = _READERS[frames.called(frame)](scene, frame.f_locals)
+    elif within and frames.called(within[0]) == "asyncio.tasks.wait_for":  # before Python 3.12
+        wait = scene.of_future(within[0].f_locals["fut"])
+    elif suspended:
+        wait = scene.of_future(party.awaits) if party.awaits is not None else Wait(Doing.RUNS)
+    else:
+        wait = _call(party)
+    if wait.ends_by is not EndsBy.OUTSIDE and _is_limited(party, within):
+        return wait._replace(ends_by=EndsBy.TIME)
+    return wait
+
+
+def rests(party: Party) -> bool:
+    """Whether it sleeps, or waits with a time-out: as between two looks for something."""
+    if not party.stack:
+        return False
+    called = [frames.called(frame) for frame in frames.machinery(party.stack)]
+    if "asyncio.tasks.sleep" in called or frames.callee(party.stack[0]) in _SLEEPS:
+        return True
+    return bool(party.proc and party.proc.limited) and not _READERS.keys().isdisjoint(called)
+
+
+def polled_by(scene: Scene, party: Party) -> Wait:
+    """Of a party that `rests`: it looks for something again and again."""
+    joined = party.proc.joins if party.proc else ""
+    if joined in scene.names and f"{_LOCKS}thread.joined" in map(frames.called, party.stack):
+        return Wait(Doing.JOIN, EndsBy.TIME, on=[joined])
+    return Wait(Doing.LOOP if party.loop and not party.guest else Doing.SLEEP, EndsBy.TIME)
+
+
+def is_idle_loop(party: Party) -> bool:
+    """Whether it is a thread whose event loop runs no callback."""
+    if party.loop is None or party.guest is not None:
+        return False
+    called = [frames.called(frame) for frame in frames.machinery(party.stack)[:2]]
+    selects = called[1:] == [_POLLS_LOOP] and called[0].startswith("selectors.")
+    return selects or called[:1] == [_RUNS_LOOP]  # a loop that is written in C
+
+
+def _idle_loop(scene: Scene, party: Party) -> Wait:
+    """With a timer, a socket or a signal to listen to it may go on by itself."""
+    loop = party.loop
+    if not hasattr(loop, "_selector"):
+        return Wait(Doing.LOOP)
+    state = vars(loop)
+    timers = any(not timer.cancelled() for timer in list(state["_scheduled"]))
+    listens = len(state["_selector"].get_map() or ()) > 1  # the one is to be woken by
+    # A callback that it has not heard of; if that is a task's, the task says so.
+    unwoken = state["_ready"] and party.stack[1].f_locals.get("timeout") != 0
+    told = any(other.host is party and _is_unwoken(scene, other) for other in scene.parties)
+    doing = Doing.WAKEUP if unwoken and not told else Doing.LOOP
+    return Wait(doing, EndsBy.OUTSIDE if timers or listens else EndsBy.ANYONE)
+
+
+def _is_unwoken(scene: Scene, party: Party) -> bool:
+    coroutine = party.task.get_coro()
+    new = inspect.iscoroutine(coroutine) and inspect.getcoroutinestate(coroutine) == "CORO_CREATED"
+    asleep = party.host is not None and party.host.name in scene.stand and is_idle_loop(party.host)
+    return asleep and (new or is_ready(party.awaits))
+
+
+def _is_idle_worker(within: frames.Stack) -> bool:
+    called = {frames.called(frame) for frame in within}
+    return "concurrent.futures.thread._worker" in called and RUNS_JOB not in called
+
+
+def _is_limited(party: Party, within: frames.Stack) -> bool:
+    """Whether a time-out will end the wait."""
+    proc = party.proc
+    for frame in within:
+        called = frames.called(frame)
+        if called in ("asyncio.tasks._wait", "asyncio.tasks.wait_for"):
+            if frame.f_locals.get("timeout") is not None:
+                return True
+        elif called.startswith(_LOCKS) and proc and proc.limited:
+            return True
+    awaits = party.awaits is not None  # a task that blocks cannot be cancelled
+    return awaits and proc is not None and any(limit.when() is not None for limit in proc.limits)
+
+
+def _call(party: Party) -> Wait:
+    """Of a function that is written in C only its name is known."""
+    innermost = party.stack[0]
+    name = frames.callee(innermost)
+    if name in ("sleep", "_sleep"):
+        return Wait(Doing.SLEEP)
+    if name in _OF_SOCKETS or innermost.f_globals.get("__name__") in ("socket", "ssl"):
+        return Wait(Doing.SOCKET, object=name.lstrip("_"))
+    return Wait(Doing.CALL, object=name) if name else Wait(Doing.RUNS)
+
+
+# -- each of these reads the variables of one function that waits
+
+
+def _lock(scene: Scene, found: Locals) -> Wait:
+    lock = found["self"]
+    holder, taken = lock.holding()
+    fields = getattr(taken, "attributes", None) or {}
+    at = f"{fields[CODE_PATH]}:{fields[CODE_LINE]}" if fields.get(CODE_PATH) else ""
+    holder = tasks.after_fork(holder) if holder else ""
+    if holder in scene.names:
+        return Wait(Doing.LOCK, EndsBy.ALL, lock.spans.name, [holder], at)
+    if holder and tasks.is_parent_s(holder):
+        return Wait(Doing.FORKED_LOCK, EndsBy.ALL, lock.spans.name, [holder], at)
+    return Wait(Doing.LOCK, EndsBy.ANYONE, lock.spans.name, [holder] if holder else (), at)
+
+
+def _signal(doing: Doing) -> Reader:
+    return lambda _scene, found: Wait(doing, EndsBy.ANYONE, found["self"].spans.name)
+
+
+def _queue(doing: Doing) -> Reader:
+    def read(_scene: Scene, found: Locals) -> Wait:
+        queue = found["self"]
+        items = getattr(queue, ITEMS_AT, None)
+        traced = hasattr(getattr(queue, "not_empty", items), "spans")  # else its time-out is unseen
+        ends_by = EndsBy.ANYONE if traced else EndsBy.OUTSIDE
+        return Wait(doing, ends_by, items.spans.name if items else "")
+
+    return read
+
+
+def _join(scene: Scene, found: Locals) -> Wait:
+    on = scene.name_of(found["thread"])
+    recorded = hasattr(found["thread"], tasks.KEPT_AT) or found["timeout"] is None
+    return Wait(Doing.JOIN, EndsBy.ALL if recorded else EndsBy.TIME, on=on)
+
+
+def _exit(scene: Scene, _found: Locals) -> Wait:
+    others = (party for party in scene.parties if party.thread and not party.thread.daemon)
+    on = [p.name for p in others if "threading._shutdown" not in map(frames.called, p.stack)]
+    return Wait(Doing.JOIN, EndsBy.ALL, on=sorted(on))
+
+
+def _futures(scene: Scene, found: Locals) -> Wait:
+    every = found.get("return_when") == "ALL_COMPLETED"
+    return (scene.all_of if every else scene.any_of)(list(found["fs"]))
+
+
+def _group(scene: Scene, found: Locals) -> Wait:
+    return scene.all_of(list(vars(found["self"])["_tasks"]))
+
+
+def _future(scene: Scene, found: Locals) -> Wait:
+    return scene.of_future(found["self"])
+
+
+def _outside(doing: Doing, name: str = "") -> Reader:
+    return lambda _scene, _found: Wait(doing, object=name)
+
+
+def _import(scene: Scene, found: Locals) -> Wait:
+    lock = found["self"]
+    on = [party.name for party in scene.parties if party.ident == lock.owner]
+    return Wait(Doing.IMPORT, EndsBy.ALL, lock.name, on)
+
+
+def _subprocess(_scene: Scene, found: Locals) -> Wait:
+    """Of its command only the program: arguments may be secret."""
+    child = found["self"]
+    first = child.args[0] if isinstance(child.args, list | tuple) else "sh"
+    return Wait(Doing.PROCESS, object=PurePath(str(first)).name, pid=child.pid)
+
+
+def _process(_scene: Scene, found: Locals) -> Wait:
+    child = found["self"]
+    return Wait(Doing.PROCESS, object=child.name, pid=getattr(vars(child)["_popen"], "pid", 0))
+
+
+_READERS: Final[dict[str, Reader]] = {
+    f"{_LOCKS}mutex.Mutex.acquire": _lock,
+    f"{_LOCKS}mutex.Mutex.resume": _lock,
+    f"{_LOCKS}condition.Condition.wait": _signal(Doing.CONDITION),
+    f"{_LOCKS}signals.Event.wait": _signal(Doing.EVENT),
+    f"{_LOCKS}signals.Semaphore.acquire": _signal(Doing.SEMAPHORE),
+    f"{_LOCKS}signals.Barrier.wait": _signal(Doing.BARRIER),
+    f"{_LOCKS}queue.SimpleQueue.get": _queue(Doing.ITEM),
+    f"{_LOCKS}thread.joined": _join,
+    f"{_AIO}locks.Lock.acquire": _lock,
+    f"{_AIO}locks.Lock.resume": _lock,
+    f"{_AIO}condition.Condition.wait": _signal(Doing.CONDITION),
+    f"{_AIO}signals.Event.wait": _signal(Doing.EVENT),
+    f"{_AIO}signals.Semaphore.acquire": _signal(Doing.SEMAPHORE),
+    f"{_AIO}signals.Barrier.wait": _signal(Doing.BARRIER),
+    f"{_AIO}queues._Traced.get": _signal(Doing.ITEM),
+    f"{_AIO}queues._Traced.put": _signal(Doing.ROOM),
+    f"{_AIO}queues._Traced.join": _signal(Doing.QUEUE_DONE),
+    "queue.Queue.get": _queue(Doing.ITEM),
+    "queue.Queue.put": _queue(Doing.ROOM),
+    "queue.Queue.join": _queue(Doing.QUEUE_DONE),
+    "threading._shutdown": _exit,
+    "concurrent.futures._base.Future.result": _future,
+    "concurrent.futures._base.Future.exception": _future,
+    "concurrent.futures._base.wait": _futures,
+    "concurrent.futures._base.as_completed": _futures,
+    "asyncio.tasks._wait": _futures,
+    "asyncio.tasks.sleep": _outside(Doing.SLEEP),
+    "asyncio.taskgroups.TaskGroup.__aexit__": _group,
+    "asyncio.streams.StreamReader._wait_for_data": _outside(Doing.SOCKET, "read"),
+    "asyncio.streams.StreamWriter.drain": _outside(Doing.SOCKET, "drain"),
+    "asyncio.base_events.Server.serve_forever": _outside(Doing.SOCKET, "accept"),
+    "socketserver.BaseServer.serve_forever": _outside(Doing.SOCKET, "accept"),
+    "importlib._bootstrap._ModuleLock.acquire": _import,
+    "subprocess.Popen.wait": _subprocess,
+    "subprocess.Popen.communicate": _subprocess,
+    "multiprocessing.process.BaseProcess.join": _process,
+    "multiprocessing.queues.Queue.get": _outside(Doing.PIPE_READ),
+    "multiprocessing.queues.SimpleQueue.get": _outside(Doing.PIPE_READ),
+    "multiprocessing.connection.Connection._recv": _outside(Doing.PIPE_READ),
+    "multiprocessing.connection.Connection._send": _outside(Doing.PIPE_WRITE),
+}

@@ -1,0 +1,38 @@
+"""What to do about each kind of deadlock or standstill: the `kind` of a finding's evidence."""
+
+from __future__ import annotations
+
+from typing import Final
+
+ADVICE: Final = {
+    "lock_cycle": "take these locks in one order everywhere",
+    "lock_join_cycle": "release the lock before you wait for the thread",
+    "join_cycle": "let only one side wait for the other's end",
+    "self_deadlock": "release the lock before this call, or use a re-entrant lock",
+    "nested_monitor": "release the outer lock before you wait on the condition",
+    "signal_cycle": "let one side give its signal before it waits",
+    "orphaned_lock": "take the lock in a with statement, so that every way out releases it",
+    "lost_wakeup": "keep the state in a variable, and wait in a loop that tests it first: "
+    "condition.wait_for(predicate)",
+    "no_signal": "find the code that should end this wait, and why it did not run",
+    "helper_ended": "end the wait in a finally block (set, task_done, put), or wait for that "
+    "thread or task too, so that its error reaches you",
+    "blocked_loop": "do not block in a coroutine or callback: await the asyncio equivalent, or "
+    "asyncio.to_thread(…)",
+    "unwoken_loop": "from another thread, reach an event loop only by loop.call_soon_threadsafe(…) "
+    "or asyncio.run_coroutine_threadsafe(…)",
+    "stopped_loop": "run the event loop before you wait for its result, and keep it running",
+    "executor_cycle": "do not wait in a job for another job of the same executor: call the "
+    "function directly, or give it an executor of its own",
+    "pool_cycle": "give an item back before you take another, or take all that you need at once",
+    "pool_empty": "give items back in a finally block, hold them briefly, or enlarge the pool",
+    "import_cycle": "do not wait for a thread while a module is being imported: move that into a "
+    "function",
+    "forked_lock": "start processes with spawn or forkserver, or fork before any thread starts",
+    "unread_pipe": "read what the other process sends before you wait for its end",
+    "lock_held": "release the lock before this call, and give the call a time-out",
+    "socket": "give the socket a time-out, and check that the other side answers",
+    "process": "check what the child waits for; if it has pipes, use communicate(), not wait()",
+    "waiting": "check why this line does not finish; if the program was only idle or slow, "
+    "record with a longer --deadlock-after",
+}

@@ -1,0 +1,103 @@
+"""Standstills → findings: a deadlock where one is proved, else what everybody is at.
+
+Decides what is worth telling. Each proved mistake is a finding. Without any, one finding has the
+likeliest root first and all other parties below it, since one hang is one question.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from typing import Final
+
+from spanproof.execution import Execution
+from spanproof.findings import Finding, Judgement
+from spanproof.findings.verdicts import total
+from spanproof.table.identity import Identity
+from spanproof.topics.threads.deadlock.advice import ADVICE
+from spanproof.topics.threads.deadlock.codes import CODES
+from spanproof.topics.threads.deadlock.standstill import sentences
+from spanproof.topics.threads.deadlock.standstill.causes import MISTAKES, Cause, cause_of
+from spanproof.topics.threads.deadlock.standstill.parties import Standstill
+from spanproof.topics.threads.deadlock.standstill.past import Past
+from spanproof.topics.threads.deadlock.standstill.roots import Pasts, roots_of
+from spanproof.vocabulary.standstill import Doing
+
+UNDECIDED: Final = "the program stood still, but what it waited for may yet have come"
+_MISTAKES_MOST: Final = 10  # of different kinds or places
+
+
+def added(
+    judgement: Judgement,
+    identity: Identity,
+    execution: Execution,
+    standstills: Sequence[Standstill],
+) -> Judgement:
+    """What the events alone have shown, and what the standstills add to it."""
+    happened = (finding for finding in judgement.findings if finding.code == "deadlock.actual")
+    known = {name for finding in happened for name in finding.evidence["members"]}
+    found = _findings(identity, execution, standstills, known)
+    undecided = any(finding.code == "deadlock.standstill" for finding in found)
+    return replace(
+        judgement,
+        findings=(*judgement.findings, *found),
+        counts=total([judgement.counts, dict(Counter(finding.code for finding in found))]),
+        lacking="; ".join(filter(None, (UNDECIDED * undecided, judgement.lacking))),
+    )
+
+
+def _findings(
+    identity: Identity,
+    execution: Execution,
+    standstills: Sequence[Standstill],
+    known: Collection[str],
+) -> list[Finding]:
+    """`known`: members of deadlocks that the events alone have shown. Of an execution that is
+    complete, whatever waits does so for ever."""
+    pasts = {process: Past(identity, execution, process) for process in standstills}
+    causes = [cause_of(root, pasts[root.members[0].process]) for root in roots_of(pasts)]
+    parent_stands = any(not process.forked for process in standstills)
+    causes = [
+        cause
+        for cause in sorted(causes, key=lambda cause: cause.rank)
+        if _matters(cause, parent_stands) and not any(p.name in known for p in cause.root.members)
+    ]
+    proved = [cause for cause in causes if cause.kind in MISTAKES and cause.root.stuck]
+    if proved or known:
+        alike = {(c.kind, c.lead.place): c for c in reversed(proved)}
+        first = sorted(alike.values(), key=proved.index)[:_MISTAKES_MOST]
+        return [_finding("deadlock.actual", cause, pasts) for cause in first]
+    if not causes:
+        return []
+    certain = causes[0].root.stuck or execution.complete
+    return [_finding("deadlock.actual" if certain else "deadlock.standstill", causes[0], pasts)]
+
+
+def _matters(cause: Cause, parent_stands: bool) -> bool:
+    """While others work, only what holds somebody up. A child may wait for work from its parent,
+    until that ends it."""
+    lead, process = cause.lead, cause.lead.process
+    if cause.kind in MISTAKES:
+        return True
+    if (
+        process.forked
+        and not parent_stands
+        and (process.interrupted == "SIGTERM" or not lead.place)
+    ):
+        return False
+    waited_for = any(victim.doing is not Doing.MOVES for victim in cause.root.victims)
+    return process.whole or (waited_for and not cause.is_idle)
+
+
+def _finding(code: str, cause: Cause, pasts: Pasts) -> Finding:
+    return Finding.of(
+        CODES,
+        code,
+        sentences.headline(cause),
+        (cause.lead.process.row,),
+        sentences.evidence(cause, pasts),
+        details=tuple(sentences.details(cause, pasts)),
+        advice=ADVICE[cause.kind],
+        subject=f"{cause.kind} {cause.lead.function}",
+    )

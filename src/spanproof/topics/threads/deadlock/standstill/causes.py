@@ -1,0 +1,110 @@
+"""The kind of a root, and the member that shows it best.
+
+Decides which of several roots comes first: a known mistake, then what holds up the most.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from spanproof.topics.threads.deadlock.standstill.parties import Party
+from spanproof.topics.threads.deadlock.standstill.past import Past
+from spanproof.topics.threads.deadlock.standstill.roots import CONSUMED, POOLS, Root, keepers
+from spanproof.vocabulary.standstill import Doing
+
+MISTAKES: Final = frozenset(
+    {
+        *("blocked_loop", "unwoken_loop", "forked_lock", "orphaned_lock", "executor_cycle"),
+        *("import_cycle", "pool_cycle", "lock_cycle", "lock_join_cycle", "join_cycle"),
+        "self_deadlock",
+    }
+)
+"""Kinds that are wrong whatever the program is for."""
+_SUSPECTS: Final = frozenset({"helper_ended", "lost_wakeup", "stopped_loop", "unread_pipe"})
+_SIGNALS: Final = (*POOLS, *CONSUMED, Doing.EVENT, Doing.BARRIER, Doing.FUTURE)
+_BY_DOING: Final = {
+    Doing.FORKED_LOCK: "forked_lock",
+    Doing.WAKEUP: "unwoken_loop",
+    Doing.LOOP_JOB: "stopped_loop",
+    Doing.LOCK: "orphaned_lock",
+    Doing.PROCESS: "process",
+}
+_IN_CYCLES: Final = {
+    Doing.QUEUED_JOB: "executor_cycle",
+    Doing.IMPORT: "import_cycle",
+} | dict.fromkeys(POOLS, "pool_cycle")
+
+
+class Cause(NamedTuple):
+    """`kind` is a key of `advice.ADVICE`."""
+
+    kind: str
+    lead: Party
+    root: Root
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether its lead does what a healthy program does all day."""
+        lead = self.lead
+        listens = (lead.doing, lead.object) == (Doing.SOCKET, "accept")
+        rests = listens or lead.doing in (Doing.IDLE, Doing.LOOP, Doing.MOVES)
+        return rests and self.kind not in MISTAKES
+
+    @property
+    def rank(self) -> tuple[object, ...]:
+        """Less is told first."""
+        lead, victims = self.lead, self.root.victims
+        matters = any(not party.daemon for party in (lead, *victims))
+        return (
+            self.kind not in MISTAKES,
+            self.is_idle,
+            not matters,
+            self.kind not in _SUSPECTS,
+            -len(victims),
+            lead.doing is Doing.SLEEP,
+            not lead.place,
+        )
+
+
+def cause_of(root: Root, past: Past) -> Cause:
+    """`past`: of the process of its members."""
+    first = root.members[0]
+    if blocker := next((party for party in root.members if party.blocks_loop), None):
+        return Cause("blocked_loop", blocker, root)
+    if not root.cycle:
+        return Cause(_kind_alone(first, root, past), first, root)
+    for doing, kind in _IN_CYCLES.items():
+        if lead := next((party for party in root.members if party.doing is doing), None):
+            return Cause(kind, lead, root)
+    locks = [party.doing is Doing.LOCK for party in root.members]
+    if all(locks):
+        return Cause("lock_cycle" if len(locks) > 1 else "self_deadlock", first, root)
+    return Cause("lock_join_cycle" if any(locks) else "join_cycle", first, root)
+
+
+def _kind_alone(party: Party, root: Root, past: Past) -> str:
+    behind = {victim.doing for victim in root.victims}
+    if party.doing is Doing.LOCK and (not party.on or past.is_signal(party.object)):
+        return "no_signal"
+    if party.doing in _BY_DOING:
+        return _BY_DOING[party.doing]
+    if party.doing is Doing.PIPE_WRITE and behind & {Doing.PROCESS, Doing.JOIN}:
+        return "unread_pipe"
+    if party.doing in _SIGNALS:
+        return _kind_of_signal(party, past, stuck=root.stuck)
+    if any(victim.doing is Doing.LOCK and party.name in victim.on for victim in root.victims):
+        return "lock_held"
+    if behind & set(POOLS):
+        return "pool_empty"
+    return "socket" if party.doing is Doing.SOCKET else "waiting"
+
+
+def _kind_of_signal(party: Party, past: Past, *, stuck: bool) -> str:
+    gone = [past.ended[act.who] for act in keepers(party, past) if act.who in past.ended]
+    if gone and party.doing is not Doing.CONDITION:
+        return "helper_ended" if party.doing in CONSUMED else "pool_empty"
+    if any(end.has_failed for end in past.ended.values()):
+        return "helper_ended"
+    if party.doing is Doing.CONDITION and past.was_early(party):
+        return "lost_wakeup"
+    return "no_signal" if stuck else "waiting"

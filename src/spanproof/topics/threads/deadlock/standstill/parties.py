@@ -1,0 +1,173 @@
+"""The standstills that a recording ends in, and the threads and tasks of each.
+
+Decides which count: of each process the last one that is open. What is missing or of another type
+than `vocabulary.standstill` says is read as a wait that may end by itself.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any, TypeVar
+
+import numpy as np
+
+from spanproof.errors import TraceError
+from spanproof.table import views
+from spanproof.table.identity import Identity
+from spanproof.table.values import python_value
+from spanproof.vocabulary import standstill as names
+from spanproof.vocabulary.attributes import PROCESS_PID, SERVICE_INSTANCE_ID, SERVICE_NAME
+from spanproof.vocabulary.concurrency import CODE_LINE, CODE_PATH, PROC, STACK
+from spanproof.vocabulary.standstill import Doing, EndsBy
+
+E = TypeVar("E", Doing, EndsBy)
+
+_OF_SPANS = (
+    names.STILL_MS,
+    names.WHOLE,
+    names.INTERRUPTED,
+    names.HANDLED,
+    names.FORKED,
+    names.OMITTED,
+)
+_OF_EVENTS = (
+    *(PROC, CODE_PATH, CODE_LINE, STACK, names.FUNCTION, names.DOING, names.OBJECT, names.ENDS_BY),
+    *(names.WAITS_FOR, names.HELD_AT, names.CHILD_PID, names.POLLS, names.BEHIND),
+    *(names.BLOCKS_LOOP, names.DAEMON),
+)
+
+
+@dataclass(slots=True, eq=False, kw_only=True)
+class Standstill:
+    """One process. `sealed`: all that could end a wait in it is among its parties."""
+
+    row: int
+    resources: list[int]
+    pid: int
+    since_ns: int = 0
+    seen_ns: int = 0
+    still_ms: int
+    whole: bool
+    sealed: bool
+    forked: bool
+    interrupted: str
+    parties: dict[str, Party] = field(default_factory=dict)
+
+
+@dataclass(slots=True, eq=False, kw_only=True)
+class Party:
+    """A thread or a task, with the attributes of its event."""
+
+    process: Standstill
+    name: str
+    doing: Doing
+    ends_by: EndsBy
+    object: str
+    on: tuple[str, ...]
+    held_at: str
+    child_pid: int
+    polls: bool
+    behind: str
+    blocks_loop: bool
+    daemon: bool
+    place: str
+    function: str
+    stack: str
+
+
+def standstills_of(identity: Identity) -> list[Standstill]:
+    """In the order of their spans. O(spans + events), and little where none is open."""
+    table = identity.table
+    codes, texts = table.codes("spans", "name")
+    is_open = table.numbers("spans", "end_time_unix_nano") == 0
+    rows = np.flatnonzero(
+        (codes == views.code_of(texts, names.STANDSTILL)) & (codes >= 0) & is_open
+    )
+    if not rows.size:
+        return []
+    keys = (PROCESS_PID, SERVICE_NAME, SERVICE_INSTANCE_ID)
+    process = list(zip(*(table.attribute("resources", key) for key in keys), strict=True))
+    rows = rows[np.argsort(table.numbers("spans", "start_time_unix_nano")[rows], kind="stable")]
+    last = {process[identity.resource[row]]: row for row in rows.tolist()}
+    of_spans = {key: table.attribute("spans", key) for key in _OF_SPANS}
+    found = {
+        row: _standstill(
+            row,
+            {key: column[row] for key, column in of_spans.items()},
+            [at for at, other in enumerate(process) if other == whose],
+            _number(whose[0]),
+        )
+        for whose, row in last.items()
+    }
+    of_events = {key: table.attribute("events", key) for key in _OF_EVENTS}
+    above, time = table.numbers("events", "parent_id"), table.numbers("events", "time_unix_nano")
+    for event in np.flatnonzero(np.isin(above, list(found))).tolist():
+        standstill = found[int(above[event])]
+        party = _party(standstill, {key: column[event] for key, column in of_events.items()})
+        standstill.parties[party.name] = party
+        standstill.seen_ns = max(standstill.seen_ns, int(time[event]))
+    dropped = table.numbers("spans", "dropped_events_count")
+    for row, standstill in found.items():
+        standstill.since_ns = int(table.numbers("spans", "start_time_unix_nano")[row])
+        standstill.sealed &= not dropped[row]
+    return [found[row] for row in sorted(found)]
+
+
+def _standstill(row: int, told: dict[str, Any], resources: list[int], pid: int) -> Standstill:
+    whole = _flag(told[names.WHOLE])
+    return Standstill(
+        row=row,
+        resources=resources,
+        pid=pid,
+        still_ms=_number(told[names.STILL_MS]),
+        whole=whole,
+        sealed=whole and not _texts(told[names.HANDLED]) and not _number(told[names.OMITTED]),
+        forked=_flag(told[names.FORKED]),
+        interrupted=_text(told[names.INTERRUPTED]),
+    )
+
+
+def _party(process: Standstill, told: dict[str, Any]) -> Party:
+    path = _text(told[CODE_PATH])
+    return Party(
+        process=process,
+        name=_text(told[PROC]) or f"thread {len(process.parties) + 1}",
+        doing=_one_of(told[names.DOING], Doing.RUNS),
+        ends_by=_one_of(told[names.ENDS_BY], EndsBy.OUTSIDE),
+        object=_text(told[names.OBJECT]),
+        on=_texts(told[names.WAITS_FOR]),
+        held_at=_text(told[names.HELD_AT]),
+        child_pid=_number(told[names.CHILD_PID]),
+        polls=_flag(told[names.POLLS]),
+        behind=_text(told[names.BEHIND]),
+        blocks_loop=_flag(told[names.BLOCKS_LOOP]),
+        daemon=_flag(told[names.DAEMON]),
+        place=f"{path}:{_number(told[CODE_LINE])}" if path else "",
+        function=_text(told[names.FUNCTION]),
+        stack=_text(told[STACK]),
+    )
+
+
+def _text(value: object) -> str:
+    return value if isinstance(value, str) else ""
+
+
+def _number(value: object) -> int:
+    return value if isinstance(value, int) and value > 0 else 0
+
+
+def _flag(value: object) -> bool:
+    return value is True
+
+
+def _one_of(value: object, otherwise: E) -> E:
+    return next((member for member in type(otherwise) if member == value), otherwise)
+
+
+def _texts(value: object) -> tuple[str, ...]:
+    """Of a list. Anything else that is there, as a format without lists writes one, is one text."""
+    try:
+        value = python_value(value) if isinstance(value, bytes) else value
+    except TraceError:  # bytes that are no encoding
+        value = "?"
+    return () if value is None else tuple(map(str, value if isinstance(value, list) else [value]))

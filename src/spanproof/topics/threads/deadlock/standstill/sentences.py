@@ -1,0 +1,244 @@
+"""A standstill in words, and the evidence to check them by hand."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from spanproof.findings.durations import plural
+from spanproof.order.names import base
+from spanproof.topics.threads.deadlock.names import Evidence, few, verb
+from spanproof.topics.threads.deadlock.standstill.causes import Cause
+from spanproof.topics.threads.deadlock.standstill.parties import Party, Standstill
+from spanproof.topics.threads.deadlock.standstill.past import Act, Past
+from spanproof.topics.threads.deadlock.standstill.roots import CONSUMED, Pasts, ahead_of, keepers
+from spanproof.vocabulary.standstill import Doing, EndsBy
+
+_LINES_MOST: Final = 8  # of other parties
+_CALLERS_MOST: Final = 3
+_ERRORS_MOST: Final = 3
+_PARTIES_MOST: Final = 100  # in the evidence
+
+# The verb, and what follows it. {what} is the object, {who} those that the wait names.
+_SAID: Final = {
+    Doing.MOVES: ("work", ""),
+    Doing.RUNS: ("run", "without a recorded operation"),
+    Doing.CALL: ("wait", "in {what}()"),
+    Doing.SLEEP: ("sleep", ""),
+    Doing.SOCKET: ("wait", "on a socket"),
+    Doing.PIPE_READ: ("wait", "to read from a pipe"),
+    Doing.PIPE_WRITE: ("wait", "to write to a full pipe"),
+    Doing.PROCESS: ("wait", "for the end of child process {what}"),
+    Doing.IMPORT: ("wait", "for {who} to finish importing {what}"),
+    Doing.LOCK: ("wait", "for lock {what}"),
+    Doing.FORKED_LOCK: ("wait", "for lock {what}"),
+    Doing.JOIN: ("wait", "for the end of {who}"),
+    Doing.JOB: ("wait", "for the result of {what}() from {who}"),
+    Doing.QUEUED_JOB: ("wait", "for the result of {what}()"),
+    Doing.LOOP_JOB: ("wait", "for the result of coroutine {what}()"),
+    Doing.FUTURE: ("wait", "for a future"),
+    Doing.EVENT: ("wait", "for event {what}"),
+    Doing.CONDITION: ("wait", "on condition {what}"),
+    Doing.SEMAPHORE: ("wait", "for semaphore {what}"),
+    Doing.BARRIER: ("wait", "at barrier {what}"),
+    Doing.ITEM: ("wait", "for an item of a queue"),
+    Doing.ROOM: ("wait", "for room in a queue"),
+    Doing.QUEUE_DONE: ("wait", "for a queue's items to be done"),
+    Doing.IDLE: ("wait", "for a job"),
+    Doing.LOOP: ("run", "an event loop"),
+    Doing.WAKEUP: ("wait", "for an event loop that nobody has woken"),
+}
+
+
+def headline(cause: Cause) -> str:
+    """What its lead is at, and whom that holds up."""
+    lead = cause.lead
+    victims = [party.name for party in cause.root.victims if _is_told(party)]
+    said = f"{lead.name} {_doing([lead])}"
+    if lead.blocks_loop:
+        said = f"{lead.name} blocks its event loop: it {_doing([lead])}"
+    elif cause.kind == "executor_cycle":
+        said = f"all workers of an executor are blocked: {said}"
+    if cause.root.stuck and cause.kind == "no_signal":
+        said += ", and nothing is left that could end the wait"
+    return said + (f"; {few(victims)} {verb(victims, 'wait')} behind" if victims else "")
+
+
+def details(cause: Cause, pasts: Pasts) -> Iterator[str]:
+    """Why, what the others are at, and for how long."""
+    lead, root = cause.lead, cause.root
+    if callers := _callers(lead):
+        yield f"called from {', '.join(callers)}"
+    others = (party for process in pasts for party in process.parties.values())
+    parties = [
+        p for p in dict.fromkeys((lead, *root.members, *root.victims, *others)) if _is_told(p)
+    ]
+    near = [p for p in (lead, *root.members, *root.victims) if not p.behind]
+    yield from list(dict.fromkeys(w for p in near for w in _why(p, pasts[p.process])))[:_LINES_MOST]
+    past = pasts[lead.process]
+    told = {
+        act.who for party in near if party.process is lead.process for act in keepers(party, past)
+    }
+    failed = [end for end in past.ended.values() if end.has_failed and end.who not in told]
+    yield from (f"{end.who} {_ended(end)}" for end in failed[-_ERRORS_MOST:])
+    groups: dict[str, list[Party]] = {}
+    for party in parties:
+        if party is not lead:
+            groups.setdefault(_doing([party]), []).append(party)
+    for group in list(groups.values())[:_LINES_MOST]:
+        yield f"{few([party.name for party in group])} {_doing(group)}"
+    if n_more := sum(map(len, list(groups.values())[_LINES_MOST:])):
+        yield f"{n_more:,} more threads and tasks: --format json lists them"
+    yield _lasted(lead.process)
+
+
+def evidence(cause: Cause, pasts: Pasts) -> Evidence:
+    """As that of any deadlock, with a row for every party, and its stack."""
+    root, process = cause.root, cause.lead.process
+    members = list(dict.fromkeys((cause.lead, *root.members)))
+    others = (party for each in pasts for party in each.parties.values())
+    parties = list(dict.fromkeys((*members, *root.victims, *others)))
+    return {
+        "kind": cause.kind,
+        "members": [party.name for party in members],
+        "victims": [party.name for party in root.victims],
+        "waits": [_told(party, pasts) for party in parties[:_PARTIES_MOST]],
+        "standstill": {
+            "since_time_ns": process.since_ns,
+            "still_ms": process.still_ms,
+            "whole": process.whole,
+            "interrupted": process.interrupted,
+            "threads_and_tasks": len(parties),
+        },
+    }
+
+
+def _told(party: Party, pasts: Pasts) -> Evidence:
+    held_by = dict.fromkeys(other.name for other in ahead_of(party, pasts)) | dict.fromkeys(
+        () if party.behind else party.on
+    )
+    return {
+        "thread": party.name,
+        "how": party.doing.value,
+        "waits_for": party.object,
+        "held_by": list(held_by)[:_PARTIES_MOST],
+        "ends_by": party.ends_by.value,
+        "loop_blocked": bool(party.behind),
+        "since_place": party.place,
+        "function": party.function,
+        "stack": party.stack.splitlines(),
+    }
+
+
+def _is_told(party: Party) -> bool:
+    """A thread that runs an event loop is spoken of by its tasks."""
+    return party.doing is not Doing.LOOP
+
+
+def _doing(group: Sequence[Party]) -> str:
+    """Of parties that are at the same thing."""
+    party = group[0]
+    action, rest = _SAID[party.doing]
+    if party.behind:
+        return f"{verb(group, 'wait')} for the blocked event loop{_where(party)}"
+    if party.polls and party.doing is Doing.SLEEP:
+        action, rest = "poll", ""
+    who = (
+        few(party.on).replace(" and ", " or " if party.ends_by is EndsBy.ANY else " and ")
+        if party.on
+        else "a thread"
+    )
+    if party.doing is Doing.SOCKET and party.object:
+        rest += " in {what}()"
+    said = " ".join(filter(None, (verb(group, action), rest.format(what=party.object, who=who))))
+    limited = " with a time-out" * (party.ends_by is EndsBy.TIME and party.doing is not Doing.SLEEP)
+    return said + limited + _where(party) + _whose(party, who)
+
+
+def _where(party: Party) -> str:
+    """The program's line; else the innermost frame."""
+    if party.place:
+        return f" at {base(party.place)} in {party.function.replace('.<locals>', '')}"
+    told = party.stack and party.doing is not Doing.IDLE
+    return f" at {base(party.stack.splitlines()[0])}" if told else ""
+
+
+def _whose(party: Party, who: str) -> str:
+    """Who would have to act."""
+    if party.doing is Doing.FORKED_LOCK:
+        return f", which {who} held when the process forked{_at(party.held_at, ' (taken at {})')}"
+    if party.doing is Doing.LOCK and party.on:
+        return f", which {'it' if party.on == (party.name,) else who} took{_at(party.held_at)}"
+    if party.doing is Doing.QUEUED_JOB:
+        return f", a job that is still queued for {who}"
+    if party.doing is Doing.LOOP_JOB:
+        return (
+            f", which the event loop of {who} has to run"
+            if party.on
+            else ", whose event loop is not running"
+        )
+    return ""
+
+
+def _why(party: Party, past: Past) -> Iterator[str]:
+    """What happened earlier to what it waits for."""
+    if party.doing is Doing.FORKED_LOCK:
+        yield "a forked child gets the lock as it was, but not the thread that would release it"
+    elif party.doing is Doing.LOCK and party.on and (end := past.ended.get(party.on[0])):
+        yield f"{end.who} ended without releasing it"
+    elif party.doing is Doing.WAKEUP and (given := past.uses(past.awaited(party)).given):
+        yield f"{given.who} ended the wait{_at(given.place)}, but from outside the event loop"
+    elif party.doing is Doing.CONDITION and (given := past.was_early(party)):
+        yield f"{given.who} notified{_at(given.place)}, before anybody waited"
+    elif party.doing is Doing.EVENT:
+        given = past.uses(party.object).given
+        yield (
+            f"{given.who} last set {party.object}{_at(given.place)}"
+            if given
+            else f"nobody has set {party.object}"
+        )
+    elif party.doing is Doing.BARRIER:
+        there = [p for p in party.process.parties.values() if p.object == party.object]
+        yield f"only {plural(len(there), 'party')} arrived at {party.object}"
+    yield from _kept(party, keepers(party, past), past)
+
+
+def _kept(party: Party, acts: Iterable[Act], past: Past) -> Iterator[str]:
+    groups: dict[tuple[str, str], list[str]] = {}
+    for act in acts:
+        end = past.ended.get(act.who)
+        groups.setdefault((act.place, f", and {_ended(end)}" if end else ""), []).append(act.who)
+    for (place, ended), who in groups.items():
+        if party.doing in CONSUMED:
+            yield f"{few(who)} last took an item of that queue{_at(place)}{ended}"
+        elif party.doing is Doing.CONDITION:
+            yield f"{few(who)} got past that wait{_at(place)} without notifying afterwards{ended}"
+        else:
+            what = "a permit" if party.doing is Doing.SEMAPHORE else "an item"
+            yield f"{few(who)} took {what}{_at(place)} without giving it back{ended}"
+
+
+def _ended(end: Act) -> str:
+    return f"ended with {end.error}{_at(end.place)}" if end.error else "ended"
+
+
+def _at(place: str, form: str = " at {}") -> str:
+    return form.format(base(place)) if place else ""
+
+
+def _callers(party: Party) -> list[str]:
+    """The frames outside its line whose files lie beside or below that one's."""
+    folder = party.place.removesuffix(base(party.place))
+    lines = party.stack.splitlines()
+    own = next((i for i, line in enumerate(lines) if line.startswith(f"{party.place} in ")), None)
+    outer = lines[own + 1 :] if own is not None and folder else []
+    found = (
+        base(line) for line in outer if line.startswith(folder) and "site-packages" not in line
+    )
+    return [line.replace(".<locals>", "") for line in found][:_CALLERS_MOST]
+
+
+def _lasted(process: Standstill) -> str:
+    what = "nothing had moved" if process.whole else "others went on, but these had not moved"
+    until = f", until {process.interrupted}" if process.interrupted else " when this was recorded"
+    return f"{what} for {process.still_ms / 1000:,.1f} s{until}"

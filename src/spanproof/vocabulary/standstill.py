@@ -1,0 +1,125 @@
+"""The names under which a program that stands still is recorded.
+
+A span `spanproof.standstill` has an event for each thread and task: where it is, what it waits
+for, and who could end that. The span ends when the program goes on by itself, so one that is open
+says that the program hung when it was last seen.
+"""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import Final
+
+from spanproof.vocabulary.concurrency import CODE_LINE, CODE_PATH, PROC, STACK
+
+STANDSTILL: Final = "spanproof.standstill"
+STILL_MS: Final = "spanproof.standstill.still_ms"
+WHOLE: Final = "spanproof.standstill.whole"
+INTERRUPTED: Final = "spanproof.standstill.interrupted"
+HANDLED: Final = "spanproof.standstill.handled"
+FORKED: Final = "spanproof.standstill.forked"
+OMITTED: Final = "spanproof.standstill.omitted"
+
+STANDING: Final = "spanproof.standing"  # the event; it has the task's name, place and stack too
+FUNCTION: Final = "code.function.name"
+DOING: Final = "spanproof.wait.kind"
+OBJECT: Final = "spanproof.wait.object"
+ENDS_BY: Final = "spanproof.wait.ends_by"
+WAITS_FOR: Final = "spanproof.wait.for"
+HELD_AT: Final = "spanproof.wait.held_at"
+CHILD_PID: Final = "spanproof.wait.pid"
+POLLS: Final = "spanproof.wait.polls"
+BEHIND: Final = "spanproof.wait.behind"
+BLOCKS_LOOP: Final = "spanproof.wait.blocks_loop"
+DAEMON: Final = "spanproof.task.daemon"
+
+
+class Doing(StrEnum):
+    """What a thread or task is at."""
+
+    MOVES = "moves"  # it does recorded operations
+    RUNS = "runs"  # it does none, but is seen at different lines
+    CALL = "call"  # a function written in C does not return
+    SLEEP = "sleep"
+    SOCKET = "socket"
+    PIPE_READ = "pipe_read"
+    PIPE_WRITE = "pipe_write"
+    PROCESS = "process"  # the end of a child
+    IMPORT = "import"
+    LOCK = "lock"
+    FORKED_LOCK = "forked_lock"  # held by a thread that stayed in the parent
+    JOIN = "join"  # the end of threads or tasks
+    JOB = "job"  # the result of a job or coroutine that has begun
+    QUEUED_JOB = "queued_job"  # or that is in an executor's queue
+    LOOP_JOB = "loop_job"  # or that an event loop is to begin
+    FUTURE = "future"  # of which nothing more is known
+    EVENT = "event"
+    CONDITION = "condition"
+    SEMAPHORE = "semaphore"
+    BARRIER = "barrier"
+    ITEM = "item"  # of a queue
+    ROOM = "room"  # in a queue
+    QUEUE_DONE = "queue_done"
+    IDLE = "idle"  # an executor's worker without a job
+    LOOP = "loop"  # a thread whose event loop has nothing to do, or runs a task
+    WAKEUP = "wakeup"  # it could go on, but its event loop was not woken
+
+
+class EndsBy(StrEnum):
+    """What a wait needs."""
+
+    ALL = "all"  # of the tasks that it names
+    ANY = "any"  # one of them
+    ANYONE = "anyone"  # whoever in its process can go on
+    TIME = "time"  # nothing: it has a time-out
+    OUTSIDE = "outside"  # what is not recorded
+
+
+_ALWAYS, _IF_SO, _KNOWN = "required", "if so", "if known"
+SPANS: Final = {
+    STANDSTILL: (
+        "from the last movement until the program goes on by itself; the root of its own trace",
+        {
+            STILL_MS: _ALWAYS,
+            WHOLE: _ALWAYS,
+            INTERRUPTED: _IF_SO,
+            **dict.fromkeys((HANDLED, FORKED, OMITTED), "recommended"),
+        },
+    ),
+    STANDING: (
+        "an event of that span for each thread and task",
+        {
+            **dict.fromkeys((PROC, DOING, ENDS_BY), _ALWAYS),
+            **dict.fromkeys((OBJECT, WAITS_FOR, HELD_AT, CHILD_PID), _KNOWN),
+            **dict.fromkeys((POLLS, BEHIND, BLOCKS_LOOP, DAEMON), _IF_SO),
+            **dict.fromkeys((CODE_PATH, CODE_LINE, FUNCTION, STACK), _KNOWN),
+        },
+    ),
+}
+MEANINGS: Final = {
+    STILL_MS: ("int", "for how long nothing had moved", "2000"),
+    WHOLE: ("boolean", "nothing moves at all; else some wait for others that do not", "true"),
+    INTERRUPTED: ("string", "the signal that came while it lasted", "SIGINT"),
+    HANDLED: ("string[]", "signals that the program handles: each may end a wait", '["SIGHUP"]'),
+    FORKED: ("boolean", "the process is a forked child", "false"),
+    OMITTED: ("int", "threads and tasks that have no event", "0"),
+    PROC: ("string", "the thread or task", "worker#3"),
+    DOING: ("string", ", ".join(Doing), Doing.SOCKET.value),
+    ENDS_BY: (
+        "string",
+        "it needs `all` or `any` of those that it names, `anyone`, `time`, or something `outside`",
+        EndsBy.ALL.value,
+    ),
+    OBJECT: ("string", "the lock, signal, function, module or child's program", "recv"),
+    WAITS_FOR: ("string[]", "the threads and tasks that it waits for", '["worker#4"]'),
+    HELD_AT: ("string", "where the holder took the lock", "stock.py:41"),
+    CHILD_PID: ("int", "the child process that it waits for", "4711"),
+    POLLS: ("boolean", "it wakes up, but is always found resting at this line", "true"),
+    BEHIND: ("string", "the thread of its event loop, which is blocked", "MainThread#1"),
+    BLOCKS_LOOP: ("boolean", "it keeps an event loop from its other tasks", "true"),
+    DAEMON: ("boolean", "the program would end without it", "true"),
+    CODE_PATH: ("string", "the file of its innermost frame outside of libraries", "shop/stock.py"),
+    CODE_LINE: ("int", "and the line", "42"),
+    FUNCTION: ("string", "and the function", "Stock.reserve"),
+    STACK: ("string", "its frames, innermost first", "stock.py:42 in Stock.reserve"),
+}
