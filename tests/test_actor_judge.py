@@ -205,7 +205,7 @@ def test_a_child_whose_end_waits_for_its_turn_need_not_be_stopped():
                 await system["shop/a"].stop()
                 raise ValueError
 
-        children = (*shop("first", "a").children, Child(id="b", make=Late))
+        children = (*shop("a", "between").children, Child(id="b", make=Late))
         with pytest.raises(ActorDeadError):
             await system.supervise("shop", Supervisor(children=children))
 
