@@ -72,6 +72,7 @@ def test_the_cause_is_named(python: str, name: str, tmp_path: Path) -> None:
     assert "/spanproof/" not in (tmp_path / "err").read_text().replace(str(ROOT / "tests"), "")
     report = spanproof.check(tmp_path / "x.jsonl", keep_going=True)
     assert says(report, *CASES[name]), report
+    assert "missing" not in report.text()  # an interrupted wait is no lost span
     assert report.findings[0].evidence["members"][0] in report.html()
 
 

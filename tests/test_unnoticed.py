@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import gc
 import re
 import signal
 from pathlib import Path
@@ -11,6 +13,8 @@ from tests.pythons import SECONDS_MAX, every_python, has_ended, started
 
 import spanproof
 from spanproof import Verdict
+from spanproof.cli import main
+from spanproof.runtime import Recorder, TracedCell
 
 NAMES = """
 import asyncio, queue, threading
@@ -163,3 +167,55 @@ def test_ctrl_c_ends_a_program_that_waits_at_its_exit(python: str, tmp_path: Pat
         process.wait(SECONDS_MAX)
     assert (process.returncode, (tmp_path / "out").read_text()) == (0, "ending\n")
     assert re.search(r"waits to write to a full pipe", spanproof.check(tmp_path / "x.jsonl").text())
+
+
+def test_a_caller_of_main_gets_its_process_back(capsys: pytest.CaptureFixture[str]) -> None:
+    before = gc.get_threshold(), signal.getsignal(signal.SIGTERM)
+    assert main(["explain", "lock.starvation"]) == 0
+    assert "Starvation" in capsys.readouterr().out
+    assert (gc.get_threshold(), signal.getsignal(signal.SIGTERM)) == before
+
+
+GIVEN_BACK = """
+import asyncio, signal
+from spanproof.runtime import Recorder, instrument, uninstrument
+def state():
+    owners = asyncio, asyncio.futures, asyncio.Timeout, asyncio.AbstractEventLoop, Later
+    handlers = [signal.getsignal(number) for number in signal.Signals]
+    return [dict(vars(owner)) for owner in owners], handlers
+class Later(asyncio.AbstractEventLoop):
+    def run_forever(self): ...
+before = state()
+recorder = Recorder(path="x.jsonl", dump_on_signal=signal.SIGUSR1)
+instrument(recorder)
+assert state() != before
+uninstrument()
+recorder.shutdown()
+assert state() == before
+"""
+
+
+@every_python
+def test_instrument_and_a_recorder_give_back_what_they_changed(python: str, tmp_path: Path) -> None:
+    assert ran(python, tmp_path, GIVEN_BACK) == (0, "", "")
+
+
+@pytest.mark.parametrize(("awaits", "races"), [(False, False), (True, True)])
+def test_tasks_race_only_across_an_await_without_instrument(awaits: bool, races: bool) -> None:
+    recorder = Recorder()
+    served = TracedCell(0, name="served", tracer=recorder.get_tracer("shop"))
+
+    async def serve() -> None:
+        seen = served.value
+        if awaits:
+            await asyncio.sleep(0)
+        served.value = seen + 1
+
+    async def both() -> None:
+        await asyncio.gather(serve(), serve())
+
+    served.value = 0
+    asyncio.run(both())
+    assert served.value == (1 if races else 2)
+    found = spanproof.check(recorder.table(), only="race")
+    assert found.verdict is (Verdict.VIOLATED if races else Verdict.HOLDS)

@@ -88,6 +88,7 @@ class TaskSpans:
     ) -> None:
         """The task does nothing more; of an error that ended it, the class and the place."""
         fields: Fields = {TASK_ENDED_SEQ: child.step()}
+        child.has_ended = True
         if isinstance(error, BaseException):
             fields[TASK_ERROR_AT], error = raised_at(error), type(error)
         if error is not None:

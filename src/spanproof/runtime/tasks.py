@@ -39,6 +39,7 @@ class Proc:
 
     __slots__ = (
         "__weakref__",
+        "has_ended",
         "home",
         "in_step",
         "joins",
@@ -56,7 +57,7 @@ class Proc:
         self.home: Context | None = None
         self.loop: Any = None
         self.limits: tuple[asyncio.Timeout, ...] = ()  # the blocks that it is in
-        self.limited = self.in_step = False
+        self.has_ended = self.limited = self.in_step = False
         self.joins, self.n_awaits = "", 0
 
     def time_left_s(self) -> float | None:

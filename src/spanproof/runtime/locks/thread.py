@@ -96,5 +96,6 @@ def joined(
     if child is None or here.writing or thread is threading.current_thread():
         join(timeout)
         return
-    with spans.joining(child.name, lambda: not thread.is_alive(), timeout):
+    # Before Python 3.13, a thread whose `join` was interrupted passes for dead while it runs.
+    with spans.joining(child.name, lambda: child.has_ended and not thread.is_alive(), timeout):
         join(timeout)

@@ -32,7 +32,7 @@ ADVICE: Final = {
     "unread_pipe": "read what the other process sends before you wait for its end",
     "lock_held": "release the lock before this call, and give the call a time-out",
     "socket": "give the socket a time-out, and check that the other side answers",
-    "process": "check what the child waits for; if it has pipes, use communicate(), not wait()",
+    "process": "check what the child waits for; read its pipes and queues before you wait for it",
     "waiting": "check why this line does not finish; if the program was only idle or slow, "
     "record with a longer --deadlock-after",
 }

@@ -36,7 +36,11 @@ def stood(finding: Finding, n_events: int) -> WaitGraph:
     members = [name for name in evidence["members"] if name in told][:MEMBERS_MAX]
     victims = [name for name in evidence["victims"] if name in told][:VICTIMS_MAX]
     ahead = {
-        i: [members.index(other) for other in told[name]["held_by"] if other in members]
+        i: [
+            k
+            for k, other in enumerate(members)
+            if other in told[name]["held_by"] and (k != i or len(members) == 1)
+        ]
         for i, name in enumerate(members)
     }
     ring = [members[i] for i in ring_of(ahead)]
