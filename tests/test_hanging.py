@@ -34,6 +34,7 @@ CASES = {  # verdict, kind, and what the text says
     "early_notify": (FAILED, "lost_wakeup", r"announcer#2 notified at \S+:10, before anybody"),
     "second_connection": (FAILED, "pool_cycle", r"MainThread#1 and other#2 got past that wait"),
     "held_at_fork": (FAILED, "forked_lock", r"rotator#2 held when the process forked .*:11"),
+    "crossed_sends": (FAILED, "no_signal", r"left#3 waits at a channel at \S+:9 in exchange"),
     "job_in_a_thread": (FAILED, "no_signal", r"result of wait_for_approval\(\) from asyncio_0#3"),
 }  # fmt: skip
 

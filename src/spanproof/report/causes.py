@@ -18,6 +18,10 @@ from spanproof.topics.registry import about
 _ORIGIN: Final = "status.origin"
 _RESET: Final = "metric.silent_reset"
 _CYCLE: Final = "causality.cycle"
+_STALLS: Final = {
+    "channel": ("channel.stalled", "channel.starved_receiver", "channel.abandoned_sender"),
+    "actor": ("actor.ask_cycle",),
+}
 _AFTER_NS: Final = 60 * 10**9  # calls that begin to fail later have another cause
 
 Join = tuple[int, list[int]]
@@ -84,7 +88,7 @@ def _joined(findings: list[Finding]) -> Iterator[Join]:
     places: dict[str, list[int]] = {}
     for at, finding in enumerate(findings):
         places.setdefault(finding.code, []).append(at)
-    for join in (_cycles, _steps, _deadlocks, _resets):
+    for join in (_cycles, _steps, _deadlocks, _stalls, _resets):
         yield from join(findings, places)
 
 
@@ -140,6 +144,15 @@ def _deadlocks(findings: list[Finding], places: dict[str, list[int]]) -> Iterato
             cause = first.setdefault(places_of(at), at)
             if findings[cause].code != code and places_of(at):
                 yield cause, [at]
+
+
+def _stalls(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:
+    """A program that stands still at a channel or an actor: their checks say more."""
+    hangs = (*places.get("deadlock.actual", ()), *places.get("deadlock.standstill", ()))
+    seen = [at for at in hangs if "standstill" in findings[at].evidence]
+    for how, codes in _STALLS.items():
+        there = [at for at in seen if findings[at].evidence["waits"][0]["how"] == how]
+        yield from ((places[code][0], there) for code in codes if code in places)
 
 
 def _resets(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:

@@ -34,6 +34,10 @@ class ReadWrite:
         self._turns, self._guard = Turns(), guard
         self._held: dict[tuple[tasks.Proc, bool], list[tuple[int, Span]]] = {}
 
+    def holders(self) -> list[str]:
+        """The names of those who have it; any thread may ask."""
+        return [proc.name for (proc, _writes), held in list(self._held.items()) if held]
+
     def _waiting(
         self, writes: bool, timeout_s: float | None = None
     ) -> AbstractContextManager[Wait | None]:

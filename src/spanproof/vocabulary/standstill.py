@@ -60,7 +60,9 @@ class Doing(StrEnum):
     ITEM = "item"  # of a queue
     ROOM = "room"  # in a queue
     QUEUE_DONE = "queue_done"
-    IDLE = "idle"  # an executor's worker without a job
+    CHANNEL = "channel"  # to send or receive
+    ACTOR = "actor"  # its answer
+    IDLE = "idle"  # an executor's worker without a job, an actor without a message
     LOOP = "loop"  # a thread whose event loop has nothing to do, or runs a task
     WAKEUP = "wakeup"  # it could go on, but its event loop was not woken
 

@@ -25,6 +25,7 @@ Reader = Callable[[Scene, Locals], Wait]
 
 _LOCKS: Final = "spanproof.runtime.locks."
 _AIO: Final = "spanproof.runtime.aio."
+_CHANNELS: Final = "spanproof.runtime.channels."
 _RUNS_LOOP: Final = "spanproof.runtime.loops._running.<locals>.run_forever"
 _POLLS_LOOP: Final = "asyncio.base_events.BaseEventLoop._run_once"
 _SLEEPS: Final = ("sleep", "_sleep", "select", "poll")
@@ -51,6 +52,8 @@ def wait_of(scene: Scene, party: Party) -> Wait:
         wait = _READERS[frames.called(frame)](scene, frame.f_locals)
     elif within and frames.called(within[0]) == "asyncio.tasks.wait_for":  # before Python 3.12
         wait = scene.of_future(within[0].f_locals["fut"])
+    elif suspended and any(frames.called(frame).startswith(_CHANNELS) for frame in within):
+        wait = Wait(Doing.CHANNEL, EndsBy.ANYONE)
     elif suspended:
         wait = scene.of_future(party.awaits) if party.awaits is not None else Wait(Doing.RUNS)
     else:
@@ -110,7 +113,9 @@ def _is_unwoken(scene: Scene, party: Party) -> bool:
 
 
 def _is_idle_worker(within: frames.Stack) -> bool:
-    called = {frames.called(frame) for frame in within}
+    called = [frames.called(frame) for frame in within]
+    if called[:1] == ["spanproof.runtime.actors.cell.Cell._handle_all"]:
+        return True
     return "concurrent.futures.thread._worker" in called and RUNS_JOB not in called
 
 
@@ -153,6 +158,24 @@ def _lock(scene: Scene, found: Locals) -> Wait:
     if holder and tasks.is_parent_s(holder):
         return Wait(Doing.FORKED_LOCK, EndsBy.ALL, lock.spans.name, [holder], at)
     return Wait(Doing.LOCK, EndsBy.ANYONE, lock.spans.name, [holder] if holder else (), at)
+
+
+def _shared_lock(scene: Scene, found: Locals) -> Wait:
+    """A writer waits for all holders. A reader waits for a writer, who has it or is next."""
+    lock = found["self"]
+    on = sorted(scene.names.intersection(lock.holders()) - {found["ticket"].owner.name})
+    return Wait(Doing.LOCK, EndsBy.ALL if on else EndsBy.ANYONE, lock.spans.name, on)
+
+
+def _channel(_scene: Scene, found: Locals) -> Wait:
+    return Wait(Doing.CHANNEL, EndsBy.ANYONE if found["left_s"] < 0 else EndsBy.TIME)
+
+
+def _ask(scene: Scene, found: Locals) -> Wait:
+    ref = found["self"]
+    on = scene.name_of(ref.cell and ref.cell.task)
+    ends_by = EndsBy.ANYONE if found["timeout_s"] is None else EndsBy.TIME  # it may be stopped
+    return Wait(Doing.ACTOR, ends_by, ref.path, on)
 
 
 def _signal(doing: Doing) -> Reader:
@@ -235,6 +258,10 @@ _READERS: Final[dict[str, Reader]] = {
     f"{_AIO}queues._Traced.get": _signal(Doing.ITEM),
     f"{_AIO}queues._Traced.put": _signal(Doing.ROOM),
     f"{_AIO}queues._Traced.join": _signal(Doing.QUEUE_DONE),
+    f"{_LOCKS}rwlock.ReadWriteLock._wait": _shared_lock,
+    f"{_AIO}rwlock.ReadWriteLock._wait": _shared_lock,
+    "spanproof.runtime.actors.ref.Ref.ask": _ask,
+    f"{_CHANNELS}parties.Thread.waited": _channel,
     "queue.Queue.get": _queue(Doing.ITEM),
     "queue.Queue.put": _queue(Doing.ROOM),
     "queue.Queue.join": _queue(Doing.QUEUE_DONE),

@@ -24,6 +24,7 @@ _WANTED: Final = {  # where the object's name does not say it; {} is that name
     Doing.ITEM: "queue item",
     Doing.ROOM: "queue room",
     Doing.QUEUE_DONE: "queue done",
+    Doing.ACTOR: "answer",
     Doing.LOOP: "its task",
 }
 _OUTSIDE: Final = {EndsBy.OUTSIDE: "not recorded", EndsBy.TIME: "time-out"}

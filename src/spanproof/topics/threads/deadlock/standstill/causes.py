@@ -17,11 +17,12 @@ MISTAKES: Final = frozenset(
         *("blocked_loop", "unwoken_loop", "forked_lock", "orphaned_lock", "executor_cycle"),
         *("import_cycle", "pool_cycle", "lock_cycle", "lock_join_cycle", "join_cycle"),
         "self_deadlock",
+        "signal_cycle",
     }
 )
 """Kinds that are wrong whatever the program is for."""
 _SUSPECTS: Final = frozenset({"helper_ended", "lost_wakeup", "stopped_loop", "unread_pipe"})
-_SIGNALS: Final = (*POOLS, *CONSUMED, Doing.EVENT, Doing.BARRIER, Doing.FUTURE)
+_SIGNALS: Final = (*POOLS, *CONSUMED, Doing.EVENT, Doing.BARRIER, Doing.FUTURE, Doing.CHANNEL)
 _BY_DOING: Final = {
     Doing.FORKED_LOCK: "forked_lock",
     Doing.WAKEUP: "unwoken_loop",
@@ -76,6 +77,8 @@ def cause_of(root: Root, past: Past) -> Cause:
     for doing, kind in _IN_CYCLES.items():
         if lead := next((party for party in root.members if party.doing is doing), None):
             return Cause(kind, lead, root)
+    if any(party.doing is Doing.ACTOR for party in root.members):
+        return Cause("signal_cycle", first, root)
     locks = [party.doing is Doing.LOCK for party in root.members]
     if all(locks):
         return Cause("lock_cycle" if len(locks) > 1 else "self_deadlock", first, root)

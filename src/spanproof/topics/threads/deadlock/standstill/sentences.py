@@ -44,7 +44,9 @@ _SAID: Final = {
     Doing.ITEM: ("wait", "for an item of a queue"),
     Doing.ROOM: ("wait", "for room in a queue"),
     Doing.QUEUE_DONE: ("wait", "for a queue's items to be done"),
-    Doing.IDLE: ("wait", "for a job"),
+    Doing.CHANNEL: ("wait", "at a channel"),
+    Doing.ACTOR: ("wait", "for an answer of actor {what}"),
+    Doing.IDLE: ("wait", "for work"),
     Doing.LOOP: ("run", "an event loop"),
     Doing.WAKEUP: ("wait", "for an event loop that nobody has woken"),
 }
