@@ -78,7 +78,7 @@ print("too late", flush=True)
 """
 
 LOOPS = """
-import asyncio
+import asyncio, contextvars
 total = 0
 async def count():
     global total
@@ -110,6 +110,19 @@ for factory in None, own, getattr(asyncio, "eager_task_factory", None):
         if loop is None or factory in (None, own):  # uvloop passes what eager factories refuse
             with asyncio.Runner(loop_factory=loop) as runner:
                 runner.run(main(factory))
+class Bare(asyncio.AbstractEventLoop):  # of another package: it has what tasks need, no more
+    ready = []
+    def call_soon(self, callback, *arguments, context=None):
+        self.ready.append((context or contextvars.copy_context(), callback, arguments))
+    def get_debug(self):
+        return False
+bare = Bare()
+asyncio._set_running_loop(bare)
+two = [asyncio.Task(count(), loop=bare) for _ in range(2)]
+while not all(task.done() for task in two):
+    context, callback, arguments = bare.ready.pop(0)
+    context.run(callback, *arguments)
+asyncio._set_running_loop(None)
 print(total)
 """
 

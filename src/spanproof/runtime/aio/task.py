@@ -60,7 +60,7 @@ class Task(asyncio.Task[T]):
         proc = tasks.of_task(self)
         # Not `exception()`: asyncio would no longer warn that nobody has asked for it.
         error = asyncio.CancelledError if self.cancelled() else self._exception
-        if self._run is not None:
+        if self._run is not None and not proc.has_ended:
             self._spans.ended(self._run, proc, error)
 
     def joining(self) -> AbstractContextManager[None]:
@@ -71,6 +71,7 @@ class Task(asyncio.Task[T]):
     def join(self) -> None:
         """The running task learns that this one has ended; written once for each that does."""
         if super().done() and not here.writing and tasks.current().name not in self._known_to:
+            self._end()  # its loop may stop before it calls back
             with self.joining():
                 pass
 
