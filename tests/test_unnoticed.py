@@ -156,7 +156,7 @@ def test_output_errors_and_status_are_the_same(python: str, source: str, tmp_pat
     assert recorded == ran(python, tmp_path, source)
     assert recorded[1]
     report = spanproof.check(tmp_path / "x.jsonl")
-    assert not [code for code in report.counts if code.startswith("race")], report
+    assert not [code for code in report.counts if code.startswith(("race", "deadlock"))], report
     assert report.verdict is Verdict.HOLDS
 
 

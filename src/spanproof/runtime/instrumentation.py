@@ -133,6 +133,8 @@ def _is_spared(above: int) -> bool:
 
 def _is_ours(module: object) -> bool:
     name = str(module)
+    if name == trace_loops.__module__:  # the last frame that a loop written in C leaves
+        return False
     return name in _SPARED or name.partition(".")[0] in _SPARED
 
 

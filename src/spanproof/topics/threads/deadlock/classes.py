@@ -16,6 +16,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.execution import Execution, Op
+from spanproof.order.names import base
 from spanproof.topics.threads.deadlock.lock_graph import Circle, Requests
 
 _MADE_AT: Final = re.compile(r"(.+:\d+)#\d+", re.DOTALL)
@@ -29,10 +31,9 @@ class ClassPair(NamedTuple):
     requests: tuple[int, int]
 
 
-def class_pairs(requests: Requests, names: list[str], circles: list[Circle]) -> list[ClassPair]:
+def class_pairs(execution: Execution, requests: Requests, circles: list[Circle]) -> list[ClassPair]:
     """Pairs of classes of which no two locks themselves are in a circle. O(locks in hand)."""
-    matches = [_MADE_AT.fullmatch(name) for name in names]
-    made_at = [match[1] if match else "" for match in matches]
+    made_at = _classes(execution)
     if not any(made_at):
         return []
     number = {name: i for i, name in enumerate(dict.fromkeys(made_at))}
@@ -60,6 +61,17 @@ def class_pairs(requests: Requests, names: list[str], circles: list[Circle]) -> 
             if pair := next(apart, None):
                 found.append(ClassPair((texts[a], texts[b]), pair))
     return found
+
+
+def _classes(execution: Execution) -> list[str]:
+    """Of each lock; "" for none. A line that makes locks and takes them too calls a library, whose
+    locks are of all kinds."""
+    matches = [_MADE_AT.fullmatch(name) for name in execution.locks.to_pylist()]
+    if not any(matches):
+        return []
+    taken = np.unique(execution.place[execution.op == Op.ACQUIRE])
+    busy = {base(execution.places[place].as_py()) for place in taken[taken >= 0].tolist()}
+    return [match[1] if match and match[1] not in busy else "" for match in matches]
 
 
 def _free(requests: Requests, a: int, b: int) -> bool:

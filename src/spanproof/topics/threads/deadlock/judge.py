@@ -137,8 +137,7 @@ class _Ahead:
         self._execution, self._holds = execution, holds
         self.requests: Requests = requests_of(holds, len(execution.threads), execution.limited)
         self.circles, self._searched = circles_of(self.requests, len(execution.locks))
-        names = execution.locks.to_pylist()
-        self.class_pairs = class_pairs(self.requests, names, self.circles)
+        self.class_pairs = class_pairs(execution, self.requests, self.circles)
         self._waiting = self._waits_of(found)
         self.meetings: dict[tuple[tuple[int, int], ...], Meeting] = {}  # by what its circle asks
         self._spent = self._withheld = False
