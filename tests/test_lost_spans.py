@@ -58,12 +58,22 @@ def less(table: Table, lost: Iterable[int]) -> Table:
 # -- correct programs
 
 
+def shows_a_gap(table: Table, kept: np.ndarray) -> bool:
+    """Whether a task's span is lost, and a later one of it is not. Tasks that others began may
+    have done something before the recording."""
+    task, seq = (table.attribute("spans", key) for key in (names.PROC, names.SEQ))
+    numbered = [i for i in range(len(table)) if seq[i] and not task[i].startswith("main")]
+    there = {(task[i], seq[i]) for i in numbered if kept[i]}
+    last = dict(sorted(there))
+    return any((task[i], seq[i]) not in there and seq[i] < last.get(task[i], 0) for i in numbered)
+
+
 def false_errors(program: Callable[[World], None], way: Way, seed: int, n: int = 10) -> list[str]:
-    """Of n kinds of loss. Half are said to be complete, unless their end was cut."""
+    """Of n kinds of loss. What shows a gap is said to be complete, which it cannot be."""
     table, chance = recorded(program, way), random.Random(f"{program.__name__} {way} {seed}")
     found = []
     for kind, kept in chance.sample(list(losses(table, chance)), n):
-        complete = kind != "end" and chance.random() < 0.5
+        complete = shows_a_gap(table, kept) and chance.random() < 0.5
         if kept.any() and (codes := errors(table.keep(kept), complete=complete)):
             found.append(f"{program.__name__}, {way}, {kind}, seed {seed}: {sorted(codes)}")
     return found
@@ -248,6 +258,13 @@ def test_a_closed_channel_may_have_been_drained_unseen():
     )
     assert "--recording complete" in reason(table, "channel")
     assert errors(table, complete=True) == {"channel.lost"}
+
+
+@pytest.mark.parametrize("program", [worlds.ping_pong, worlds.rendezvous, worlds.topic])
+def test_a_wait_at_a_channel_that_is_ready_is_no_deadlock(program):
+    table = recorded(program, Way(sdk=True, traced=False))
+    for end in range(2, 14):
+        assert errors(table.keep(without(table, end, len(table))), only="channel") == set()
 
 
 def test_a_supervisor_whose_next_life_is_lost_has_not_given_up_for_good():

@@ -26,11 +26,9 @@ from spanproof.vocabulary import concurrency as names
 _UNNUMBERED_MAX: Final = UNNUMBERED // 2  # below it, signals that stand for no number
 
 
-def current(steps: Steps, make: Maker, losses: Losses) -> Steps:
+def current(steps: Steps, losses: Losses) -> Steps:
     """All but those of waits without an end that may be over, their end being lost."""
     gaps = losses.gaps
-    overtaken = np.flatnonzero(gaps.overtaken & (make.seq >= 0))
-    losses.note(overtaken, "the end of a wait is missing")
     stale = gaps.waiting & (gaps.overtaken | (gaps.seq < 0)) & losses.of(np.arange(gaps.seq.size))
     return steps[~stale[steps["record"]]] if stale.any() else steps
 

@@ -113,7 +113,8 @@ class Execution:
     `complete`: no thread does anything after the last event; else the recording was cut, and a
     thread that seems to wait may yet go on. `non_reentrant`: rows of `locks` that their holder
     cannot acquire again. `lossy`: operations were sampled or dropped, so that silence proves
-    nothing; `missing` says which, and `partial`, a bool a thread, whose process lost them.
+    nothing; `missing` says which. `partial`, a bool a thread: its process lost some, or shows that
+    it did more before or after; it is not complete then, whatever is said.
     """
 
     thread: Int32

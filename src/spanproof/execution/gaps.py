@@ -39,6 +39,7 @@ class Gaps:
     first      bool[s]   it is its task's first
     waiting    bool[n]   records of waits without an end
     overtaken  bool[n]   those of them whose task is known to have gone on
+    unended    bool[n]   those of these whose own number is missing: their end was lost
     seq        int64[n]  each record's number; of a wait that goes on, the one it would get
     """
 
@@ -53,6 +54,7 @@ class Gaps:
         self._keys = np.unique(self._key(task, seq))
 
         self.seq, self.overtaken = make.seq.copy(), np.zeros(len(records), np.bool_)
+        self.unended = self.overtaken.copy()
         waits = np.flatnonzero(self.waiting & (make.task >= 0))
         if waits.size:
             before = records.numbers(names.SEQ_BEFORE)[waits]
@@ -60,8 +62,9 @@ class Gaps:
             self.seq[waits[told]] = np.minimum(before[told], _SEQ_MAX) + 1
             waits = waits[self.seq[waits] > 0]
             self.overtaken[waits] = self.seq[waits] <= self._last(make.task[waits])
-            waits = waits[~self.overtaken[waits]]
-            self._keys = np.union1d(self._keys, self._key(make.task[waits], self.seq[waits]))
+            keys, overtaken = self._key(make.task[waits], self.seq[waits]), self.overtaken[waits]
+            self.unended[waits] = overtaken & ~np.isin(keys, self._keys)
+            self._keys = np.union1d(self._keys, keys[~overtaken])
 
         begins = np.diff(self._keys, prepend=NONE) != 1
         self._stretch = np.cumsum(begins) - 1

@@ -36,6 +36,7 @@ class Losses:
         self._reasons: list[str] = []
         self._said()
         self._skipped()
+        self.note(np.flatnonzero(self.gaps.unended), "the end of a wait is missing")
         if unusable is not None and unusable.any():
             rows = np.flatnonzero(unusable)
             kinds = Counter(records.kinds(rows))

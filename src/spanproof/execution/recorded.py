@@ -24,6 +24,7 @@ from spanproof.execution.meanings import conditions, handing, locks, memory, tas
 from spanproof.execution.mending import counts_add_up, mended
 from spanproof.execution.naming import labels, places
 from spanproof.execution.numbering import first_met
+from spanproof.execution.ready import ready
 from spanproof.execution.records import Records
 from spanproof.execution.sections import matched
 from spanproof.execution.steps import UNNUMBERED, Maker, Space, Steps
@@ -78,7 +79,7 @@ class _Ordered(NamedTuple):
 
 def _lawful(records: Records, make: Maker, losses: Losses, steps: Steps) -> Execution:
     """The execution, with its holds mended where they need it."""
-    found = _ordered(records, make, losses, current(steps, make, losses))
+    found = _ordered(records, make, losses, current(steps, losses))
     mutexes = make.objects.key(Space.LOCK, names.LOCK_ID, names.LOCK_NAME)
     mutexes = np.unique(mutexes[records.has(names.LOCK_KIND, "mutex")])
     if not losses.lossy.any() and counts_add_up(found.steps, mutexes):
@@ -174,9 +175,9 @@ def _execution(
     place, places_met = first_met(at)
     limited = records.numbers(names.TIMEOUT_MS)[steps["record"]] >= 0
     partial = np.zeros(threads_met.size, np.bool_)
-    if losses.lossy.any():
-        lossy = losses.of(steps["record"])
-        partial[thread[lossy]] = partial[other[lossy & (other >= 0)]] = True
+    if (processes := _partial(records, make, losses, steps)).any():
+        of = processes[records.process[steps["record"]]]
+        partial[thread[of]] = partial[other[of & (other >= 0)]] = True
     return Execution(
         thread=thread,
         op=steps["op"].copy(),
@@ -199,6 +200,19 @@ def _execution(
         missing=str(losses),
         partial=partial,
     )
+
+
+def _partial(records: Records, make: Maker, losses: Losses, steps: Steps) -> Mask:
+    """bool[processes]: those that lost spans, or show a beginning or an end that is not recorded.
+
+    What a task did before it first started another is not missed.
+    """
+    partial = losses.lossy.copy()
+    partial[records.process[steps["record"][steps["unsure"] & (steps["op"] != Op.FORK)]]] = True
+    gaps, parents = losses.gaps, steps["task"][steps["op"] == Op.FORK]
+    partial[make.objects.told(np.setdiff1d(gaps.task[gaps.missing > 0], parents))[1]] = True
+    partial[records.process[ready(records, make)]] = True
+    return partial
 
 
 def _unsure(records: Records, steps: Steps) -> Mask:

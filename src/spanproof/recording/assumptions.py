@@ -109,6 +109,9 @@ def assumed(execution: Execution, threads: Threads) -> Execution:
     if missing := [name for name in wanted if name not in row]:
         hint = suggestion(missing[0], names, f"locks: {', '.join(names[:10])}")
         raise UsageError(f"there is no lock {missing[0]!r}", hint)
+    if threads.complete and execution.partial.any() and not execution.lossy:
+        cut = "the recording is not complete: it shows operations before or after those it has"
+        execution = replace(execution, lossy=True, missing=cut)
     return replace(
         execution,
         complete=threads.complete or execution.complete,

@@ -95,6 +95,7 @@ class Unread:
         counted = (stop >= 0) & (traffic.depth[stop] >= 0) & (traffic.number[stop] >= 0)
         waited = self._place(first, traffic.number[stop] - np.maximum(traffic.depth[stop], 0))
         begin = np.where(counted, np.clip(waited, self._begin, self._end), self._begin)
+        unseen = begin > self._begin
         self.n_unsure, self._begin = int((begin - self._begin).sum()), begin
         self.size = self._end - begin
 
@@ -106,6 +107,7 @@ class Unread:
         deserted = (all_gone[who] | self._closed | (left >= 0)) & ~certain
         deserted &= (at_rest(traffic) & whole)[first]
         unsure = deserted & ~all_gone[who] & may_drain(traffic, gone)[channel] & (not complete)
+        unsure |= deserted & unseen  # who took those may have taken the rest
         self.n_unsure += int(self.size[unsure].sum())
         self.lost = (certain | (deserted & ~unsure)) & (self.size > 0)
 

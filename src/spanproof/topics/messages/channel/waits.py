@@ -18,9 +18,9 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Mask
+from spanproof.execution.ready import ready
 from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.shape import Fault, Shape
-from spanproof.vocabulary import concurrency as names
 
 __all__ = ["Waits", "abandoned", "stalled"]
 
@@ -45,17 +45,16 @@ class Waits:
     def __init__(self, traffic: Traffic, ended: Mask, whole: Mask) -> None:
         """`whole`, bool[n]: where nothing is known to be missing; other waits may be over."""
         self.traffic = traffic
+        believed = traffic.known & whole & ~ready(traffic.records, traffic.make)
         self.ends: dict[int, set[End]] = defaultdict(set)
         self.at: dict[int, int] = {}
         for sends, kind in ((True, traffic.send), (False, traffic.receive)):
-            for i in np.flatnonzero(kind & traffic.known & (traffic.end == 0) & whole).tolist():
+            for i in np.flatnonzero(kind & believed & (traffic.end == 0)).tolist():
                 self._add(i, End(int(traffic.channel[i]), sends))
         for offer in traffic.records.offers:
-            if traffic.known[offer.record] and whole[offer.record]:
+            if believed[offer.record]:
                 channel = traffic.channel_of(offer.record, offer.channel)
                 self._add(offer.record, End(channel, offer.way == "send"))
-        for task in self._ready():
-            del self.ends[task]
         self.ended = set(np.flatnonzero(ended).tolist())
         self.partners = self._partners()
 
@@ -63,28 +62,6 @@ class Waits:
         task = int(self.traffic.task[operation])
         self.ends[task].add(end)
         self.at[task] = operation
-
-    def _ready(self) -> set[int]:
-        """Tasks that can go on by what is recorded, though the end of their wait is not: the
-        channel is closed, has a message or room, or another task waits at its other end."""
-        if not self.ends:
-            return set()
-        traffic = self.traffic
-        n, channel = traffic.n_channels + 1, traffic.channel
-        depth = np.bincount(channel[traffic.sent], minlength=n)
-        depth -= np.bincount(channel[traffic.received], minlength=n)
-        capacity = np.zeros(n, np.int64)
-        np.maximum.at(capacity, channel, traffic.records.numbers(names.CHANNEL_CAPACITY))
-        closed, broadcast = (set(channel[o].tolist()) for o in (traffic.close, traffic.broadcast))
-        at = _by_end(self.ends)
-
-        def is_ready(task: int, end: End) -> bool:
-            of = end.channel
-            there = depth[of] < capacity[of] if end.sends else depth[of] > 0
-            met = any(other != task for other in at[End(of, not end.sends)])
-            return of in closed or (of not in broadcast and bool(there or met))
-
-        return {task for task, ends in self.ends.items() if any(is_ready(task, e) for e in ends)}
 
     def _partners(self) -> dict[End, set[int]]:
         """Only of ends that are waited at. O(operations) in NumPy, then O(tasks of each)."""
@@ -133,7 +110,12 @@ class Waits:
 
     @cached_property
     def _at(self) -> dict[End, set[int]]:
-        return _by_end(self.ends)
+        """Who waits at each end."""
+        at: dict[End, set[int]] = defaultdict(set)
+        for task, ends in self.ends.items():
+            for end in ends:
+                at[end].add(task)
+        return at
 
     @cached_property
     def _serves(self) -> dict[int, set[End]]:
@@ -178,15 +160,6 @@ class Waits:
         """Other stuck tasks that wait for these, directly or through others."""
         served = self._served(end for task in members for end in self._serves[task])
         return sorted((served & self.stuck) - set(members))
-
-
-def _by_end(ends: dict[int, set[End]]) -> dict[End, set[int]]:
-    """Who waits at each end."""
-    at: dict[End, set[int]] = defaultdict(set)
-    for task, its in ends.items():
-        for end in its:
-            at[end].add(task)
-    return at
 
 
 def stalled(waits: Waits) -> Shape:

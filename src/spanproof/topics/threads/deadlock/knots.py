@@ -45,10 +45,10 @@ def at_the_end(execution: Execution, holds: Holds) -> tuple[list[Deadlock], set[
     partial = set(np.flatnonzero(execution.partial).tolist())
     if not execution.complete or not partial:
         return found, unclear
-    cut, open_ = deadlocks(Waits(replace(execution, complete=False), holds))
+    cut, _unclear = deadlocks(Waits(replace(execution, complete=False), holds))
     found = [deadlock for deadlock in found if deadlock.members[0] not in partial]
     found += [deadlock for deadlock in cut if deadlock.members[0] in partial]
-    return sorted(found, key=lambda deadlock: deadlock.since), unclear | (open_ & partial)
+    return sorted(found, key=lambda deadlock: deadlock.since), unclear
 
 
 def deadlocks(waits: Waits) -> tuple[list[Deadlock], set[int]]:
