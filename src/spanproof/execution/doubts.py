@@ -107,20 +107,20 @@ class Doubts:
     def _after_ends(self) -> None:
         """Whoever joined a task whose end is missing: its last operations may be, too.
 
-        Other recorders may write no ends at all: that alone is no loss.
+        That alone is no loss: an event loop may stop before it tells of an end, and other
+        recorders may write none at all.
         """
         records, make, joined = self._records, self._make, self._steps["object"]
         joins, runs = np.flatnonzero(self._op == Op.JOIN), records.named(names.TASK_RUN)
         joins = joins[~np.isin(joined[joins], make.task[runs & ~make.open])]
         if not joins.size:
             return
-        begun = make.task[runs & ((make.seq > 0) | (records.codes(names.ACTOR_ID) >= 0))]
-        gaps = self._losses.gaps
-        known = gaps.task[gaps.first & (gaps.missing == 0)]
-        lost = np.isin(joined[joins], np.concatenate([begun, gaps.task[gaps.missing > 0]]))
-        self._losses.note(self._row[joins[lost]], "the end of a task that was joined is missing")
-        unseen = ~np.isin(joined[joins], np.concatenate([known, make.task[runs]]))
-        self._unsure[joins[self._losses.of(self._row[joins]) | unseen]] = True
+        gaps, rows, who = self._losses.gaps, self._row[joins], joined[joins]
+        lost = np.isin(who, gaps.task[gaps.missing > 0])
+        self._losses.note(rows[lost], "the end of a task that was joined is missing")
+        ours = runs & ((make.seq > 0) | (records.codes(names.ACTOR_ID) >= 0))
+        unseen = ~np.isin(who, np.concatenate([gaps.task, make.task[runs]]))
+        self._unsure[joins[self._losses.of(rows) | np.isin(who, make.task[ours]) | unseen]] = True
 
     def _after_starts(self) -> None:
         """The first step of an actor, or of any task beside losses, whose start is missing."""

@@ -15,6 +15,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Mask
 from spanproof.execution.attributes import NONE
+from spanproof.execution.numbering import distinct
 from spanproof.execution.records import Records
 from spanproof.execution.steps import Maker, Space
 from spanproof.vocabulary import concurrency as names
@@ -50,8 +51,9 @@ class Gaps:
         if unusable is not None:
             own[unusable] = NONE
         task, seq = _numbers(records, make, own)
-        self._tasks = np.unique(np.concatenate([task, make.task]))
-        self._keys = np.unique(self._key(task, seq))
+        self._tasks = distinct(np.concatenate([task, make.task[make.task >= 0]]))[0]
+        keys = np.sort(self._key(task, seq))
+        self._keys = keys[np.diff(keys, prepend=NONE) != 0]
 
         self.seq, self.overtaken = make.seq.copy(), np.zeros(len(records), np.bool_)
         self.unended = self.overtaken.copy()
@@ -63,8 +65,10 @@ class Gaps:
             waits = waits[self.seq[waits] > 0]
             self.overtaken[waits] = self.seq[waits] <= self._last(make.task[waits])
             keys, overtaken = self._key(make.task[waits], self.seq[waits]), self.overtaken[waits]
-            self.unended[waits] = overtaken & ~np.isin(keys, self._keys)
-            self._keys = np.union1d(self._keys, keys[~overtaken])
+            there = np.append(self._keys, NONE)[np.searchsorted(self._keys, keys)] == keys
+            self.unended[waits] = overtaken & ~there
+            keys = np.unique(keys[~overtaken])
+            self._keys = np.insert(self._keys, np.searchsorted(self._keys, keys), keys)
 
         begins = np.diff(self._keys, prepend=NONE) != 1
         self._stretch = np.cumsum(begins) - 1

@@ -29,6 +29,11 @@ def missing(execution: Execution) -> str:
     return (execution.missing or "operations were sampled or dropped") if execution.lossy else ""
 
 
+def is_whole(execution: Execution, thread: int) -> bool:
+    """Whether nothing is known to be missing of the thread's process."""
+    return not execution.lossy or (execution.partial.size > 0 and not execution.partial[thread])
+
+
 class Certainty:
     """Costs nothing where no event is unsure; else O(events), step by step, when first asked."""
 

@@ -15,7 +15,7 @@ import numpy as np
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
-from spanproof.topics.threads.certainty import missing
+from spanproof.topics.threads.certainty import is_whole, missing
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import holds_of
 from spanproof.topics.threads.lock.convoys import convoys_of
@@ -44,7 +44,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
     times = Times(execution, holds_of(execution))
     contended = contentions_of(times)
     convoys = convoys_of(times)
-    starved = [] if execution.lossy else starved_of(execution)
+    starved = [found for found in starved_of(execution) if is_whole(execution, found[0].thread)]
     told: dict[str, tuple[int, Iterator[Finding]]] = {
         "lock.contention": (
             sum(lock.excessive for lock in contended),

@@ -63,6 +63,7 @@ def _findings(
         for cause in sorted(causes, key=lambda cause: cause.rank)
         if _matters(cause, parent_stands) and not any(p.name in known for p in cause.root.members)
     ]
+    causes = [cause for cause in causes if not _is_over(cause, pasts)]
     proved = [cause for cause in causes if cause.kind in MISTAKES and cause.root.stuck]
     if proved or known:
         alike = {(c.kind, c.lead.place): c for c in reversed(proved)}
@@ -70,8 +71,17 @@ def _findings(
         return [_finding("deadlock.actual", cause, pasts) for cause in first]
     if not causes:
         return []
-    certain = causes[0].root.stuck or execution.complete
+    certain = causes[0].root.stuck or (
+        execution.complete and pasts[causes[0].lead.process].is_whole
+    )
     return [_finding("deadlock.actual" if certain else "deadlock.standstill", causes[0], pasts)]
+
+
+def _is_over(cause: Cause, pasts: Pasts) -> bool:
+    """Whether a member went on, not by an interrupt: then the standstill's end was lost."""
+    process = cause.lead.process
+    waiting = (party for party in cause.root.members if cause.root.stuck and not party.polls)
+    return not process.interrupted and any(map(pasts[process].went_on, waiting))
 
 
 def _matters(cause: Cause, parent_stands: bool) -> bool:

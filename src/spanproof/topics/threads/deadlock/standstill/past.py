@@ -17,6 +17,7 @@ from spanproof.arrays import Int64
 from spanproof.execution import Execution, Op
 from spanproof.execution.events import GIVES
 from spanproof.table.identity import Identity
+from spanproof.topics.threads.certainty import is_whole
 from spanproof.topics.threads.deadlock.standstill.parties import Party, Standstill
 from spanproof.vocabulary.concurrency import TASK_ERROR, TASK_ERROR_AT
 from spanproof.vocabulary.standstill import Doing
@@ -57,6 +58,8 @@ class Past:
         self._execution = execution
         mine = np.isin(identity.resource[execution.row], process.resources)
         self._events = np.flatnonzero(mine & (execution.time_ns <= process.seen_ns))
+        self._later = np.unique(execution.thread[mine & (execution.time_ns > process.seen_ns)])
+        self.is_whole = all(is_whole(execution, t) for t in execution.thread[mine][:1].tolist())
         self._op, self._object = execution.op[self._events], execution.object[self._events]
         of_signals = np.isin(self._op, (*GIVES, Op.TAKE, Op.AWAIT, Op.WAIT))
         rows = np.unique(self._object[of_signals]).tolist()
@@ -70,6 +73,10 @@ class Past:
             for row in [execution.row[end]]
         }
         self.uses = cache(self._uses)
+
+    def went_on(self, party: Party) -> bool:
+        """Whether it did anything after the standstill was seen."""
+        return party.name in map(_own, self._execution.threads.take(self._later).to_pylist())
 
     def is_signal(self, name: str) -> bool:
         """Whether a lock of that name was released by others than its holders."""
