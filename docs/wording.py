@@ -373,7 +373,8 @@ task counts its own; both counts are recorded. Times decide only what they leave
 contradict each other are an error, and a number that is missing from a task's count says that the
 recording is not whole. Traces with less can be judged too: `thread.id` and time stand in for
 `spanproof.proc` and `spanproof.seq`, a name for an id. An operation that does not record its task,
-or to what, is left out, and the recording is then not whole.
+or to what, is left out, and the recording is then
+[not whole](../explanation/lost-spans.md).
 
 **What has not ended is recorded as well**, or a program that hangs would leave nothing of what it
 hangs on: by a span without an end; by a log record with the event name `spanproof.span.start`; or

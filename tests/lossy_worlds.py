@@ -437,6 +437,28 @@ def inversion(w: World) -> None:
     w.in_turn(under(a, under(b, nothing)), under(w.Lock(), nothing, 3), under(b, under(a, nothing)))
 
 
+def lost_message(w: World) -> None:
+    jobs = Channel(2, name="jobs", tracer=w.tracer)
+
+    async def give() -> None:
+        await jobs.send(1)
+        await jobs.send(2)
+
+    w.run(give, jobs.receive)
+
+
+def given_up(w: World) -> None:
+    async def main() -> None:
+        async with ActorSystem(w.tracer) as system:
+            children = (Child(id="orders", make=Clerk),)
+            running = await system.supervise("bank", Supervisor(children=children, intensity=0))
+            system["bank/orders"].tell("fail")
+            await running.ended
+
+    with silence():
+        w.run(main)
+
+
 # -- recording
 
 

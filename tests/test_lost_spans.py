@@ -135,12 +135,19 @@ def test_an_object_shows_what_its_task_does_not(program, name):
 # -- faults
 
 
-@pytest.mark.parametrize("program", FAULTS)
-def test_a_whole_process_is_judged_in_full_beside_one_that_lost_spans(program):
-    other = recorded(worlds.condition, Way())
+@pytest.mark.parametrize(
+    ("program", "code"),
+    [
+        *FAULTS.items(),
+        (worlds.lost_message, "channel.lost"),
+        (worlds.given_up, "actor.never_recovers"),
+    ],
+)
+def test_a_whole_process_is_judged_in_full_beside_one_that_lost_spans(program, code):
+    other = recorded(worlds.tasks, Way())
     other = other.keep(sampled(other, random.Random(1), 0.6))
     both = Table.concat([other, recorded(program, Way(), "bank")])
-    assert errors(both) == {FAULTS[program]}
+    assert errors(both) == {code}
     unknown = [c.reason for c in checked(both).checks if c.verdict is Verdict.UNKNOWN]
     assert unknown
     assert all(text.startswith("in shop shop-1, ") for text in unknown)
@@ -184,6 +191,20 @@ def test_how_many_faults_are_still_found():
         assert [found[rate, "whole"] for rate in rates] == [50] * len(rates)
 
 
+def test_a_coarse_clock_does_not_say_what_came_before_a_gap():
+    def access(task: str, seq: int, at: int) -> Any:
+        fields = {names.MEMORY_LOCATION: "x", names.MEMORY_OP: "write"}
+        return names.MEMORY_ACCESS, at, at, fields | {names.PROC: task, names.SEQ: seq}
+
+    def program(then: int) -> Table:
+        """`a` does something unseen, takes a lock and writes; `b` writes too."""
+        own = [did(names.LOCK_ACQUIRE, "a", n, 5, f"l{n}", 1) for n in (1, 3)]
+        return told(*own, access("b", 1, then), access("a", 4, 9))
+
+    assert "may order accesses" in reason(program(then=5), "race")
+    assert errors(program(then=6)) == {"race.schedulable"}
+
+
 # -- waits without an end
 
 
@@ -224,6 +245,12 @@ def test_waits_without_a_count_are_believed_unless_spans_are_lost():
     stuck = [waits("a", 5, "m", None), waits("b", 6, "l", None)]
     assert errors(told(*HELD, *stuck)) == {"deadlock.actual"}
     assert "missing" in reason(told(*HELD, *stuck, *GAP), "deadlock")
+
+
+def test_an_announced_wait_is_over_once_its_task_goes_on():
+    later = did(names.LOCK_RELEASE, "b", 3, 7, "m", 1)
+    table = told(HELD[0], waits("b", 6, "l", 1), later)
+    assert reason(table, "deadlock", complete=True) == "the end of a wait is missing"
 
 
 def test_complete_holds_only_of_processes_without_gaps():

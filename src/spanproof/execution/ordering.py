@@ -157,9 +157,8 @@ def in_time(steps: Steps, task: Int64) -> Int64:
     """int64[n]: the time that decides where a step goes: its own.
 
     Of a fork only its child's start is known: it came no later than its task's next step.
-    A step that may follow from any earlier one goes behind those of the same time.
     """
-    time = steps["time"] + (steps["unsure"] & (steps["time"] < np.iinfo(np.int64).max))
+    time = steps["time"].copy()
     forks = steps["op"] == Op.FORK
     if forks.any():
         ahead = np.where(forks, time.size - 1, np.arange(time.size))

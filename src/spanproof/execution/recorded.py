@@ -216,10 +216,16 @@ def _partial(records: Records, make: Maker, losses: Losses, steps: Steps) -> Mas
 
 
 def _unsure(records: Records, steps: Steps) -> Mask:
-    """As `Execution` has it. The first step of a process has nothing to follow from."""
+    """As `Execution` has it. The first step of a process has nothing to follow from, unless
+    another task did something at the same time."""
     unsure = steps["unsure"].copy()
     if unsure.any():
-        unsure[np.unique(records.process[steps["record"]], return_index=True)[1]] = False
+        _processes, first, process = np.unique(
+            records.process[steps["record"]], return_index=True, return_inverse=True
+        )
+        task, time = steps["task"], steps["time"]
+        tied = (time == time[first][process]) & (task != task[first][process])
+        unsure[np.delete(first, process[tied])] = False
     return unsure if unsure.any() else unsure[:0]
 
 

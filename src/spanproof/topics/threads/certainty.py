@@ -19,6 +19,7 @@ import numpy as np
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.execution import Execution, Op
 from spanproof.execution.events import ACQUIRES, GIVES, RELEASES, TAKES
+from spanproof.execution.numbering import dense
 from spanproof.topics.threads.holds import Holds, holdings_of, holds_of
 
 _NONE: Final = -1
@@ -45,12 +46,11 @@ class Certainty:
 
         `reordered`: they meet only in a schedule that leaves out or moves sections of locks.
         """
-        unsure = self._execution.unsure
-        if not unsure.size or not later.size:
+        if not self._execution.unsure.size or not later.size:
             return np.ones(later.size, np.bool_)
-        doubt = np.where(unsure[later], later, self._before[later])
+        doubt = np.maximum(self._own[later], self._before[later])
         if reordered:
-            own = np.where(unsure[earlier], earlier, self._before[earlier])
+            own = np.maximum(self._own[earlier], self._before[earlier])
             doubt = self._at_rest(np.maximum(doubt, own))
         return doubt <= earlier
 
@@ -65,8 +65,8 @@ class Certainty:
             mine = (holds.thread == execution.thread[event]) & (holds.acquired >= 0)
             held = mine & (holds.acquired < event) & ((holds.ended < 0) | (holds.ended > event))
             first = min(first, int(holds.acquired[held].min(initial=event)))
-            woken = execution.op[event] == Op.WAKE and execution.unsure[event]
-            doubt = max(doubt, event if woken else int(self._before[event]))
+            own = self._own[event] if execution.op[event] == Op.WAKE else _NONE
+            doubt = max(doubt, int(own), int(self._before[event]))
         return bool(self._at_rest(np.array([doubt]))[0] <= first)
 
     @cached_property
@@ -86,8 +86,23 @@ class Certainty:
         return np.where(events < 0, _NONE, free[np.searchsorted(free, events)])
 
     @cached_property
+    def _own(self) -> Int64:
+        """int64[events]: an unsure event may follow from all before this one; −1 for others.
+
+        That is itself, or the first with a later time: a coarse clock leaves ties open.
+        """
+        x = self._execution
+        last = np.arange(len(x))
+        if x.time_ns.size:
+            moment = dense(x.time_ns)
+            of_moment = np.zeros(int(moment.max()) + 1, np.int64)
+            of_moment[moment] = last  # of equals the last one stays
+            last = np.where(of_moment[moment] > last, of_moment[moment] + 1, last)
+        return np.where(x.unsure, last, _NONE)
+
+    @cached_property
     def _before(self) -> Int64:
-        """int64[events]: the last unsure event in the past of its thread before it; −1 for none.
+        """int64[events]: the greatest `_own` in the past of its thread before it.
 
         That past is what any schedule may have to keep: forks, joins, signals, the order of each
         lock's holds, and the writes that were read. A wake-up's includes its notification.
@@ -96,15 +111,14 @@ class Certainty:
         of_thread, of_lock = [_NONE] * len(x.threads), [_NONE] * len(x.locks)
         of_variable, of_token = [_NONE] * len(x.variables), [_NONE] * (x.n_tokens + 1)
         found = []
-        columns = (x.thread, x.op, holdings_of(x).target, x.token, x.unsure)
-        for event, row in enumerate(zip(*(column.tolist() for column in columns), strict=True)):
-            thread, op, target, token, unsure = row
+        columns = (x.thread, x.op, holdings_of(x).target, x.token, self._own)
+        for row in zip(*(column.tolist() for column in columns), strict=True):
+            thread, op, target, token, own = row
             doubt = of_thread[thread]
             if token >= 0 and op in TAKES:
                 doubt = max(doubt, of_token[token])
             found.append(doubt)
-            if unsure:
-                doubt = event
+            doubt = max(doubt, own)
             if op == Op.READ:
                 doubt = max(doubt, of_variable[target])
             elif op == Op.WRITE:
