@@ -11,12 +11,11 @@ from opentelemetry.trace import Tracer
 from spanproof.runtime import tasks
 from spanproof.runtime.lock_spans import LockSpans
 from spanproof.runtime.recording import Span, here
-from spanproof.runtime.tracebacks import transparent_methods
+from spanproof.runtime.tracebacks import transparent
 
 __all__ = ["Lock"]
 
 
-@transparent_methods
 class Lock(asyncio.Lock):
     """`asyncio.Lock`, traced. `Lock(name=None, tracer=None)`; any task may release it.
 
@@ -32,6 +31,7 @@ class Lock(asyncio.Lock):
         self._holder: str | None = None
         self._told: Span | None = None  # the span of the present acquisition
 
+    @transparent
     async def acquire(self) -> Any:
         """As the plain lock's."""
         wait = None
@@ -43,6 +43,7 @@ class Lock(asyncio.Lock):
         self.told(self.spans.acquired(wait, self._count()))
         return True
 
+    @transparent
     def release(self) -> None:
         """As the plain lock's."""
         if not self.locked() or here.writing:

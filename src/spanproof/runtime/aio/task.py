@@ -17,14 +17,13 @@ from opentelemetry.trace import Tracer
 from spanproof.runtime import tasks
 from spanproof.runtime.recording import Span, SpanWriter, here
 from spanproof.runtime.task_spans import Fork, TaskSpans
-from spanproof.runtime.tracebacks import transparent_methods
+from spanproof.runtime.tracebacks import transparent
 
 __all__ = ["Task", "task_factory"]
 
 T = TypeVar("T")
 
 
-@transparent_methods
 class Task(asyncio.Task[T]):
     """`asyncio.Task`, traced; the first argument writes its spans. `task_factory` makes them."""
 
@@ -75,6 +74,7 @@ class Task(asyncio.Task[T]):
             with self.joining():
                 pass
 
+    @transparent
     def __await__(self) -> Generator[Any, None, T]:
         if super().done():
             self.join()
@@ -89,12 +89,14 @@ class Task(asyncio.Task[T]):
         self.join()
         return super().done()
 
+    @transparent
     def result(self) -> T:
         """As the plain task's."""
         if not _is_handed_on():
             self.join()
         return super().result()
 
+    @transparent
     def exception(self) -> BaseException | None:
         """As the plain task's."""
         self.join()
