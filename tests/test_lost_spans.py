@@ -18,7 +18,7 @@ from tests.test_execution import told
 import spanproof
 from spanproof import Severity, Table, Threads, Verdict
 from spanproof.vocabulary import concurrency as names
-from spanproof.vocabulary.attributes import SERVICE_INSTANCE_ID, THREAD_ID
+from spanproof.vocabulary.attributes import LOGFIRE_SPAN_TYPE, SERVICE_INSTANCE_ID, THREAD_ID
 
 JUDGES = "race,deadlock,lock,channel,actor"
 TRACED = Way(), Way(sdk=True, rooted=True)
@@ -191,11 +191,17 @@ def test_how_many_faults_are_still_found():
         assert [found[rate, "whole"] for rate in rates] == [50] * len(rates)
 
 
-def test_a_coarse_clock_does_not_say_what_came_before_a_gap():
-    def access(task: str, seq: int, at: int) -> Any:
-        fields = {names.MEMORY_LOCATION: "x", names.MEMORY_OP: "write"}
-        return names.MEMORY_ACCESS, at, at, fields | {names.PROC: task, names.SEQ: seq}
+def access(task: str, seq: int, at: int) -> Any:
+    fields = {names.MEMORY_LOCATION: "x", names.MEMORY_OP: "write"}
+    return names.MEMORY_ACCESS, at, at, fields | {names.PROC: task, names.SEQ: seq}
 
+
+def test_a_gap_counts_though_the_release_after_it_is_left_out():
+    own = did(names.LOCK_ACQUIRE, "a", 1, 1, "l", 1), did(names.LOCK_RELEASE, "a", 3, 6, "l", 1)
+    assert "may order" in reason(told(*own, access("b", 1, 4), access("a", 4, 9)), "race")
+
+
+def test_a_coarse_clock_does_not_say_what_came_before_a_gap():
     def program(then: int) -> Table:
         """`a` does something unseen, takes a lock and writes; `b` writes too."""
         own = [did(names.LOCK_ACQUIRE, "a", n, 5, f"l{n}", 1) for n in (1, 3)]
@@ -292,6 +298,14 @@ def test_a_wait_at_a_channel_that_is_ready_is_no_deadlock(program):
     table = recorded(program, Way(sdk=True, traced=False))
     for end in range(2, 14):
         assert errors(table.keep(without(table, end, len(table))), only="channel") == set()
+
+
+def test_questions_that_were_answered_are_no_cycle_when_their_ends_are_lost():
+    table = recorded(worlds.actors, Way(sdk=True))
+    ends = rows(table, names.ACTOR_ASK, LOGFIRE_SPAN_TYPE, None)
+    assert len(ends) == 4
+    assert errors(less(table, ends)) == set()
+    assert errors(less(table, ends + rows(table, names.ACTOR_HANDLE))) == set()
 
 
 def test_a_supervisor_whose_next_life_is_lost_has_not_given_up_for_good():
