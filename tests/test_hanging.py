@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
+import signal
 import subprocess
 import sys
 from collections.abc import Callable
@@ -23,8 +24,8 @@ FAILED, UNKNOWN = Verdict.VIOLATED, Verdict.UNKNOWN
 CASES = {  # verdict, kind, and what the text says
     "lock_over_socket": (UNKNOWN, "lock_held", r"on a socket in recv\S+ at \S+:13"),
     "polled_join": (UNKNOWN, "process", r"converter#2 waits for the end of child process python"),
-    "empty_pool": (UNKNOWN, "pool_empty", r"ann#2 and bob#3 took a permit at \S+:10 without"),
-    "waits_for_a_signal": (UNKNOWN, "waiting", r"waits for event \S+ at \S+:8"),
+    "empty_pool": (UNKNOWN, "pool_empty", r"ann#2 and bob#3 hold a permit, taken at \S+:10"),
+    "waits_for_a_signal": (UNKNOWN, "no_signal", r"waits for event \S+ at \S+:8"),
     "with_time_outs": (UNKNOWN, r"lock_\w*cycle", r"waits .* with a time-out"),
     "dead_consumer": (FAILED, "helper_ended", r"consumer#2 .* with ZeroDivisionError at \S+:11"),
     "nested_jobs": (FAILED, "executor_cycle", r"result of thumbnail\(\) at \S+:13 in gallery"),
@@ -34,6 +35,8 @@ CASES = {  # verdict, kind, and what the text says
     "early_notify": (FAILED, "lost_wakeup", r"announcer#2 notified at \S+:10, before anybody"),
     "second_connection": (FAILED, "pool_cycle", r"MainThread#1 and other#2 got past that wait"),
     "held_at_fork": (FAILED, "forked_lock", r"rotator#2 held when the process forked .*:11"),
+    "beside_work": (UNKNOWN, "no_signal", r"nobody has set beside_work"),
+    "forgets_task_done": (FAILED, "task_done", r"at \S+:17 in <module>, but the queue is empty"),
     "crossed_sends": (FAILED, "no_signal", r"left#3 waits at a channel at \S+:9 in exchange"),
     "job_in_a_thread": (FAILED, "no_signal", r"result of wait_for_approval\(\) from asyncio_0#3"),
 }  # fmt: skip
@@ -73,7 +76,7 @@ def test_the_cause_is_named(python: str, name: str, tmp_path: Path) -> None:
     assert "/spanproof/" not in (tmp_path / "err").read_text().replace(str(ROOT / "tests"), "")
     report = spanproof.check(tmp_path / "x.jsonl", keep_going=True)
     assert says(report, *CASES[name]), report
-    assert "missing" not in report.text()  # an interrupted wait is no lost span
+    assert "joined is missing" not in report.text()  # an interrupted wait is no lost span
     assert report.findings[0].evidence["members"][0] in report.html()
 
 
@@ -86,6 +89,36 @@ def test_it_needs_no_option_and_outlasts_sigterm(tmp_path: Path) -> None:
     assert "until SIGTERM" in spanproof.check(tmp_path / "x.jsonl").text()
     assured = Folder(tmp_path).run("spanproof check --recording complete x.jsonl")
     assert (assured.status, "when it ended" in assured.out) == (1, False)
+    assert (
+        spanproof.check(tmp_path / "x.jsonl", ignore="deadlock.standstill").verdict is Verdict.HOLDS
+    )
+
+
+WORKS_FOR_EVER = """
+import os, signal, sys, threading
+for round in range(10**9):
+    with threading.Lock():
+        if round == 10:
+            os.kill(os.getpid(), int(sys.argv[1]))
+"""
+
+
+@pytest.mark.parametrize(
+    ("number", "said"),
+    [
+        (signal.SIGINT, "MainThread#1 runs at program.py:6"),
+        (signal.SIGKILL, "the program had not ended"),
+    ],
+)
+def test_a_program_that_was_ended_at_work_does_not_pass(
+    number: int, said: str, tmp_path: Path
+) -> None:
+    (tmp_path / "program.py").write_text(WORKS_FOR_EVER)
+    command = ("-m", "spanproof", "record", "-o", "x.jsonl", "program.py", str(int(number)))
+    with started(sys.executable, tmp_path, *command) as process:
+        assert process.wait(SECONDS_MAX) == -number
+    report = spanproof.check(tmp_path / "x.jsonl")
+    assert (report.verdict, said in report.text()) == (UNKNOWN, True), report
 
 
 GOES_ON = """
@@ -95,6 +128,7 @@ def slow():
         time.sleep(0.1)
 thread = threading.Thread(target=slow)
 thread.start()
+threading.Thread(target=threading.Event().wait, daemon=True).start()  # nor is one that is left
 thread.join()
 """
 

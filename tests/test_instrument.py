@@ -291,7 +291,7 @@ def test_what_another_provider_s_spans_surround_is_recorded_whole(tmp_path: Path
     record(tmp_path, TRACES, options=("--memory", "x"))
     execution = recorded(tmp_path)
     assert execution.op[execution.op <= Op.WRITE].tolist() == [Op.WRITE, Op.READ, Op.WRITE]
-    table = spanproof.read(tmp_path / "out.jsonl")
+    table = spanproof.read(tmp_path / "out.jsonl", normalise=True)
     assert table.spans.column("parent_span_id").to_pylist().count(None) == 1  # none is missing
 
 

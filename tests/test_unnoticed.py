@@ -126,6 +126,17 @@ asyncio._set_running_loop(None)
 print(total)
 """
 
+POOLS = """
+import multiprocessing, os, warnings
+if (child := os.fork()) == 0:  # no warning of threads that are not the program's
+    os._exit(3)
+print(os.waitpid(child, 0)[1])
+warnings.simplefilter("ignore")
+for _ in range(3):  # its workers get SIGTERM, at whichever step they are
+    with multiprocessing.get_context("fork").Pool(2) as pool:
+        print(pool.map(abs, [-1]))
+"""
+
 AT_THE_END = """
 import multiprocessing, sys
 unread = multiprocessing.Queue()
@@ -148,7 +159,7 @@ RECORD = ("-m", "spanproof", "record", "-o", "x.jsonl")
 
 @every_python
 @pytest.mark.parametrize(
-    "source", [ERRORS, SIGNALS, LOOPS], ids=["errors", "signals", "event loops"]
+    "source", [ERRORS, SIGNALS, LOOPS, POOLS], ids=["errors", "signals", "event loops", "pools"]
 )
 def test_output_errors_and_status_are_the_same(python: str, source: str, tmp_path: Path) -> None:
     memory = ("--memory", "total") if "total" in source else ()
@@ -156,8 +167,10 @@ def test_output_errors_and_status_are_the_same(python: str, source: str, tmp_pat
     assert recorded == ran(python, tmp_path, source)
     assert recorded[1]
     report = spanproof.check(tmp_path / "x.jsonl")
-    assert not [code for code in report.counts if code.startswith(("race", "deadlock"))], report
-    assert report.verdict is Verdict.HOLDS
+    assert not [
+        code for code in report.counts if code.startswith(("race", "deadlock.lock_order"))
+    ], report
+    assert report.verdict is (Verdict.UNKNOWN if recorded[0] < 0 else Verdict.HOLDS)
 
 
 @every_python
@@ -180,6 +193,25 @@ def test_ctrl_c_ends_a_program_that_waits_at_its_exit(python: str, tmp_path: Pat
         process.wait(SECONDS_MAX)
     assert (process.returncode, (tmp_path / "out").read_text()) == (0, "ending\n")
     assert re.search(r"waits to write to a full pipe", spanproof.check(tmp_path / "x.jsonl").text())
+
+
+IN_C = """
+import sqlite3
+print("asks", flush=True)
+endless = "with recursive n(i) as (select 1 union all select i + 1 from n) select max(i) from n"
+sqlite3.connect(":memory:").execute(endless)
+"""
+
+
+@every_python
+def test_sigterm_ends_a_program_that_is_in_c(python: str, tmp_path: Path) -> None:
+    (tmp_path / "program.py").write_text(IN_C, "utf-8")
+    with started(python, tmp_path, *RECORD, "--deadlock-after", "0.2", "program.py") as process:
+        while not all((tmp_path / name).read_text() for name in ("out", "err")):
+            assert not has_ended(process, 0.1)
+        process.terminate()
+        assert process.wait(SECONDS_MAX) == -signal.SIGTERM
+    assert "waits in execute() at program.py:5" in spanproof.check(tmp_path / "x.jsonl").text()
 
 
 def test_a_caller_of_main_gets_its_process_back(capsys: pytest.CaptureFixture[str]) -> None:

@@ -29,7 +29,7 @@ from spanproof.cli.terminal import complain
 from spanproof.errors import SpanproofError, UsageError
 from spanproof.runtime import tasks
 from spanproof.runtime.instrumentation import instrument, uninstrument
-from spanproof.runtime.interrupts import notice_interrupts
+from spanproof.runtime.interrupts import hide_threads, notice_interrupts
 from spanproof.runtime.recorder import Recorder
 from spanproof.runtime.recorder.settings import named_by
 from spanproof.runtime.recorder.sinks import form_of
@@ -38,6 +38,7 @@ from spanproof.runtime.task_spans import TaskSpans
 from spanproof.runtime.tracebacks import leave_us_out
 from spanproof.runtime.variables import Globals, asking, trace_attributes
 from spanproof.table import Table
+from spanproof.vocabulary.concurrency import PROGRAM
 
 SPANS_MAX: Final = 1_000_000
 """Spans that wait to be written; a program that makes more of them at a time loses some."""
@@ -45,7 +46,7 @@ SPANS_MAX: Final = 1_000_000
 
 def prepared(
     output: str, deadlock_after: float | None, memory: list[str], program: list[str]
-) -> tuple[CodeType, ModuleType, TaskSpans]:
+) -> tuple[CodeType, ModuleType, Recorder]:
     """The program, its name and arguments being `program`, ready to run and be recorded.
 
     `memory` names variables to trace. Raises UsageError where there is no such program.
@@ -66,7 +67,8 @@ def prepared(
     tracer = tracer_of(recorder)
     trace_attributes([name for name in memory if "." in name], tracer)
     instrument(recorder)
-    notice_interrupts(recorder.interrupted)
+    notice_interrupts()
+    hide_threads()
     atexit.register(uninstrument)  # before the recorder writes the rest
 
     module, source = script or _module(program)  # which may import a package: recorded as well
@@ -74,7 +76,7 @@ def prepared(
     Globals(vars(module), names, tracer)
     text: Any = asking(decode_source(source), str(module.__file__), names) if names else source
     code = compile(text, str(module.__file__), "exec", dont_inherit=True)
-    return code, module, TaskSpans(SpanWriter(tracer))
+    return code, module, recorder
 
 
 def _empty(path: Path) -> None:
@@ -148,9 +150,12 @@ def _main_module(path: str, home: Path, spec: ModuleSpec | None) -> ModuleType:
     return module
 
 
-def run(code: CodeType, module: ModuleType, spans: TaskSpans) -> None:
+def run(code: CodeType, module: ModuleType, recorder: Recorder) -> None:
     """Run it as `__main__`. Raises whatever it does."""
+    spans = TaskSpans(SpanWriter(tracer_of(recorder)))
     span = spans.began(tasks.current())
+    span.set_attribute(PROGRAM, True)
+    recorder.dump()  # the program may keep every other thread from running
     try:
         exec(code, vars(module))  # noqa: S102 - this is what was asked for
     except SystemExit:

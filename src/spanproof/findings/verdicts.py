@@ -101,7 +101,8 @@ class Code(NamedTuple):
     """What is said of every finding of one code; the long form is its page.
 
     `many` heads several findings, with their number for `{}`; without it the first one does.
-    A `cause` is told before findings that are none, unless those are errors.
+    A `cause` is told before findings that are none, unless those are errors. `undecided` is
+    why its check has no answer while it has a finding of this code.
     """
 
     severity: Severity
@@ -110,6 +111,7 @@ class Code(NamedTuple):
     todo: str
     many: str = ""
     cause: bool = False
+    undecided: str = ""
 
 
 UNLISTED: Final = Code(Severity.WARNING, "", "", "")

@@ -30,7 +30,7 @@ from spanproof.report.known import Known, known
 from spanproof.report.model import NamedFinding, Pictures, Report
 from spanproof.report.options import Settled, settled
 from spanproof.report.results import result_of, severity_of
-from spanproof.topics.registry import CHECKS, Check, check_of, chosen
+from spanproof.topics.registry import CHECKS, Check, about, check_of, chosen
 
 
 def check(
@@ -170,8 +170,10 @@ def _without(
 
     def rest(judgement: Judgement) -> Judgement:
         kept = (f for f in judgement.findings if left[f.code] and _key(f) not in gone)
+        settled = {about(code).undecided for code in judgement.counts if not left[code]}
         return replace(
             judgement,
+            lacking="; ".join(why for why in judgement.lacking.split("; ") if why not in settled),
             findings=Judgement.of(judgement.check, kept, limit).findings,
             counts={code: min(n, left[code]) for code, n in judgement.counts.items() if left[code]},
             properties=tuple(map(rest, judgement.properties)),

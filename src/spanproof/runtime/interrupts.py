@@ -1,54 +1,61 @@
-"""Ctrl-C and SIGTERM are noticed before the program's handlers run, whichever those are.
+"""What `record` hides of itself from a program: its handlers of signals, and its threads.
 
-Decides that the program cannot tell: `signal.getsignal` and `signal.signal` give back what it
-set, and the default where the recorder stands in for that. For a process that is ours to the end.
+Ctrl-C and SIGTERM are noticed before the program's handlers run, whichever those are, while
+`signal.getsignal` and `signal.signal` give back what it set. For a process that is ours to the end.
 """
 
 from __future__ import annotations
 
+import os
 import signal
-from collections.abc import Callable
+import threading
+import warnings
 from functools import wraps
 from types import FrameType
 from typing import Any, Final
 
+from spanproof.runtime.recorder.lifetime import notice, termination
 from spanproof.runtime.tracebacks import transparent
 
-__all__ = ["notice_interrupts"]
-
-Notice = Callable[[int, FrameType | None], None]
+__all__ = ["hide_threads", "notice_interrupts"]
 
 _INTERRUPTS: Final = (signal.SIGINT, signal.SIGTERM)
+_MANY_THREADS: Final = r"This process .* is multi-threaded"
 
 
 class _Noticed:
-    """A handler: `shown` is what the program takes it for."""
+    """A handler of the program's."""
 
-    def __init__(self, notice: Notice, handler: Any, shown: Any) -> None:
-        self._notice, self._handler, self.shown = notice, handler, shown
+    def __init__(self, handler: Any) -> None:
+        self.handler = handler
 
     @transparent
     def __call__(self, number: int, frame: FrameType | None) -> None:
-        self._notice(number, frame)
-        self._handler(number, frame)
+        notice(number, frame)
+        self.handler(number, frame)
 
 
 def _shown(handler: Any) -> Any:
-    return handler.shown if isinstance(handler, _Noticed) else handler
+    if handler is termination:
+        return signal.SIG_DFL
+    return handler.handler if isinstance(handler, _Noticed) else handler
 
 
-def notice_interrupts(notice: Notice) -> None:
-    """From now on `notice` is called first. The present handler of SIGTERM is the default."""
+def notice_interrupts() -> None:
+    """From now on recorders are told of them first."""
     plain_set, plain_get = signal.signal, signal.getsignal
-    terminate = plain_get(signal.SIGTERM)
 
     @transparent
     @wraps(plain_set)
     def set_handler(signalnum: int, handler: Any) -> Any:
-        real = terminate if (signalnum, handler) == (signal.SIGTERM, signal.SIG_DFL) else handler
-        if signalnum in _INTERRUPTS and callable(real):
-            handler = _Noticed(notice, real, handler)
-        return _shown(plain_set(signalnum, handler))
+        ours = signalnum == signal.SIGTERM and threading.current_thread() is threading.main_thread()
+        if ours:
+            termination.withdraw()
+        noticed = signalnum in _INTERRUPTS and callable(handler)
+        before = plain_set(signalnum, _Noticed(handler) if noticed else handler)
+        if ours and handler == signal.SIG_DFL:
+            termination.stand_in()
+        return _shown(before)
 
     @transparent
     @wraps(plain_get)
@@ -56,7 +63,18 @@ def notice_interrupts(notice: Notice) -> None:
         return _shown(plain_get(signalnum))
 
     signal.signal, signal.getsignal = set_handler, get_handler
-    if callable(terminate):  # else whoever started us has it ignored
-        set_handler(signal.SIGTERM, signal.SIG_DFL)
-    if callable(interrupt := plain_get(signal.SIGINT)):
+    if callable(interrupt := plain_get(signal.SIGINT)):  # else whoever started us has it ignored
         set_handler(signal.SIGINT, interrupt)
+
+
+def hide_threads() -> None:
+    """Since 3.12, Python warns of a fork beside other threads: not if all of those are ours."""
+
+    def before_fork() -> None:
+        filters: Any = warnings.filters
+        filters[:] = [one for one in filters if getattr(one[1], "pattern", "") != _MANY_THREADS]
+        if threading.active_count() == 1:
+            warnings.filterwarnings("ignore", _MANY_THREADS, DeprecationWarning)
+
+    if hasattr(os, "register_at_fork"):
+        os.register_at_fork(before=before_fork)

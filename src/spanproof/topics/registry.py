@@ -62,7 +62,7 @@ def _of_memory(recording: Recording) -> bool:
 
 def _of_waits(recording: Recording) -> bool:
     waits = (names.LOCK_ACQUIRE, names.CONDITION_WAIT, names.TASK_JOIN, STANDSTILL)
-    return recording.mentions(*waits) or bool(recording.event_files)
+    return recording.mentions(*waits, names.PROGRAM) or bool(recording.event_files)
 
 
 def _of_stores(recording: Recording) -> bool:

@@ -112,6 +112,7 @@ LOOP_STEP: Final = "spanproof.loop.step"
 TASK_PARENT: Final = "spanproof.task.parent"
 TASK_PARENT_SEQ: Final = "spanproof.task.parent_seq"
 TASK_ENDED_SEQ: Final = "spanproof.task.ended_seq"  # its end, as an operation: none is missing
+PROGRAM: Final = "spanproof.task.program"  # it is the main thread, watched from start to end
 TASK_ERROR: Final = "error.type"  # the class of the exception that ended it
 TASK_ERROR_AT: Final = "spanproof.task.error_at"
 TASK_JOINED: Final = "spanproof.task.joined"

@@ -115,6 +115,7 @@ SPANS: Final = {
             n.TASK_PARENT: _STARTED,
             n.TASK_PARENT_SEQ: _STARTED,
             n.TASK_ENDED_SEQ: RECOMMENDED,
+            n.PROGRAM: "if so",
             n.TASK_ERROR: "if an exception ended it",
             n.TASK_ERROR_AT: "if an exception ended it",
             **dict.fromkeys([*_ACTOR, n.ACTOR_TYPE, n.RESULT], "if an actor"),

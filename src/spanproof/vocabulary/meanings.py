@@ -73,6 +73,7 @@ ATTRIBUTES: Final = {
         n.TASK_PARENT_SEQ: (_I, "and the number of that operation there", "5"),
         n.TASK_ENDED_SEQ: (_I, "its end, as its last operation: shows if one before is missing",
                            "9"),
+        n.PROGRAM: (_B, "it is the main thread of a program that `record` watches", "true"),
         n.TASK_ERROR: (_S, "the class of the exception that ended the task", "KeyError"),
         n.TASK_ERROR_AT: (_S, "and where it was raised", "stock.py:42"),
         n.TASK_JOINED: (_S, "the task whose end was waited for", "worker#3"),

@@ -20,14 +20,14 @@ _PATIENCE_S: Final = 1.0  # for a look that is under way
 class Onlooker(Protocol):
     """What keeps a span open while the program stands still: `runtime.standstill.onlooker`."""
 
-    def look(self, n_spans: int, frame: FrameType | None = None) -> tuple[bool, bool]:
+    def look(self, n_spans: int) -> tuple[bool, bool]:
         """(whether such a span has begun, whether it is news that nothing moves at all)."""
 
-    def interrupt(self, name: str) -> None:
-        """The program was told to end."""
+    def interrupt(self, n_spans: int, name: str, frame: FrameType | None) -> None:
+        """The program was told to end by that signal; a handler gives the frame that it came in."""
 
-    def close(self) -> None:
-        """The program has ended by itself."""
+    def close(self, *, interrupted: bool) -> None:
+        """The program has ended: by itself, or by a KeyboardInterrupt that it did not catch."""
 
 
 class Attendance:
@@ -47,9 +47,9 @@ class Attendance:
         if not self._works or not self._lock.acquire(timeout=_PATIENCE_S):
             return False, False
         try:
-            seen = self._onlooker.look(self._n_spans(), frame)
             if signal:
-                self._onlooker.interrupt(signal)
+                self._onlooker.interrupt(self._n_spans(), signal, frame)
+            seen = (False, False) if signal else self._onlooker.look(self._n_spans())
         except Exception as error:  # noqa: BLE001 - the recorded program goes on
             self._works, seen = False, (False, False)
             tell(f"cannot see what threads wait for, so a hang will not be explained: {error!r}")
@@ -61,7 +61,6 @@ class Attendance:
         """No more looks. Python keeps the error that has ended a program, if one has."""
         works, self._works = self._works, False
         if works and self._lock.acquire(timeout=_PATIENCE_S):
-            if isinstance(getattr(sys, "last_value", None), KeyboardInterrupt):
-                self._onlooker.interrupt("SIGINT")
-            self._onlooker.close()
+            error = getattr(sys, "last_value", None)
+            self._onlooker.close(interrupted=isinstance(error, KeyboardInterrupt))
             self._lock.release()

@@ -12,20 +12,26 @@ import atexit
 import os
 import signal
 import sys
-from _thread import allocate_lock, start_new_thread
+from _thread import start_new_thread
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from functools import cache, partial
 from signal import getsignal
 from signal import signal as set_handler  # the plain ones, whoever replaces them later
+from types import FrameType
 from typing import Any, Final, Protocol
 from weakref import WeakSet, ref
 
+from spanproof.runtime.recorder.termination import Termination
+
 _LAST: Final = -1000  # among the finalisers of `multiprocessing`: after its queues and children
-_PATIENCE_S: Final = 10.0  # of SIGTERM
 
 
 class Mortal(Protocol):
     """What has something to lose."""
+
+    def interrupted(self, number: int, frame: FrameType | None) -> None:
+        """A signal has come, in that frame if this is its handler."""
 
     def dump(self) -> None:
         """Write everything, and go on."""
@@ -52,13 +58,15 @@ def arrange(recorder: Mortal) -> None:
     _writing.add(recorder)
     _arrange_exit()
     if getsignal(signal.SIGTERM) is signal.SIG_DFL:
-        _handle(signal.SIGTERM, _on_term)
+        with suppress(ValueError):  # outside the main thread
+            termination.stand_in()
 
 
 def release(recorder: Mortal) -> None:
     """It has nothing more to lose."""
     _writing.discard(recorder)
-    if not _writing and getsignal(signal.SIGTERM) is _on_term:
+    if not _writing and termination.stands_in:
+        termination.withdraw()
         _handle(signal.SIGTERM, signal.SIG_DFL)
 
 
@@ -92,7 +100,11 @@ def _handle(number: signal.Signals, handler: Any) -> bool:
 @cache
 def _arrange_forks() -> None:
     if hasattr(os, "register_at_fork"):
-        os.register_at_fork(after_in_child=_fork)
+        os.register_at_fork(
+            before=termination.before_fork,
+            after_in_parent=partial(termination.after_fork, in_child=False),
+            after_in_child=_fork,
+        )
 
 
 @cache
@@ -129,22 +141,18 @@ def _fork() -> None:
         recorder.begin_anew()
     if processes := sys.modules.get("multiprocessing.util"):  # it forgets what was arranged before
         processes.register_after_fork(_end, _end_with_process)
+    termination.after_fork(in_child=True)
 
 
-def _on_term(number: int, _frame: object) -> None:
-    """What the signal does by default, once nothing can be lost by it; the main thread does no
-    more meanwhile. That may be nothing: the first process of a container is not ended by it."""
-    set_handler(number, signal.SIG_DFL)
-    written = allocate_lock()
-    written.acquire()
-    start_new_thread(_dump, (written.release,))
-    written.acquire(timeout=_PATIENCE_S)
-    os.kill(os.getpid(), number)
+def notice(number: int, frame: FrameType | None) -> None:
+    """A signal has come that may end the program."""
+    for recorder in _recorders():
+        recorder.interrupted(number, frame)
 
 
-def _dump(then: Callable[[], None]) -> None:
-    try:
-        for recorder in _recorders():
-            recorder.dump()
-    finally:
-        then()
+def _dump() -> None:
+    for recorder in _recorders():
+        recorder.dump()
+
+
+termination: Final = Termination(notice, _dump)

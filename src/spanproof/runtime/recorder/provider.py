@@ -155,8 +155,8 @@ class Recorder(TracerProvider):
         watcher, self._watcher = self._watcher, None
         if watcher is None:
             return
-        watcher.stop(self._timeout)
         self.attend(None)
+        watcher.stop(self._timeout)
         self.dump()
         lifetime.release(self)
         if self._give_back:
@@ -272,10 +272,10 @@ class Recorder(TracerProvider):
         before, self._attendance = self._attendance, None
         if before is not None:
             before.close()
-        store, watcher = self._store, self._watcher
+        watcher = self._watcher
         if onlooker and watcher and (self._deadlock_after or isinstance(self._sink, File)):
             make = partial(onlooker, self._own, self._deadlock_after or LIMIT_S)
-            self._attendance = Attendance(make, lambda: store.n_taken + len(store.spans))
+            self._attendance = Attendance(make, self._store.started)
             watcher.every_s = self._every_s
             watcher.ask(self._tick)
 

@@ -116,6 +116,10 @@ class Store:
         ended, still_open = _divided(dict.fromkeys([*self._copies.spans, *ended, *still_open]))
         return ended, still_open, self._copies.missing
 
+    def started(self) -> int:
+        """How many spans there ever were."""
+        return self.n_taken + len(self.spans)
+
     def divided(self) -> tuple[list[Span], list[Span]]:
         """(the spans that have ended, those that have not), in the order of their starts."""
         return _divided(self.spans[:])

@@ -11,8 +11,13 @@ from _thread import allocate_lock, get_ident, start_new_thread
 from collections.abc import Callable
 from queue import Empty, SimpleQueue
 from time import monotonic
+from typing import Final
+
+from spanproof.runtime.recorder.lifetime import termination
 
 Job = Callable[[], None]
+
+_POLL_S: Final = 0.25  # for a SIGTERM that the main thread does not get to
 
 
 class Watcher:
@@ -47,9 +52,12 @@ class Watcher:
     def _work(self) -> None:
         due = monotonic() + self.every_s
         while True:
+            termination.poll()
             try:
-                job = self._jobs.get(timeout=max(due - monotonic(), 0))
+                job = self._jobs.get(timeout=min(max(due - monotonic(), 0), _POLL_S))
             except Empty:
+                if monotonic() < due:
+                    continue
                 due = monotonic() + self.every_s
                 job = self._tick
             if job is None:

@@ -20,6 +20,7 @@ from spanproof.runtime.recording import RECORDER, here
 from spanproof.runtime.standstill import frames
 from spanproof.runtime.standstill.frames import Stack
 
+_LOCKS: Final = "spanproof.runtime.locks."
 _EXPORTER: Final = "opentelemetry.sdk."
 
 
@@ -45,7 +46,8 @@ class Party:
     @property
     def awaits(self) -> Any:
         """The future that a task is suspended on, or None."""
-        return getattr(self.task, "_fut_waiter", None)
+        runs = self.host is None or self.host.guest is self
+        return None if runs else getattr(self.task, "_fut_waiter", None)
 
     @property
     def progress(self) -> object:
@@ -70,7 +72,8 @@ def parties(interrupted: FrameType | None = None) -> list[Party]:
         thread, stack = threads.get(ident), frames.of_thread(frame)
         if not _traces(stack):
             proc = getattr(thread, tasks.KEPT_AT, None)
-            name = proc.name if proc else f"{thread.name if thread else 'thread'} ({ident})"
+            unnamed = f"{thread.name} ({thread.native_id})" if thread else f"thread {ident}"
+            name = proc.name if proc else unnamed
             party = Party(name=name, stack=stack, proc=proc, thread=thread, ident=ident)
             found += [party, *_tasks_of(party)]
     return found
@@ -84,10 +87,22 @@ def _traces(stack: Stack) -> bool:
     return first.startswith((RECORDER, _EXPORTER))
 
 
+def _is_locked_in(host: Party) -> bool:
+    """On a free-threaded Python, to ask a task anything waits until it awaits or blocks."""
+    waits = any(frames.called(f).startswith(_LOCKS) for f in frames.machinery(host.stack))
+    return not waits and not getattr(sys, "_is_gil_enabled", lambda: True)()
+
+
 def _tasks_of(host: Party) -> Iterator[Party]:
     if (loop := host.loop) is None:
         return
     running = asyncio.current_task(loop)
+    if running is not None and _is_locked_in(host):
+        host.guest = Party(
+            name=f"task {id(running):x}", stack=host.stack, proc=None, task=running, host=host
+        )
+        yield host.guest
+        return
     before, here.writing = here.writing, True  # to ask whether a task is done would join it
     try:
         every = asyncio.all_tasks(loop)
@@ -96,7 +111,7 @@ def _tasks_of(host: Party) -> Iterator[Party]:
     for task in every:
         proc = getattr(task, tasks.KEPT_AT, None)
         stack = host.stack if task is running else frames.of_coroutine(task.get_coro())
-        name = proc.name if proc else f"{task.get_name()} ({id(task):x})"
+        name = proc.name if proc else f"task {id(task):x}"
         party = Party(name=name, stack=stack, proc=proc, task=task, host=host)
         if task is running:
             host.guest = party

@@ -27,6 +27,7 @@ _LOCKS: Final = "spanproof.runtime.locks."
 _AIO: Final = "spanproof.runtime.aio."
 _CHANNELS: Final = "spanproof.runtime.channels."
 _RUNS_LOOP: Final = "spanproof.runtime.loops._running.<locals>.run_forever"
+_RUNS_UNTIL: Final = "spanproof.runtime.loops._running_until.<locals>.run_until_complete"
 _POLLS_LOOP: Final = "asyncio.base_events.BaseEventLoop._run_once"
 _SLEEPS: Final = ("sleep", "_sleep", "select", "poll")
 _OF_SOCKETS: Final = frozenset(
@@ -68,7 +69,8 @@ def rests(party: Party) -> bool:
     if not party.stack:
         return False
     called = [frames.called(frame) for frame in frames.machinery(party.stack)]
-    if "asyncio.tasks.sleep" in called or frames.callee(party.stack[0]) in _SLEEPS:
+    limited = "asyncio.tasks.wait_for" in called or (party.proc and party.proc.limits)
+    if limited or "asyncio.tasks.sleep" in called or frames.callee(party.stack[0]) in _SLEEPS:
         return True
     return bool(party.proc and party.proc.limited) and not _READERS.keys().isdisjoint(called)
 
@@ -93,8 +95,10 @@ def is_idle_loop(party: Party) -> bool:
 def _idle_loop(scene: Scene, party: Party) -> Wait:
     """With a timer, a socket or a signal to listen to it may go on by itself."""
     loop = party.loop
+    until = (frame for frame in party.stack if frames.called(frame) == _RUNS_UNTIL)
+    on = [name for frame in until for name in scene.name_of(frame.f_locals.get("future"))]
     if not hasattr(loop, "_selector"):
-        return Wait(Doing.LOOP)
+        return Wait(Doing.LOOP, on=on)
     state = vars(loop)
     timers = any(not timer.cancelled() for timer in list(state["_scheduled"]))
     listens = len(state["_selector"].get_map() or ()) > 1  # the one is to be woken by
@@ -102,7 +106,7 @@ def _idle_loop(scene: Scene, party: Party) -> Wait:
     unwoken = state["_ready"] and party.stack[1].f_locals.get("timeout") != 0
     told = any(other.host is party and _is_unwoken(scene, other) for other in scene.parties)
     doing = Doing.WAKEUP if unwoken and not told else Doing.LOOP
-    return Wait(doing, EndsBy.OUTSIDE if timers or listens else EndsBy.ANYONE)
+    return Wait(doing, EndsBy.OUTSIDE if timers or listens else EndsBy.ANYONE, on=on)
 
 
 def _is_unwoken(scene: Scene, party: Party) -> bool:
@@ -188,7 +192,8 @@ def _queue(doing: Doing) -> Reader:
         items = getattr(queue, ITEMS_AT, None)
         traced = hasattr(getattr(queue, "not_empty", items), "spans")  # else its time-out is unseen
         ends_by = EndsBy.ANYONE if traced else EndsBy.OUTSIDE
-        return Wait(doing, ends_by, items.spans.name if items else "")
+        of_work = doing is Doing.ITEM and getattr(items, "done", None)  # `task_done` was called
+        return Wait(Doing.WORK if of_work else doing, ends_by, items.spans.name if items else "")
 
     return read
 
@@ -202,7 +207,7 @@ def _join(scene: Scene, found: Locals) -> Wait:
 def _exit(scene: Scene, _found: Locals) -> Wait:
     others = (party for party in scene.parties if party.thread and not party.thread.daemon)
     on = [p.name for p in others if "threading._shutdown" not in map(frames.called, p.stack)]
-    return Wait(Doing.JOIN, EndsBy.ALL, on=sorted(on))
+    return Wait(Doing.EXIT, EndsBy.ALL, on=sorted(on))
 
 
 def _futures(scene: Scene, found: Locals) -> Wait:
@@ -278,6 +283,10 @@ _READERS: Final[dict[str, Reader]] = {
     "asyncio.base_events.Server.serve_forever": _outside(Doing.SOCKET, "accept"),
     "socketserver.BaseServer.serve_forever": _outside(Doing.SOCKET, "accept"),
     "importlib._bootstrap._ModuleLock.acquire": _import,
+    "logging.Handler.acquire": _outside(Doing.OTHER_LOCK, "a logging handler"),
+    "multiprocessing.synchronize.SemLock.__enter__": _outside(Doing.OTHER_LOCK, "multiprocessing"),
+    "multiprocessing.pool.ApplyResult.wait": _outside(Doing.POOL_RESULT),
+    "multiprocessing.pool.IMapIterator.next": _outside(Doing.POOL_RESULT),
     "subprocess.Popen.wait": _subprocess,
     "subprocess.Popen.communicate": _subprocess,
     "multiprocessing.process.BaseProcess.join": _process,

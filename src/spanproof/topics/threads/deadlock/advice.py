@@ -8,13 +8,22 @@ ADVICE: Final = {
     "lock_cycle": "take these locks in one order everywhere",
     "lock_join_cycle": "release the lock before you wait for the thread",
     "join_cycle": "let only one side wait for the other's end",
-    "self_deadlock": "release the lock before this call, or use a re-entrant lock",
+    "self_deadlock": "use a re-entrant lock, or release the lock before it is asked for again",
     "nested_monitor": "release the outer lock before you wait on the condition",
     "signal_cycle": "let one side give its signal before it waits",
     "orphaned_lock": "take the lock in a with statement, so that every way out releases it",
     "lost_wakeup": "keep the state in a variable, and wait in a loop that tests it first: "
     "condition.wait_for(predicate)",
     "no_signal": "find the code that should end this wait, and why it did not run",
+    "not_notified": "notify after every change that a waiter tests, and with notify_all() if "
+    "waiters test different things",
+    "no_item": "check that the producer runs; to stop consumers, put one sentinel for each",
+    "task_done": "call task_done() for every item, in a finally block",
+    "exit": "tell the thread to stop before the main thread ends, or make it a daemon",
+    "lock_kept": "check that the holder releases the lock on every path, and lets others in",
+    "other_lock": "look among the other threads and processes for the one that has this lock",
+    "process_pool": "check whether a worker was killed: multiprocessing.Pool then waits for ever, "
+    "ProcessPoolExecutor raises an error",
     "helper_ended": "end the wait in a finally block (set, task_done, put), or wait for that "
     "thread or task too, so that its error reaches you",
     "blocked_loop": "do not block in a coroutine or callback: await the asyncio equivalent, or "
@@ -33,6 +42,5 @@ ADVICE: Final = {
     "lock_held": "release the lock before this call, and give the call a time-out",
     "socket": "give the socket a time-out, and check that the other side answers",
     "process": "check what the child waits for; read its pipes and queues before you wait for it",
-    "waiting": "check why this line does not finish; if the program was only idle or slow, "
-    "record with a longer --deadlock-after",
+    "waiting": "check why the program does not get past this line",
 }

@@ -40,5 +40,6 @@ CODES: Final[dict[str, Code]] = {
         "It waits for something outside the recording, such as a socket or a child process. "
         "Whether that will come is unknown.",
         "Look at the line that is named first: the other threads wait behind it, or beside it.",
+        undecided="the program did not end by itself, but might have gone on",
     ),
 }

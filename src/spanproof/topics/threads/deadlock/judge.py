@@ -43,22 +43,29 @@ from spanproof.topics.threads.deadlock.prediction import (
 from spanproof.topics.threads.deadlock.waits import LOCK
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import Holds, holds_of
+from spanproof.vocabulary.concurrency import PROGRAM
 from spanproof.vocabulary.standstill import STANDSTILL
 
 NOTHING: Final = "no operation of a thread on a lock, a signal or another thread was recorded"
+UNENDED: Final = "the program had not ended: it still runs, or was killed"
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every execution of the recording, and the standstills that its spans end in."""
-    if not recording.mentions(STANDSTILL):
+    if not recording.mentions(STANDSTILL, PROGRAM):
         return of_each(recording, judge_execution, limit)
     from spanproof.topics.threads.deadlock.standstill import answer, parties
 
-    standstills = parties.standstills_of(recording.identity)
-    judgement = of_each(recording, partial(judge_execution, seen=bool(standstills)), limit)
-    if not standstills:
-        return judgement
-    return answer.added(judgement, recording.identity, recording.executions[0][1], standstills)
+    identity, execution = recording.identity, recording.executions[0][1]
+    standstills = parties.standstills_of(identity)
+    watched, unended = parties.programs_of(identity)
+    seen = bool(standstills) or (watched and not execution.complete)
+    judgement = of_each(recording, partial(judge_execution, seen=seen), limit)
+    if standstills:
+        judgement = answer.added(judgement, identity, execution, standstills)
+    if unended and not execution.complete and all(process.forked for process in standstills):
+        return replace(judgement, lacking="; ".join(filter(None, (UNENDED, judgement.lacking))))
+    return judgement
 
 
 def judge_execution(
@@ -66,7 +73,7 @@ def judge_execution(
 ) -> Judgement:
     """What the events show; at most `limit` findings of a code, all of them counted.
 
-    `seen`: a standstill says better than they do who could yet give a signal.
+    `seen`: the program was watched, which says better than they do whether a wait was for ever.
     """
     if seen and execution.row.size:
         execution = replace(execution, complete=False)

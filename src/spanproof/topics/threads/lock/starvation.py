@@ -13,7 +13,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int32, Int64
 from spanproof.execution import Execution, Op
 
 WAIT_LEAST_NS: Final = 500_000_000
@@ -116,4 +116,16 @@ def _rounds(execution: Execution, asks: int, what: int, gate: int) -> Int64:
         return np.flatnonzero(on_it & (op == Op.TAKE) & np.isin(thread, gives))
     passes = (op == Op.ACQUIRE) & (execution.place == gate) & (gate >= 0)
     notifies = on_it & np.isin(op, (Op.NOTIFY, Op.NOTIFY_ALL)) & (execution.place != gate)
-    return np.flatnonzero(notifies & np.isin(thread, thread[passes]))
+    returns = np.isin(execution.place, _returns(execution))
+    return np.flatnonzero(notifies & (np.isin(thread, thread[passes]) | returns))
+
+
+def _returns(execution: Execution) -> Int32:
+    """The places at which a thread puts into a queue from which it takes as well."""
+    op, place = execution.op, execution.place
+    user = execution.object.astype(np.int64) * len(execution.threads) + execution.thread
+    takes = op == Op.TAKE
+    puts = (op == Op.POST) & (place >= 0) & np.isin(user, user[takes])
+    if execution.row.size:  # one span that takes and gives is a lock that hands something on
+        puts &= ~np.isin(execution.row, execution.row[takes])
+    return np.unique(place[puts])

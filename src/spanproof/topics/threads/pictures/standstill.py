@@ -22,6 +22,8 @@ _WANTED: Final = {  # where the object's name does not say it; {} is that name
     Doing.QUEUED_JOB: "queued {}()",
     Doing.LOOP_JOB: "{}()",
     Doing.ITEM: "queue item",
+    Doing.WORK: "queue item",
+    Doing.EXIT: "its end",
     Doing.ROOM: "queue room",
     Doing.QUEUE_DONE: "queue done",
     Doing.ACTOR: "answer",

@@ -13,7 +13,6 @@ from typing import Final
 
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
-from spanproof.findings.verdicts import total
 from spanproof.table.identity import Identity
 from spanproof.topics.threads.deadlock.advice import ADVICE
 from spanproof.topics.threads.deadlock.codes import CODES
@@ -22,9 +21,7 @@ from spanproof.topics.threads.deadlock.standstill.causes import MISTAKES, Cause,
 from spanproof.topics.threads.deadlock.standstill.parties import Standstill
 from spanproof.topics.threads.deadlock.standstill.past import Past
 from spanproof.topics.threads.deadlock.standstill.roots import Pasts, roots_of
-from spanproof.vocabulary.standstill import Doing
 
-UNDECIDED: Final = "the program stood still, but what it waited for may yet have come"
 _MISTAKES_MOST: Final = 10  # of different kinds or places
 
 
@@ -35,16 +32,30 @@ def added(
     standstills: Sequence[Standstill],
 ) -> Judgement:
     """What the events alone have shown, and what the standstills add to it."""
-    happened = (finding for finding in judgement.findings if finding.code == "deadlock.actual")
+    interrupted = [process for process in standstills if process.interrupted]
+    kept = [f for f in judgement.findings if not any(_came_of(f, one) for one in interrupted)]
+    happened = (finding for finding in kept if finding.code == "deadlock.actual")
     known = {name for finding in happened for name in finding.evidence["members"]}
     found = _findings(identity, execution, standstills, known)
-    undecided = any(finding.code == "deadlock.standstill" for finding in found)
+    undecided = [CODES[f.code].undecided for f in found if CODES[f.code].undecided]
+    counts = Counter(judgement.counts) + Counter(finding.code for finding in (*kept, *found))
+    counts -= Counter(finding.code for finding in judgement.findings)
     return replace(
         judgement,
-        findings=(*judgement.findings, *found),
-        counts=total([judgement.counts, dict(Counter(finding.code for finding in found))]),
-        lacking="; ".join(filter(None, (UNDECIDED * undecided, judgement.lacking))),
+        findings=(*kept, *found),
+        counts=dict(counts),
+        lacking="; ".join(filter(None, (*undecided, judgement.lacking))),
     )
+
+
+def _came_of(finding: Finding, interrupted: Standstill) -> bool:
+    """Whether a thread has given up, or ended with a lock, only because it was told to."""
+    told = finding.evidence
+    if finding.code == "deadlock.transient":
+        later = told.get("until_time_ns", 0) > interrupted.seen_ns
+        return later and told["gave_up"] in interrupted.parties
+    waits = told["waits"] if told.get("kind") == "orphaned_lock" else ()
+    return any(name in interrupted.parties for wait in waits for name in wait["held_by"])
 
 
 def _findings(
@@ -71,9 +82,8 @@ def _findings(
         return [_finding("deadlock.actual", cause, pasts) for cause in first]
     if not causes:
         return []
-    certain = causes[0].root.stuck or (
-        execution.complete and pasts[causes[0].lead.process].is_whole
-    )
+    stuck = causes[0].root.stuck and not any(cause.is_parked for cause in causes)
+    certain = stuck or (execution.complete and pasts[causes[0].lead.process].is_whole)
     return [_finding("deadlock.actual" if certain else "deadlock.standstill", causes[0], pasts)]
 
 
@@ -85,26 +95,18 @@ def _is_over(cause: Cause, pasts: Pasts) -> bool:
 
 
 def _matters(cause: Cause, parent_stands: bool) -> bool:
-    """While others work, only what holds somebody up. A child may wait for work from its parent,
-    until that ends it."""
+    """A child may wait for work from its parent, until that ends it."""
     lead, process = cause.lead, cause.lead.process
-    if cause.kind in MISTAKES:
+    if cause.kind in MISTAKES or parent_stands:
         return True
-    if (
-        process.forked
-        and not parent_stands
-        and (process.interrupted == "SIGTERM" or not lead.place)
-    ):
-        return False
-    waited_for = any(victim.doing is not Doing.MOVES for victim in cause.root.victims)
-    return process.whole or (waited_for and not cause.is_idle)
+    return process.interrupted != "SIGTERM" and bool(lead.place)
 
 
 def _finding(code: str, cause: Cause, pasts: Pasts) -> Finding:
     return Finding.of(
         CODES,
         code,
-        sentences.headline(cause),
+        sentences.headline(cause, certain=code == "deadlock.actual"),
         (cause.lead.process.row,),
         sentences.evidence(cause, pasts),
         details=tuple(sentences.details(cause, pasts)),

@@ -9,7 +9,13 @@ from typing import Final, NamedTuple
 
 from spanproof.topics.threads.deadlock.standstill.parties import Party
 from spanproof.topics.threads.deadlock.standstill.past import Past
-from spanproof.topics.threads.deadlock.standstill.roots import CONSUMED, POOLS, Root, keepers
+from spanproof.topics.threads.deadlock.standstill.roots import (
+    CONSUMED,
+    POOLS,
+    Root,
+    consumers,
+    keepers,
+)
 from spanproof.vocabulary.standstill import Doing
 
 MISTAKES: Final = frozenset(
@@ -18,17 +24,28 @@ MISTAKES: Final = frozenset(
         *("import_cycle", "pool_cycle", "lock_cycle", "lock_join_cycle", "join_cycle"),
         "self_deadlock",
         "signal_cycle",
+        "task_done",
     }
 )
 """Kinds that are wrong whatever the program is for."""
 _SUSPECTS: Final = frozenset({"helper_ended", "lost_wakeup", "stopped_loop", "unread_pipe"})
-_SIGNALS: Final = (*POOLS, *CONSUMED, Doing.EVENT, Doing.BARRIER, Doing.FUTURE, Doing.CHANNEL)
+_SIGNALS: Final = (
+    *POOLS,
+    *CONSUMED,
+    Doing.EVENT,
+    Doing.BARRIER,
+    Doing.FUTURE,
+    Doing.CHANNEL,
+    Doing.WORK,
+)
 _BY_DOING: Final = {
     Doing.FORKED_LOCK: "forked_lock",
     Doing.WAKEUP: "unwoken_loop",
     Doing.LOOP_JOB: "stopped_loop",
     Doing.LOCK: "orphaned_lock",
     Doing.PROCESS: "process",
+    Doing.POOL_RESULT: "process_pool",
+    Doing.OTHER_LOCK: "other_lock",
 }
 _IN_CYCLES: Final = {
     Doing.QUEUED_JOB: "executor_cycle",
@@ -49,7 +66,19 @@ class Cause(NamedTuple):
         lead = self.lead
         listens = (lead.doing, lead.object) == (Doing.SOCKET, "accept")
         rests = listens or lead.doing in (Doing.IDLE, Doing.LOOP, Doing.MOVES)
-        return rests and self.kind not in MISTAKES
+        return rests and self.kind not in (*MISTAKES, "lock_kept", "pool_empty")
+
+    @property
+    def is_parked(self) -> bool:
+        """Whether its lead may be meant to wait until Ctrl-C: nobody else needs it to go on."""
+        alone = all(party.doing is Doing.LOOP for party in self.root.victims)
+        lead = self.lead
+        return (
+            alone
+            and not lead.daemon
+            and self.kind == "no_signal"
+            and lead.doing in (Doing.EVENT, Doing.FUTURE)
+        )
 
     @property
     def rank(self) -> tuple[object, ...]:
@@ -60,6 +89,7 @@ class Cause(NamedTuple):
             self.kind not in MISTAKES,
             self.is_idle,
             not matters,
+            not any(party.place for party in (lead, *victims)),  # a library's own thread
             self.kind not in _SUSPECTS,
             -len(victims),
             lead.doing is Doing.SLEEP,
@@ -69,7 +99,7 @@ class Cause(NamedTuple):
 
 def cause_of(root: Root, past: Past) -> Cause:
     """`past`: of the process of its members."""
-    first = root.members[0]
+    first = min(root.members, key=lambda party: party.doing is Doing.LOOP)
     if blocker := next((party for party in root.members if party.blocks_loop), None):
         return Cause("blocked_loop", blocker, root)
     if not root.cycle:
@@ -94,15 +124,20 @@ def _kind_alone(party: Party, root: Root, past: Past) -> str:
     if party.doing is Doing.PIPE_WRITE and behind & {Doing.PROCESS, Doing.JOIN}:
         return "unread_pipe"
     if party.doing in _SIGNALS:
-        return _kind_of_signal(party, past, stuck=root.stuck)
+        kind = _kind_of_signal(party, past)
+        return "exit" if Doing.EXIT in behind and kind in ("no_signal", "no_item") else kind
     if any(victim.doing is Doing.LOCK and party.name in victim.on for victim in root.victims):
-        return "lock_held"
+        return "lock_kept" if party.doing is Doing.MOVES or party.polls else "lock_held"
     if behind & set(POOLS):
         return "pool_empty"
-    return "socket" if party.doing is Doing.SOCKET else "waiting"
+    if party.doing is Doing.SOCKET:
+        return "socket"
+    return "exit" if Doing.EXIT in behind else "waiting"
 
 
-def _kind_of_signal(party: Party, past: Past, *, stuck: bool) -> str:
+def _kind_of_signal(party: Party, past: Past) -> str:
+    if party.doing is Doing.QUEUE_DONE and consumers(party):
+        return "task_done"
     gone = [past.ended[act.who] for act in keepers(party, past) if act.who in past.ended]
     if gone and party.doing is not Doing.CONDITION:
         return "helper_ended" if party.doing in CONSUMED else "pool_empty"
@@ -110,4 +145,6 @@ def _kind_of_signal(party: Party, past: Past, *, stuck: bool) -> str:
         return "helper_ended"
     if party.doing is Doing.CONDITION and past.was_early(party):
         return "lost_wakeup"
-    return "no_signal" if stuck else "waiting"
+    if party.doing in (Doing.ITEM, Doing.WORK):
+        return "no_item"
+    return "not_notified" if party.doing is Doing.CONDITION else "no_signal"

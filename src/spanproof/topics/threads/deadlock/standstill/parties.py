@@ -17,7 +17,7 @@ from spanproof.table.identity import Identity
 from spanproof.table.values import python_value
 from spanproof.vocabulary import standstill as names
 from spanproof.vocabulary.attributes import PROCESS_PID, SERVICE_INSTANCE_ID, SERVICE_NAME
-from spanproof.vocabulary.concurrency import CODE_LINE, CODE_PATH, PROC, STACK
+from spanproof.vocabulary.concurrency import CODE_LINE, CODE_PATH, PROC, PROGRAM, STACK
 from spanproof.vocabulary.standstill import Doing, EndsBy
 
 E = TypeVar("E", Doing, EndsBy)
@@ -52,6 +52,7 @@ class Standstill:
     forked: bool
     interrupted: str
     parties: dict[str, Party] = field(default_factory=dict)
+    waiting_for_items: dict[str, list[Party]] = field(default_factory=dict)  # by queue
 
 
 @dataclass(slots=True, eq=False, kw_only=True)
@@ -105,12 +106,22 @@ def standstills_of(identity: Identity) -> list[Standstill]:
         standstill = found[int(above[event])]
         party = _party(standstill, {key: column[event] for key, column in of_events.items()})
         standstill.parties[party.name] = party
+        if party.doing in (Doing.ITEM, Doing.WORK) and party.object:
+            standstill.waiting_for_items.setdefault(party.object, []).append(party)
         standstill.seen_ns = max(standstill.seen_ns, int(time[event]))
     dropped = table.numbers("spans", "dropped_events_count")
     for row, standstill in found.items():
         standstill.since_ns = int(table.numbers("spans", "start_time_unix_nano")[row])
         standstill.sealed &= not dropped[row]
     return [found[row] for row in sorted(found)]
+
+
+def programs_of(identity: Identity) -> tuple[bool, bool]:
+    """(whether `record` has watched a program, whether one of those had not ended)."""
+    table = identity.table
+    is_program = np.array([told is True for told in table.attribute("spans", PROGRAM)], np.bool_)
+    ends = table.numbers("spans", "end_time_unix_nano")[is_program]
+    return bool(ends.size), bool((ends == 0).any())
 
 
 def _standstill(row: int, told: dict[str, Any], resources: list[int], pid: int) -> Standstill:

@@ -55,25 +55,29 @@ def roots_of(pasts: Pasts) -> list[Root]:
 
 
 def keepers(party: Party, past: Past) -> list[Act]:
-    """Who has taken from what it waits at, and has not done their part since. Unless that is known
-    to be a pool, those who are back for more at the line where they took are mere consumers."""
+    """Who has taken from what it waits at, and has not done their part since. A queue to which
+    nothing was given back is no pool if a taker has ended, or is back for more at the same line."""
     if party.doing not in (*POOLS, *CONSUMED):
         return []
     uses = past.uses(party.object)
-    if party.doing in POOLS and not (uses.returned or uses.filled):
-        return []
-    never_told = party.doing is Doing.CONDITION and uses.given is None
-    if party.doing is Doing.SEMAPHORE or never_told or (party.doing in POOLS and uses.returned):
-        return list(uses.keepers)
-    there = party.process.parties
+    if party.doing in CONSUMED:
+        idle = {other.name for other in consumers(party)}
+        return [act for act in uses.keepers if act.who not in idle]
+    if party.doing is Doing.SEMAPHORE or uses.returned:
+        return list(uses.keepers) if uses.returned or uses.filled else []
+    if party.doing is Doing.CONDITION:
+        return list(uses.keepers) if uses.given is None else []
+    stacks = {other.name: other.stack for other in consumers(party)}
+    consumed = any(
+        act.who in past.ended or f"{act.place} in " in stacks.get(act.who, "")
+        for act in uses.keepers
+    )
+    return list(uses.keepers) if uses.filled and not consumed else []
 
-    def is_back(act: Act) -> bool:
-        other = there.get(act.who)
-        if other is None or other.doing not in POOLS or other.object != party.object:
-            return False
-        return other.place == act.place or other.doing is Doing.CONDITION
 
-    return [act for act in uses.keepers if not is_back(act)]
+def consumers(party: Party) -> list[Party]:
+    """Those who wait for an item of the queue that it waits at."""
+    return party.process.waiting_for_items.get(party.object, [])
 
 
 def ahead_of(party: Party, pasts: Pasts) -> Iterator[Party]:

@@ -21,7 +21,7 @@ _PARTIES_MOST: Final = 100  # in the evidence
 
 # The verb, and what follows it. {what} is the object, {who} those that the wait names.
 _SAID: Final = {
-    Doing.MOVES: ("work", ""),
+    Doing.MOVES: ("run", ""),
     Doing.RUNS: ("run", "without a recorded operation"),
     Doing.CALL: ("wait", "in {what}()"),
     Doing.SLEEP: ("sleep", ""),
@@ -31,6 +31,10 @@ _SAID: Final = {
     Doing.PROCESS: ("wait", "for the end of child process {what}"),
     Doing.IMPORT: ("wait", "for {who} to finish importing {what}"),
     Doing.LOCK: ("wait", "for lock {what}"),
+    Doing.OTHER_LOCK: ("wait", "for a lock of {what}"),
+    Doing.EXIT: ("wait", "to exit, for the end of {who}"),
+    Doing.WORK: ("wait", "for an item of a queue"),
+    Doing.POOL_RESULT: ("wait", "for a result of a process pool"),
     Doing.FORKED_LOCK: ("wait", "for lock {what}"),
     Doing.JOIN: ("wait", "for the end of {who}"),
     Doing.JOB: ("wait", "for the result of {what}() from {who}"),
@@ -52,7 +56,7 @@ _SAID: Final = {
 }
 
 
-def headline(cause: Cause) -> str:
+def headline(cause: Cause, *, certain: bool) -> str:
     """What its lead is at, and whom that holds up."""
     lead = cause.lead
     victims = [party.name for party in cause.root.victims if _is_told(party)]
@@ -61,7 +65,9 @@ def headline(cause: Cause) -> str:
         said = f"{lead.name} blocks its event loop: it {_doing([lead])}"
     elif cause.kind == "executor_cycle":
         said = f"all workers of an executor are blocked: {said}"
-    if cause.root.stuck and cause.kind == "no_signal":
+    if cause.kind == "task_done":
+        said += ", but the queue is empty"
+    if certain and cause.root.stuck and cause.kind in ("no_signal", "not_notified", "no_item"):
         said += ", and nothing is left that could end the wait"
     return said + (f"; {few(victims)} {verb(victims, 'wait')} behind" if victims else "")
 
@@ -161,7 +167,7 @@ def _where(party: Party) -> str:
     """The program's line; else the innermost frame."""
     if party.place:
         return f" at {base(party.place)} in {party.function.replace('.<locals>', '')}"
-    told = party.stack and party.doing is not Doing.IDLE
+    told = party.stack and party.doing not in (Doing.IDLE, Doing.EXIT)
     return f" at {base(party.stack.splitlines()[0])}" if told else ""
 
 
@@ -199,6 +205,9 @@ def _why(party: Party, past: Past) -> Iterator[str]:
             if given
             else f"nobody has set {party.object}"
         )
+    elif party.doing is Doing.ITEM and not keepers(party, past):
+        if given := past.uses(party.object).given:
+            yield f"{given.who} put the last item{_at(given.place)}"
     elif party.doing is Doing.BARRIER:
         there = [p for p in party.process.parties.values() if p.object == party.object]
         yield f"only {plural(len(there), 'party')} arrived at {party.object}"
@@ -217,7 +226,10 @@ def _kept(party: Party, acts: Iterable[Act], past: Past) -> Iterator[str]:
             yield f"{few(who)} got past that wait{_at(place)} without notifying afterwards{ended}"
         else:
             what = "a permit" if party.doing is Doing.SEMAPHORE else "an item"
-            yield f"{few(who)} took {what}{_at(place)} without giving it back{ended}"
+            if ended:
+                yield f"{few(who)} took {what}{_at(place)}{ended} without giving it back"
+            else:
+                yield f"{few(who)} {verb(who, 'hold')} {what}{_at(place, ', taken at {}')}"
 
 
 def _ended(end: Act) -> str:
@@ -241,6 +253,8 @@ def _callers(party: Party) -> list[str]:
 
 
 def _lasted(process: Standstill) -> str:
+    if process.interrupted and not process.whole and not process.still_ms:
+        return f"the program was still working when {process.interrupted} ended it"
     what = "nothing had moved" if process.whole else "others went on, but these had not moved"
     until = f", until {process.interrupted}" if process.interrupted else " when this was recorded"
     return f"{what} for {process.still_ms / 1000:,.1f} s{until}"

@@ -1,0 +1,113 @@
+"""One look at all parties, as the events of a standstill's span.
+
+Decides whether a part that does not move is worth writing while the rest does.
+"""
+
+from __future__ import annotations
+
+import signal
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from spanproof.runtime import tasks
+from spanproof.runtime.standstill import frames
+from spanproof.runtime.standstill.futures import Scene, Wait
+from spanproof.runtime.standstill.movement import State
+from spanproof.runtime.standstill.parties import Party
+from spanproof.runtime.standstill.waits import is_idle_loop, polled_by, wait_of
+from spanproof.vocabulary import standstill as names
+from spanproof.vocabulary.concurrency import CODE_LINE, CODE_PATH, PROC, STACK
+from spanproof.vocabulary.standstill import Doing
+
+PARTIES_MAX: Final = 5000  # in one span; threads come first
+_NOT_THE_PROGRAM_S: Final = ("spanproof.", "asyncio.runners", "_signal")  # handlers of signals
+_MISTAKES: Final = (Doing.WAKEUP, Doing.FORKED_LOCK, Doing.LOCK)
+_FOR_OTHERS: Final = (Doing.JOIN, Doing.JOB, Doing.QUEUED_JOB)
+
+
+class Snapshot:
+    """What each of `found` is at; `quiet` has those that do not move."""
+
+    def __init__(self, found: list[Party], quiet: Mapping[str, State]) -> None:
+        self._found, self._quiet = found, quiet
+        standing = frozenset(name for name, state in quiet.items() if state is State.STANDS)
+        scene = Scene(found, standing)
+        self._waits = {party.name: _wait(scene, party, quiet.get(party.name)) for party in found}
+
+    @property
+    def is_held_up(self) -> bool:
+        """Whether something that the program needs for its end waits, not for others that work."""
+        return any(map(self._is_held_up, self._found))
+
+    def _is_held_up(self, party: Party) -> bool:
+        wait = self._waits[party.name]
+        if party.name not in self._quiet or wait.doing in (Doing.IDLE, Doing.LOOP):
+            return False
+        if wait.doing in _FOR_OTHERS:
+            return not self._quiet.keys().isdisjoint(wait.on)
+        daemon = party.thread is not None and party.thread.daemon
+        return not daemon or wait.doing in _MISTAKES or self._blocks_loop(party)
+
+    def attributes(self) -> dict[str, Any]:
+        """Of the process."""
+        return {
+            names.HANDLED: list(_handled()),
+            names.FORKED: tasks.is_forked(),
+            names.OMITTED: max(len(self._found) - PARTIES_MAX, 0),
+        }
+
+    def events(self) -> Iterator[dict[str, Any]]:
+        """The attributes of each party's."""
+        for party in sorted(self._found, key=lambda p: (p.task is not None, p.name))[:PARTIES_MAX]:
+            yield self._fields(party, self._waits[party.name])
+
+    def _blocks_loop(self, party: Party) -> bool:
+        """Whether it is a task, or a thread in a callback, that keeps an event loop from others."""
+        if party.host is not None:
+            return party.host.guest is party and party.host.name in self._quiet
+        stands = self._quiet.get(party.name) is State.STANDS
+        return stands and party.loop is not None and not party.guest and not is_idle_loop(party)
+
+    def _fields(self, party: Party, wait: Wait) -> dict[str, Any]:
+        host, place = party.host, frames.place(party.stack)
+        blocked = host and host.guest is not party and self._blocks_loop(host.guest or host)
+        fields = {
+            PROC: party.name,
+            names.DOING: wait.doing.value,
+            names.ENDS_BY: wait.ends_by.value,
+            names.OBJECT: wait.object,
+            names.WAITS_FOR: list(wait.on),
+            names.HELD_AT: wait.held_at,
+            names.CHILD_PID: wait.pid,
+            names.POLLS: self._quiet.get(party.name) is State.POLLS,
+            names.BEHIND: host.name if host and blocked else "",
+            names.BLOCKS_LOOP: self._blocks_loop(party),
+            names.DAEMON: party.thread is not None and party.thread.daemon,
+            CODE_PATH: place and place.f_code.co_filename,
+            CODE_LINE: place and place.f_lineno,
+            names.FUNCTION: place and place.f_code.co_qualname,
+            STACK: frames.text(party.stack),
+        }
+        return {key: value for key, value in fields.items() if value}
+
+
+def _wait(scene: Scene, party: Party, state: State | None) -> Wait:
+    """Variables of a frame that runs are not read: on a free-threaded Python that may crash."""
+    if state is State.STANDS:
+        try:
+            return wait_of(scene, party)
+        except (AttributeError, KeyError, RuntimeError):  # it has just moved
+            return Wait(Doing.RUNS)
+    if state is State.POLLS:
+        return polled_by(scene, party)
+    return Wait(Doing.RUNS if state is State.RUNS else Doing.MOVES)
+
+
+def _handled() -> Iterator[str]:
+    """Signals for which the program has a handler: one of them may end any wait."""
+    for number in signal.Signals:
+        handler = signal.getsignal(number)
+        function = getattr(handler, "func", handler)  # of a partial
+        module = str(getattr(function, "__module__", ""))
+        if callable(handler) and not module.startswith(_NOT_THE_PROGRAM_S):
+            yield number.name
