@@ -49,7 +49,7 @@ def thread_drawings(
 ) -> tuple[Picture, ...]:
     """The pictures that findings deserve: deadlocks, then races, then the locks over time.
 
-    With `by` there is a timeline whatever was found: a lane a lock, or a lane a thread.
+    With `by` there is a timeline unless the program stood still: a lane a lock, or a lane a thread.
     O(events · log events), and a fifth of a second at most for each race.
     """
     deadlocks = list(_deadlocks(findings))[:DEADLOCKS_MAX]
@@ -61,7 +61,9 @@ def thread_drawings(
     held = found.where(~found.waits)
     pictures: list[Picture] = [_waits(execution, finding, held) for finding in deadlocks]
     pictures += _races(execution, findings, held)
-    if (deadlocks or contended or by) and found.lock.size:
+    # A standstill is about what came after the last event, where a timeline ends.
+    only_stood = bool(deadlocks) and all("standstill" in each.evidence for each in deadlocks)
+    if (contended or ((deadlocks or by) and not only_stood)) and found.lock.size:
         pictures.append(_timeline(execution, found, deadlocks, by or "lock"))
     return tuple(pictures)
 
