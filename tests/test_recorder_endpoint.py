@@ -91,7 +91,7 @@ def test_nobody_listens(capsys):
     with recording(endpoint=url, timeout=0.05) as recorder:
         record(recorder, "a")
     assert recorder.dropped == 1
-    assert "spans not written" in capsys.readouterr().err
+    assert "1 span not written" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("status", "timeout"), [(503, 10), (400, 0)])
@@ -128,6 +128,14 @@ def test_413_divides_again_and_is_remembered():
         record(recorder, *names, size=10_000)
     assert [name for request in got for name in request.names] == names
     assert recorder.dropped == 0
+
+
+@pytest.mark.parametrize(("said", "n_lost"), [(b"http: request body too large", 0), (b"bad id", 4)])
+def test_a_400_divides_only_where_it_is_about_size(said, n_lost):
+    with receiver((400, {}, said)) as (url, got), recording(endpoint=url) as recorder:
+        record(recorder, *"abcd")
+    assert recorder.dropped == n_lost
+    assert n_lost or taken(got) == [*"abcd"]
 
 
 def test_open_spans_are_divided_too():
@@ -210,7 +218,7 @@ def test_spans_that_get_nowhere_are_dropped_and_no_key_is_shown(answers, why, ca
             record(recorder, "a")
     assert [request.names for request in got] == [["a"]] * len(answers) + [[DROPPED]]
     assert got[0].path == "/v1/traces?key=secret"
-    assert capsys.readouterr().err == f"spanproof: 1 spans not written; {url}: {why}\n"
+    assert capsys.readouterr().err == f"spanproof: 1 span not written; {url}: {why}\n"
 
 
 def test_no_redirect_leaves_https():

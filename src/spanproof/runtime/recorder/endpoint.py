@@ -82,7 +82,7 @@ class _Requests:
         if answer.status == HTTPStatus.UNSUPPORTED_MEDIA_TYPE and self._gzip:
             answer = self._post(message, packed=False)
             self._gzip = answer.status == HTTPStatus.UNSUPPORTED_MEDIA_TYPE
-        if answer.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
+        if _says_too_large(answer):
             if n_spans > 1:
                 self._bytes_max = max(size // 2, REMEMBERED_MIN)
             raise TooLargeError(size, size)
@@ -99,6 +99,13 @@ class _Requests:
             return post(self.route, message, about)
         finally:
             detach(token)
+
+
+def _says_too_large(answer: Answer) -> bool:
+    """The Collector says it by 400 and Go's words (`readAndCloseBody` in its otlpreceiver)."""
+    if answer.status == HTTPStatus.BAD_REQUEST:
+        return b"request body too large" in answer.body
+    return answer.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE
 
 
 def _json(table: Table) -> bytes:

@@ -37,11 +37,11 @@ class Outbox:
 
     def write(self, ended: Sequence[Span]) -> Loss:
         """Write these spans, in their order."""
-        return self._deliver(self._sink.write, ended, "spans")
+        return self._deliver(self._sink.write, ended, "span")
 
     def announce(self, still_open: Sequence[Span]) -> Loss:
         """Tell that these have started."""
-        return self._deliver(self._sink.announce, still_open, "open spans")
+        return self._deliver(self._sink.announce, still_open, "open span")
 
     def _deliver(self, send: Callable[[Table], int], spans: Sequence[Span], what: str) -> Loss:
         left = _pieces(spans, self._sink.at_once)
@@ -65,7 +65,7 @@ class Outbox:
         for why, n in lost.items():
             if why not in self._told:  # the same reason is told once
                 self._told.add(why)
-                tell(f"{n} {what} not written; {self._sink}: {why}")
+                tell(f"{n} {what}{'s' * (n > 1)} not written; {self._sink}: {why}")
         return Loss(sum(lost.values()), given_up)
 
 
