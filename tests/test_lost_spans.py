@@ -17,6 +17,7 @@ from tests.test_execution import told
 
 import spanproof
 from spanproof import Severity, Table, Threads, Verdict
+from spanproof.recording.conversion import convert, write_traces
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.attributes import LOGFIRE_SPAN_TYPE, SERVICE_INSTANCE_ID, THREAD_ID
 
@@ -344,6 +345,21 @@ def test_messages_without_ids_are_not_matched(fields):
     table = told(*((name, at, at + 1, fields) for at, name in enumerate(ways, 1)))
     assert "no number or id" in reason(table, "channel")
     assert errors(table, only=JUDGES) == set()
+
+
+def test_messages_without_a_channel_say_what_is_missing():
+    table = told((names.CHANNEL_SEND, 1, 2, {}), (names.CHANNEL_RECV, 3, 4, {}))
+    assert "(channel_name) is not named in 2 spans" in reason(table, "channel")
+
+
+@pytest.mark.parametrize("named", [True, False])
+def test_std_text_of_a_lossy_trace_comes_with_a_warning(tmp_path, named):
+    lock = {THREAD_ID: 1, names.LOCK_NAME: "a"}
+    release = lock if named else {THREAD_ID: 1}
+    table = told((names.LOCK_ACQUIRE, 1, 2, lock), (names.LOCK_RELEASE, 3, 4, release))
+    write_traces(table, source := str(tmp_path / "spans.json"))
+    _written, notes = convert([source], str(tmp_path / "events.std"))
+    assert ("STD cannot say that the thread or the object" in "".join(notes)) is not named
 
 
 @pytest.mark.parametrize("fields", [{}, {names.STRATEGY: "Restart", names.ACTOR_TYPE: "Till"}])

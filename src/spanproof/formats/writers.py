@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import BinaryIO, Final
 
 from spanproof.errors import UsageError
+from spanproof.findings.printable import printable
 from spanproof.table import Table
 from spanproof.table.identity import identify
 from spanproof.table.mixed import Mixed
@@ -33,7 +34,10 @@ def by_ending(out: str) -> str:
     )
 
 
-def write(mixed: Mixed, name: str, file: BinaryIO) -> None:
+def write(mixed: Mixed, name: str, file: BinaryIO) -> list[str]:
+    """Write in that format; returns warnings for whoever goes on with the file."""
+    if name == "std":
+        return _write_events(mixed.traces, file)
     tables = mixed.tables
     if name == "parquet":
         from spanproof.formats.parquet.file import write_parquet
@@ -43,8 +47,6 @@ def write(mixed: Mixed, name: str, file: BinaryIO) -> None:
         from spanproof.formats.jaeger.writer import write_jaeger
 
         write_jaeger(mixed.traces, file)
-    elif name == "std":
-        file.write(_events(mixed.traces))
     elif name == "otlp-protobuf":
         from spanproof.formats.otlp.protobuf_writer import encode
 
@@ -58,9 +60,10 @@ def write(mixed: Mixed, name: str, file: BinaryIO) -> None:
 
         writer = otlp_json.write_json if name == "otlp-json" else otlp_json.write_json_lines
         writer(tables[0], file, *tables[1:])
+    return []
 
 
-def _events(table: Table) -> bytes:
+def _write_events(table: Table, file: BinaryIO) -> list[str]:
     """What threads did, as text. Raises UsageError where the spans tell nothing of it."""
     from spanproof.execution.recorded import execution_of
     from spanproof.formats.std.writer import to_text
@@ -71,4 +74,9 @@ def _events(table: Table) -> bytes:
             "no span tells what a thread did to a lock or to memory",
             "docs/reference/semantic-conventions.md names those that do",
         )
-    return to_text(execution)
+    file.write(to_text(execution))
+    if not execution.lossy and not execution.unsure.any():
+        return []
+    missing = execution.missing or "operations may be missing"
+    hint = "check the trace itself; in the text, a correct program may seem to race or hang"
+    return [f"warning: STD cannot say that {printable(missing, 400)}\n  help: {hint}"]

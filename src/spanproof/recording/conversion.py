@@ -98,7 +98,7 @@ def convert(
         mixed = Mixed(traces=table)
     how.progress(f"writing {out}")
     with written(out) as file:
-        write(mixed, name, file)
+        notes += write(mixed, name, file)
     return mixed, notes
 
 

@@ -24,6 +24,7 @@ from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.channel.unread import Unread
 from spanproof.topics.messages.channel.waits import Waits, abandoned, stalled
 from spanproof.topics.messages.shape import Shape
+from spanproof.vocabulary import concurrency as names
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -33,7 +34,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         return Judgement(
             check="channel",
             covered={"spans": 0, "events": 0},
-            lacking="there are no spans of channels",
+            lacking=_why_none(traffic),
         )
     missing = Missing(traffic)
     fate = Fate(traffic, missing.whole, complete=recording.threads.complete)
@@ -62,6 +63,13 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         },
         lacking="; ".join([*missing.reasons, *_open(fate, unread, waits)]),
     )
+
+
+def _why_none(traffic: Traffic) -> str:
+    records, ways = traffic.records, (names.CHANNEL_SEND, names.CHANNEL_RECV)
+    if len(records) and (n := sum(int(records.named(way).sum()) for way in ways)):
+        return f"the channel ({names.CHANNEL_NAME}) is not named in {plural(n, 'span')}"
+    return "there are no spans of channels"
 
 
 def _every(
