@@ -231,6 +231,45 @@ def test_levels_that_are_judged_apart_say_so():
     assert "apart" not in str(judged(*told, levels=GUARANTEES))
 
 
+def test_check_says_too_that_levels_are_judged_apart():
+    spans = traced([write(0, 10, also={"who": "a"}), reads(20, 30, also={"who": "b"})])
+    told = checked(spans, [replace(REGISTER, level="cache,pram")])
+    assert "cache and pram are judged apart" in "".join(told.assumed)
+
+
+def test_a_read_without_a_balance_hides_no_other():
+    told = ["0 read nil -> [5 5]", "0 read nil -> [5 nil]"]
+    for more, verdict in (([], Verdict.UNKNOWN), (["0 read nil -> [-1 5]"], Verdict.VIOLATED)):
+        assert {a.verdict for a in judged(*told, *more).answers.values()} == {verdict}
+
+
+def test_levels_that_are_named_one_by_one_are_all_promised(tmp_path):
+    path = tmp_path / "h.edn"
+    path.write_text(edn(calls("0 write 1", "0 write 2", "0 read nil -> 1")))
+    levels = ["--levels", "read-your-writes", "--levels", "monotonic-writes"]
+    assert main(["consistency", str(path), *levels]) == 1
+
+
+def test_a_run_without_operations_is_unknown_at_any_level(tmp_path):
+    path = tmp_path / "h.edn"
+    path.write_text("{:process :nemesis, :type :info, :f :start, :value nil}\n")
+    assert main(["consistency", str(path), "--levels", "serializable"]) == 3
+
+
+def test_a_set_is_told_as_it_is_drawn():
+    told = str(judged("0 add 1", "0 add 2", "1 read nil -> #{2}"))
+    assert "read() = [2] of process 1, which began after add(1) of process 0" in told
+
+
+def test_the_steps_of_a_transaction_are_written_as_elles_keywords(tmp_path, capsys):
+    path = tmp_path / "h.edn"
+    path.write_text(
+        edn(calls('0 txn [[:append "r" 2] [:r "r" nil]] -> [[:append "r" 2] [:r "r" [2]]]'))
+    )
+    assert main(["history", str(path), "--format", "edn"]) == 0
+    assert ':value [[:append "r" 2] [:r "r" [2]]]}' in capsys.readouterr().out
+
+
 def test_prefix_and_psi_together_are_snapshot_isolation():
     one = transactions_of("transactions", [Transaction([("r", "x", 0)], "a")])
     (found,) = spanproof.consistency(one, levels=["prefix", "psi"])

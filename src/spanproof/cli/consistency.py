@@ -65,7 +65,8 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--levels",
         metavar="LEVEL,…",
-        default="",
+        action="extend",
+        type=_names,
         help="check only these, as promised together; they decide the exit status (default: "
         "all, and the strongest that the data can answer decides it)",
     )
@@ -127,6 +128,7 @@ def add_input(parser: argparse._ActionsContainer) -> None:
     """Options about files of histories, or traces."""
     parser.add_argument(
         "--skip",
+        action="extend",
         type=lambda told: [name.removeprefix(":") for name in _names(told)],
         metavar="F,…",
         help="leave out Jepsen's operations with these functions: they change nothing",
@@ -169,7 +171,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.stores.answer import consistency
 
     form = options.output_form(args, FORMATS, args.paths)
-    levels = _names(args.levels)
+    levels = args.levels or []
     with options.reading(args, *args.paths) as how:
         histories = consistency(
             args.paths,

@@ -51,6 +51,7 @@ def text(history: History | Transactions, form: str) -> str:
     end = int(max(invoke.max(initial=0), returned[returned != NEVER].max(initial=0))) + 1
     returned = np.where(known, np.minimum(returned, end), NEVER)  # known to have taken effect
     number, place, touching = _processes(process, names, invoke, returned)
+    steps = isinstance(history, Transactions) or history.object == "multi-register"
     found = []
     for i, (row, asks) in enumerate(_ordered(invoke, returned, number, place, touching)):
         call = calls[row]
@@ -67,18 +68,23 @@ def text(history: History | Transactions, form: str) -> str:
             event["tied"] = True
         if call.outcome == Outcome.FAIL and not asks and call.told is ...:
             event |= {"value": call.asked, "error": OBSERVED}
-        found.append(_edn(event) if form == "edn" else as_json(event))
+        found.append(_edn(event, steps=steps) if form == "edn" else as_json(event))
     return "".join(line + "\n" for line in found)
 
 
-def _edn(event: dict[str, Any]) -> str:
-    """Names as keywords, values as they are."""
-    told = [
-        f":{name} "
-        + (f":{value}" if name in _NAMED and _KEYWORD.fullmatch(value) else as_edn(value))
-        for name, value in event.items()
-    ]
-    return "{" + ", ".join(told) + "}"
+def _edn(event: dict[str, Any], *, steps: bool) -> str:
+    """Names as keywords, values as they are. `steps`: the value is a transaction's."""
+    told = {
+        name: _keyword(value) if name in _NAMED else as_edn(value) for name, value in event.items()
+    }
+    if steps:
+        parts = (f"[{_keyword(f)} {as_edn(key)} {as_edn(v)}]" for f, key, v in event["value"])
+        told["value"] = f"[{' '.join(parts)}]"
+    return "{" + ", ".join(f":{name} {value}" for name, value in told.items()) + "}"
+
+
+def _keyword(name: str) -> str:
+    return f":{name}" if _KEYWORD.fullmatch(name) else as_edn(name)
 
 
 def _processes(

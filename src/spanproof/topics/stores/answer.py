@@ -19,11 +19,10 @@ from spanproof.topics.stores.assumptions import NIL_MEANS, WHOLE, assumptions
 from spanproof.topics.stores.decision import Answer, Assumption, Budget
 from spanproof.topics.stores.first_values import unwritten
 from spanproof.topics.stores.levels import levels_of
-from spanproof.topics.stores.report.model import Judged, first
+from spanproof.topics.stores.report.model import Judged, apart
 from spanproof.topics.stores.sources import Found, histories_in
-from spanproof.topics.stores.together import AND
 from spanproof.topics.stores.untested import untested
-from spanproof.vocabulary.consistency import LEVELS, OBJECTS, OPERATIONS, TRANSACTIONS, VERSIONS
+from spanproof.vocabulary.consistency import OBJECTS, OPERATIONS, TRANSACTIONS, VERSIONS
 
 _STRONGEST: Final = {  # lattice: with real time, and where there are sessions alone
     OPERATIONS: ("linearizable", "sequential"),
@@ -86,18 +85,21 @@ def consistency(
             passed.append(name)
             continue
         how.progress(f"judging {name}")
-        answers = each.decide(levels, budget)
+        about = levels
+        if kind is None and not len(each.history):  # nothing says what the object is
+            about = [level for level in levels if level in levels_of(each.history.object)]
+        answers = each.decide(about, budget)
         judged = Judged(
             id=each.id,
             path=each.path,
             history=each.history,
             answers=answers,
-            asked=tuple(answers) if levels else _strongest(each.history, answers),
+            asked=tuple(answers) if about else _strongest(each.history, answers),
             notes=each.notes,
             assumptions=tuple(a for a in _assumed(each, answers) if a.about not in said),
             untested=untested(each.history),
         )
-        found.append(replace(judged, notes=(*judged.notes, *_apart(judged))))
+        found.append(replace(judged, notes=(*judged.notes, *apart(judged))))
     if not found:
         raise UsageError(*_nothing(list(ids), passed))
     return tuple(found)
@@ -110,14 +112,6 @@ def _assumed(found: Found, answers: dict[str, Answer]) -> Iterator[Assumption]:
     violated = any(answer.verdict is Verdict.VIOLATED for answer in answers.values())
     if violated and history.complete and not spans and unwritten(history) is not ...:
         yield WHOLE
-
-
-def _apart(judged: Judged) -> Iterator[str]:
-    """That levels which hold have no order in common, where none is looked for."""
-    ordered = {x for lattice in _STRONGEST for x in LEVELS[lattice] if "eventual" not in x}
-    levels = [x for x in first(judged, judged.asked, Verdict.HOLDS) if x in ordered or AND in x]
-    if len(levels) > 1 and judged.verdict is Verdict.HOLDS:
-        yield f"{' and '.join(levels)} are judged apart: each holds by an order of its own"
 
 
 def _nothing(ids: list[str], passed: list[str]) -> tuple[str, str]:

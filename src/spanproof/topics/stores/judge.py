@@ -25,6 +25,7 @@ from spanproof.topics.stores.decision import Answer, Assumption, Budget
 from spanproof.topics.stores.lattice import strongest
 from spanproof.topics.stores.levels import levels_of, no_level
 from spanproof.topics.stores.recorded import Timing, decide_recorded
+from spanproof.topics.stores.report.model import Judged, apart
 from spanproof.topics.stores.together import AND
 from spanproof.topics.stores.untested import untested
 from spanproof.vocabulary.consistency import EDGES, WORKLOADS
@@ -80,6 +81,8 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         lacking += (f"{recorded.name}: {why}" for why in _undecided(recorded, answers))
         for each in assumptions(recorded.history, spans=True):
             assumed.setdefault(_in_check(each), []).append(recorded.name)
+        for note in _apart(recorded, answers):
+            assumed.setdefault(note, []).append(recorded.name)
         findings += (*_mapping(recorded), *_violations(recorded, answers))
     return Judgement.of(
         NAME,
@@ -105,6 +108,15 @@ def _undecided(recorded: Recorded, answers: dict[str, Answer]) -> Iterator[str]:
     matters = promised or not (history.outcome == Outcome.OK).any()
     if matters and not undecided and (why := untested(history)):
         yield why
+
+
+def _apart(recorded: Recorded, answers: dict[str, Answer]) -> list[str]:
+    """That promised levels were not judged by one order."""
+    if len(_promised(recorded)) < 2:
+        return []
+    return apart(
+        Judged(id="", path="", history=recorded.history, answers=answers, asked=tuple(answers))
+    )
 
 
 def _in_check(assumption: Assumption) -> str:

@@ -22,7 +22,7 @@ def total_constant(history: History) -> Answer:
     Which one: that of the history's initial balances, or its initial value if that is a number;
     else that of the first read.
     """
-    level, shown = "total-constant", []
+    level, shown, unread = "total-constant", [], []
     first = value_of(history.values, history.initial)
     total = first if _is_number(first) else None if first is None else _total(first)
     basis = "there was {} at first"
@@ -30,16 +30,15 @@ def total_constant(history: History) -> Answer:
     for row, balances in answered(history):
         found = _total(balances)
         if found is None:
-            return unknown(
-                level, BALANCES, f"{who(history, row)} read balances that are no numbers"
-            )
+            unread.append(row)
+            continue
         if total is None:
             total, known, basis = found, (row,), f"{who(history, row)} had read {{}}"
         shown.append((row, found))
     wrong = [(row, found) for row, found in shown if found != total]
     evidence = {"total": total, "reads": len(shown), "wrong": len(wrong)}
     if not wrong:
-        return holds(level, BALANCES, evidence=evidence)
+        return _holds_unless(unread, history, level, evidence)
     row, found = wrong[0]
     reason = f"{who(history, row)} read {found} in all, and {basis.format(total)}"
     return violated(level, BALANCES, reason, (row, *known), evidence=evidence)
@@ -47,19 +46,28 @@ def total_constant(history: History) -> Answer:
 
 def no_negative_balance(history: History) -> Answer:
     """No read shows an account below zero."""
-    level, reads = "no-negative-balance", 0
+    level, reads, unread = "no-negative-balance", 0, []
     for row, balances in answered(history):
         reads += 1
         if _total(balances) is None:
-            return unknown(
-                level, BALANCES, f"{who(history, row)} read balances that are no numbers"
-            )
+            unread.append(row)
+            continue
         below = [pair for pair in _accounts(balances) if pair[1] < 0]
         if below:
             account, balance = below[0]
             reason = f"{who(history, row)} read a balance of {balance} on account {account}"
             return violated(level, BALANCES, reason, (row,), evidence={"below": below})
-    return holds(level, BALANCES, evidence={"reads": reads})
+    return _holds_unless(unread, history, level, {"reads": reads})
+
+
+def _holds_unless(
+    unread: list[int], history: History, level: str, evidence: dict[str, Any]
+) -> Answer:
+    """Reads that cannot be added up leave open what no other read violates."""
+    if unread:
+        reason = f"{who(history, unread[0])} read balances that are no numbers"
+        return unknown(level, BALANCES, reason)
+    return holds(level, BALANCES, evidence=evidence)
 
 
 def _total(balances: Any) -> Any:

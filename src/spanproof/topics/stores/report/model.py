@@ -12,7 +12,7 @@ from spanproof.findings import Verdict
 from spanproof.history import History, Transactions
 from spanproof.topics.stores.decision import Answer, Assumption
 from spanproof.topics.stores.together import AND, PROMISE
-from spanproof.vocabulary.consistency import EDGES, LEVELS, Edge
+from spanproof.vocabulary.consistency import EDGES, LEVELS, OPERATIONS, TRANSACTIONS, VERSIONS, Edge
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -139,6 +139,16 @@ def alike(judged: Judged, levels: list[str]) -> list[list[str]]:
         same = (answer.reason, answer.rows, answer.unless) if answer.reason else level
         found.setdefault(same, []).append(level)
     return list(found.values())
+
+
+def apart(judged: Judged) -> list[str]:
+    """That levels which hold have no order in common, where none is looked for."""
+    lattices = (OPERATIONS, TRANSACTIONS, VERSIONS)
+    ordered = {x for lattice in lattices for x in LEVELS[lattice] if "eventual" not in x}
+    levels = [x for x in first(judged, judged.asked, Verdict.HOLDS) if x in ordered or AND in x]
+    if len(levels) < 2 or judged.verdict is not Verdict.HOLDS:
+        return []
+    return [f"{' and '.join(levels)} are judged apart: each holds by an order of its own"]
 
 
 def first(judged: Judged, among: Iterable[str], verdict: Verdict) -> list[str]:

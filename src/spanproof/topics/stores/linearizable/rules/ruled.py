@@ -48,7 +48,8 @@ def said(history: History, row: int) -> str:
     arg = op.arg if isinstance(op.arg, list | tuple) else [] if op.arg is None else [op.arg]
     known = OBJECTS.get(history.object)
     told = known.functions[op.f] if known else op.ret is not None
-    answered = op.outcome == Outcome.OK.name.lower() and told
+    silent = told == "flag" and op.ret is None
+    answered = op.outcome == Outcome.OK.name.lower() and told and not silent
     text = f"{op.f}({', '.join(map(_word, arg))})" + (f" = {_word(op.ret)}" if answered else "")
     on = f" on {_word(op.key)}" if op.key is not None else ""
     return f"{text}{on}" + (f" of process {_word(op.process)}" if op.process is not None else "")
@@ -59,4 +60,6 @@ def _word(value: object) -> str:
     if value is None or isinstance(value, bool):
         return "nil" if value is None else str(value).lower()
     text = str(value)
+    if isinstance(value, list | tuple):
+        text = f"[{' '.join(map(_word, value[:_LONG]))}]"
     return text if len(text) <= _LONG else f"{text[:_LONG]}…"
