@@ -15,7 +15,9 @@ import pytest
 import spanproof
 
 PYTHONS = [sys.executable, *filter(None, os.environ.get("SPANPROOF_PYTHONS", "").split(os.pathsep))]
-every_python = pytest.mark.parametrize("python", PYTHONS, ids=range(len(PYTHONS)))
+every_python = pytest.mark.parametrize(
+    "python", PYTHONS, ids=["here", *["elsewhere"] * (len(PYTHONS) - 1)]
+)
 SECONDS_MAX = 120
 
 

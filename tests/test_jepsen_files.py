@@ -249,3 +249,9 @@ def test_drains_beside_each_other_hold_if_each_is_in_order():
         events += [(p, "ok", "drain", str(part)) for p, part in parts.items()]
         in_order = all(part == sorted(part) for part in parts.values())
         assert (verdict(added + events, levels=["linearizable"]) is Verdict.HOLDS) == in_order
+
+
+@pytest.mark.parametrize("end", ["\r\n", "\r"])
+def test_lines_may_end_otherwise(tmp_path, end):
+    (tmp_path / "history.txt").write_bytes(log(STALE).replace("\n", end).encode())
+    assert spanproof.consistency(tmp_path / "history.txt")[0].verdict is Verdict.VIOLATED

@@ -366,3 +366,8 @@ def test_std_text_of_a_lossy_trace_comes_with_a_warning(tmp_path, named):
 def test_supervision_that_names_no_decision_is_not_judged(fields):
     table = told(*((names.ACTOR_SUPERVISION, at, at + 1, fields) for at in range(1, 13)))
     assert "not named in 12 actor_supervision spans" in reason(table, "actor")
+
+
+def test_releases_alone_are_no_pass():
+    table = told(*((names.LOCK_RELEASE, at, at + 1, {}) for at in (1, 3)))
+    assert spanproof.check(table).verdict is spanproof.Verdict.UNKNOWN

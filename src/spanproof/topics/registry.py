@@ -61,7 +61,13 @@ def _of_memory(recording: Recording) -> bool:
 
 
 def _of_waits(recording: Recording) -> bool:
-    waits = (names.LOCK_ACQUIRE, names.CONDITION_WAIT, names.TASK_JOIN, STANDSTILL)
+    waits = (
+        names.LOCK_ACQUIRE,
+        names.LOCK_RELEASE,
+        names.CONDITION_WAIT,
+        names.TASK_JOIN,
+        STANDSTILL,
+    )
     return recording.mentions(*waits, names.PROGRAM) or bool(recording.event_files)
 
 

@@ -48,6 +48,8 @@ def runs(data: bytes) -> Iterator[Events]:
 
     Raises TraceError with the line of a value that is no EDN. O(bytes · tests).
     """
+    if b"\n" not in data.rstrip():  # lines that end in CR alone
+        data = data.replace(b"\r", b"\n")
     n_lines = data.count(b"\n") + (data[-1:] != b"\n")
     if data.count(_OLD) == n_lines and data.count(b"\t") == 3 * n_lines:  # events, no errors
         yield _events(data)

@@ -1,0 +1,126 @@
+"""The judge of standstills on made-up ones: against the definition, and on broken attributes."""
+
+from __future__ import annotations
+
+import random
+from time import time_ns
+from typing import Any
+
+import pytest
+
+import spanproof
+from spanproof import Report, Verdict
+from spanproof.runtime import Recorder
+from spanproof.topics.threads.deadlock.advice import ADVICE
+from spanproof.topics.threads.deadlock.standstill.parties import standstills_of
+from spanproof.topics.threads.deadlock.standstill.past import Past
+from spanproof.topics.threads.deadlock.standstill.roots import roots_of
+from spanproof.vocabulary import concurrency
+from spanproof.vocabulary import standstill as names
+from spanproof.vocabulary.standstill import Doing, EndsBy
+
+Party = dict[str, Any]
+
+
+def stood(parties: list[Party], **attributes: Any) -> Recorder:
+    recorder = Recorder(environment={})
+    span = recorder.get_tracer("test").start_span(
+        names.STANDSTILL, attributes={names.WHOLE: True, names.STILL_MS: 1000, **attributes}
+    )
+    for party in parties:
+        span.add_event(names.STANDING, party)
+    return recorder
+
+
+def judged(recorder: Recorder) -> Report:
+    return spanproof.check(recorder.table(open=True), only="deadlock")
+
+
+def party(name: str, doing: Doing, ends_by: EndsBy, *on: str, behind: str = "") -> Party:
+    fields = {names.DOING: doing.value, names.ENDS_BY: ends_by.value, names.BEHIND: behind}
+    return {concurrency.PROC: name, names.WAITS_FOR: list(on), **fields}
+
+
+def any_parties(rng: random.Random) -> list[Party]:
+    every = [f"T{n}" for n in range(rng.randint(1, 6))]
+    doings = [doing for doing in Doing if doing is not Doing.FORKED_LOCK]
+    return [
+        party(
+            name,
+            rng.choice(doings),
+            rng.choices(list(EndsBy), [5, 3, 3, 1, 1])[0],
+            *rng.sample(every, rng.randint(1, min(2, len(every)))),
+            behind=rng.choice(every) * (rng.random() < 0.15),
+        )
+        for name in every
+    ]
+
+
+def free_by_definition(parties: list[Party]) -> set[str]:
+    free: set[str] = set()
+    for _round in parties:
+        for one in parties:
+            on = [name in free for name in one[names.WAITS_FOR]]
+            ends = {"all": all(on), "any": any(on), "anyone": bool(free)}.get(
+                one[names.ENDS_BY], True
+            )
+            if ends and one[names.BEHIND] in ("", *free):
+                free.add(one[concurrency.PROC])
+    return free
+
+
+def test_stuck_are_those_whom_nothing_frees() -> None:
+    rng, verdicts = random.Random(19), set()
+    for _ in range(60):
+        parties = any_parties(rng)
+        free = free_by_definition(parties)
+        recording = spanproof.Recording(stood(parties).table(open=True))
+        (process,) = standstills_of(recording.identity)
+        for root in roots_of(
+            {process: Past(recording.identity, recording.executions[0][1], process)}
+        ):
+            assert root.stuck == free.isdisjoint(member.name for member in root.members), parties
+        report = spanproof.check(recording, only="deadlock")
+        assert report.verdict is not (
+            Verdict.VIOLATED if len(free) == len(parties) else Verdict.HOLDS
+        )
+        assert report.findings[0].advice in ADVICE.values()
+        verdicts.add(report.verdict)
+    assert verdicts == {Verdict.VIOLATED, Verdict.UNKNOWN}
+
+
+WAITS = [party("main", Doing.JOIN, EndsBy.ALL, "w"), party("w", Doing.EVENT, EndsBy.ANYONE)]
+
+
+@pytest.mark.parametrize(
+    ("attributes", "verdict"),
+    [
+        ({}, Verdict.VIOLATED),
+        ({names.HANDLED: ["SIGHUP"]}, Verdict.UNKNOWN),
+        ({names.OMITTED: 1}, Verdict.UNKNOWN),
+        ({names.WHOLE: False}, Verdict.UNKNOWN),
+    ],
+)
+def test_a_signal_may_come_from_what_is_not_listed(attributes: Party, verdict: Verdict) -> None:
+    assert judged(stood(WAITS, **attributes)).verdict is verdict
+
+
+def test_a_member_that_went_on_shows_that_the_end_was_lost() -> None:
+    recorder = stood(WAITS)
+    later_ns = time_ns() + 10**9
+    fields = {concurrency.PROC: "w", concurrency.SEQ: 1}
+    span = recorder.get_tracer("test").start_span(
+        concurrency.TASK_RUN, None, attributes=fields, start_time=later_ns
+    )
+    span.end(later_ns)
+    assert "deadlock.actual" not in judged(recorder).counts
+
+
+@pytest.mark.parametrize("value", [7, -1, True, "{0} <blink>", b"\xff", [1, 2], 0.5])
+def test_attributes_of_any_type_are_judged(value: Any) -> None:
+    of_span, of_event = (attributes for _says, attributes in names.SPANS.values())
+    for key in of_event:
+        report = judged(stood([WAITS[0] | {key: value}, WAITS[1] | {key: value}]))
+        assert report.verdict is not Verdict.HOLDS
+    named = [WAITS[0], WAITS[1] | {names.OBJECT: value, names.FUNCTION: value}]
+    assert "<blink>" not in judged(stood(named, **dict.fromkeys(of_span, value))).html()
