@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Final
 
 from opentelemetry.trace import Tracer
 
@@ -18,6 +18,8 @@ from spanproof.runtime.task_spans import TaskSpans
 from spanproof.runtime.tracebacks import transparent
 
 __all__ = ["Thread", "joined", "started"]
+
+STARTED_AS: Final = "_spanproof_started"  # of a thread whose start and end are recorded: its task
 
 
 class Thread(threading.Thread):
@@ -55,6 +57,7 @@ def started(thread: threading.Thread, start: Callable[[], None], spans: TaskSpan
         spans.ended(span, child)
 
     setattr(thread, tasks.KEPT_AT, child)
+    setattr(thread, STARTED_AS, child)
     run_within(thread, start, run)
 
 
@@ -92,7 +95,7 @@ def joined(
     spans: TaskSpans,
 ) -> None:
     """Wait for the thread by `join`; written where it was started as a task."""
-    child: tasks.Proc | None = getattr(thread, tasks.KEPT_AT, None)
+    child: tasks.Proc | None = getattr(thread, STARTED_AS, None)
     if child is None or here.writing or thread is threading.current_thread():
         join(timeout)
         return

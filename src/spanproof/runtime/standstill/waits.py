@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from spanproof.runtime import tasks
 from spanproof.runtime.handover import ITEMS_AT
+from spanproof.runtime.locks.thread import STARTED_AS
 from spanproof.runtime.standstill import frames
 from spanproof.runtime.standstill.futures import RUNS_JOB, Scene, Wait, is_ready
 from spanproof.runtime.standstill.parties import Party
@@ -200,7 +201,7 @@ def _queue(doing: Doing) -> Reader:
 
 def _join(scene: Scene, found: Locals) -> Wait:
     on = scene.name_of(found["thread"])
-    recorded = hasattr(found["thread"], tasks.KEPT_AT) or found["timeout"] is None
+    recorded = hasattr(found["thread"], STARTED_AS) or found["timeout"] is None
     return Wait(Doing.JOIN, EndsBy.ALL if recorded else EndsBy.TIME, on=on)
 
 

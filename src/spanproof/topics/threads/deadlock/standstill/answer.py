@@ -91,7 +91,7 @@ def _is_over(cause: Cause, pasts: Pasts) -> bool:
     """Whether a member went on, not by an interrupt: then the standstill's end was lost."""
     process = cause.lead.process
     waiting = (party for party in cause.root.members if cause.root.stuck and not party.polls)
-    return not process.interrupted and any(map(pasts[process].went_on, waiting))
+    return not process.interrupted and any(p.name in pasts[process].went_on for p in waiting)
 
 
 def _matters(cause: Cause, parent_stands: bool) -> bool:

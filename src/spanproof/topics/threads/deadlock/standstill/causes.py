@@ -141,7 +141,7 @@ def _kind_of_signal(party: Party, past: Past) -> str:
     gone = [past.ended[act.who] for act in keepers(party, past) if act.who in past.ended]
     if gone and party.doing is not Doing.CONDITION:
         return "helper_ended" if party.doing in CONSUMED else "pool_empty"
-    if any(end.has_failed for end in past.ended.values()):
+    if past.failed:
         return "helper_ended"
     if party.doing is Doing.CONDITION and past.was_early(party):
         return "lost_wakeup"

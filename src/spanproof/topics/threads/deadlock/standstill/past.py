@@ -22,6 +22,7 @@ from spanproof.topics.threads.deadlock.standstill.parties import Party, Standsti
 from spanproof.vocabulary.concurrency import TASK_ERROR, TASK_ERROR_AT
 from spanproof.vocabulary.standstill import Doing
 
+_NONE: Final = -2  # the row of a signal that no event names
 _OF_PROCESS: Final = re.compile(r"(?<=\d)( \(\w+\))? of [^#]*$")
 
 
@@ -52,62 +53,72 @@ class Uses(NamedTuple):
 
 
 class Past:
-    """Of one process. O(events) at first, and for each object that is asked about."""
+    """Of one process. A sort of its events, then O(events on it) for each object, once."""
 
     def __init__(self, identity: Identity, execution: Execution, process: Standstill) -> None:
         self._execution = execution
         mine = np.isin(identity.resource[execution.row], process.resources)
-        self._events = np.flatnonzero(mine & (execution.time_ns <= process.seen_ns))
-        self._later = np.unique(execution.thread[mine & (execution.time_ns > process.seen_ns)])
+        before = mine & (execution.time_ns <= process.seen_ns)
         self.is_whole = all(is_whole(execution, t) for t in execution.thread[mine][:1].tolist())
-        self._op, self._object = execution.op[self._events], execution.object[self._events]
-        of_signals = np.isin(self._op, (*GIVES, Op.TAKE, Op.AWAIT, Op.WAIT))
-        rows = np.unique(self._object[of_signals]).tolist()
-        self._signals = {_own(execution.signals[row].as_py()): row for row in rows}
-        errors, places = (
-            identity.table.attribute("spans", key) for key in (TASK_ERROR, TASK_ERROR_AT)
-        )
-        self.ended = {
-            self._who(end): Act(self._who(end), str(places[row] or ""), str(errors[row] or ""))
-            for end in self._events[self._op == Op.END].tolist()
-            for row in [execution.row[end]]
-        }
+        later = execution.threads.take(np.unique(execution.thread[mine & ~before]))
+        self.went_on = frozenset(map(_own, later.to_pylist()))  # after the standstill was seen
+        events = np.flatnonzero(before)
+        op = execution.op[events]
+        self._awaits = events[np.isin(op, (Op.AWAIT, Op.WAIT))]
+        self._by_object = events[np.argsort(execution.object[events], kind="stable")]
+        self._objects = execution.object[self._by_object]
+        on_signals = events[np.isin(op, (*GIVES, Op.TAKE, Op.AWAIT, Op.WAIT))]
+        rows = np.unique(execution.object[on_signals])
+        labels = map(_own, execution.signals.take(rows).to_pylist())
+        self._signals = dict(zip(labels, rows.tolist(), strict=True))
+        self.ended = self._ends(identity, events[op == Op.END])
+        self.failed = [end for end in self.ended.values() if end.has_failed]
+        self.keepers: dict[tuple[Doing, str], list[Act]] = {}  # kept here for `roots.keepers`
         self.uses = cache(self._uses)
-
-    def went_on(self, party: Party) -> bool:
-        """Whether it did anything after the standstill was seen."""
-        return party.name in map(_own, self._execution.threads.take(self._later).to_pylist())
+        self._in_vain = cache(self._notified_in_vain)
 
     def is_signal(self, name: str) -> bool:
         """Whether a lock of that name was released by others than its holders."""
         return name in self._signals
 
     def awaited(self, party: Party) -> str:
-        """The name of what it waits for; of a task that was not woken, by its last event."""
-        if party.doing is not Doing.WAKEUP:
-            return party.object
-        for event in self._events[np.isin(self._op, (Op.AWAIT, Op.WAIT))][::-1].tolist():
+        """The name of the signal that it asked for last."""
+        for event in self._awaits[::-1].tolist():
             if self._who(event) == party.name:
                 return _own(self._execution.signals[self._execution.object[event]].as_py())
         return ""
 
     def was_early(self, party: Party) -> Act | None:
         """Its condition's last notification, if that woke nobody and no predicate was tested."""
-        execution = self._execution
-        on_it = self._events[self._object == self._signals.get(party.object, -2)]
-        notified = on_it[np.isin(execution.op[on_it], (Op.NOTIFY, Op.NOTIFY_ALL))]
-        if not notified.size or "Condition.wait_for" in party.stack:
+        return None if "Condition.wait_for" in party.stack else self._in_vain(party.object)
+
+    def _ends(self, identity: Identity, ends: Int64) -> dict[str, Act]:
+        errors = identity.table.attribute("spans", TASK_ERROR)
+        places = identity.table.attribute("spans", TASK_ERROR_AT)
+        names = self._execution.threads.take(self._execution.thread[ends]).to_pylist()
+        return {
+            name: Act(name, str(places[row] or ""), str(errors[row] or ""))
+            for name, row in zip(map(_own, names), self._execution.row[ends].tolist(), strict=True)
+        }
+
+    def _on(self, what: int, *ops: Op) -> Int64:
+        """The events that did one of these to that lock or signal."""
+        first, end = np.searchsorted(self._objects, np.array([what, what + 1], self._objects.dtype))
+        events = self._by_object[first:end]
+        return events[np.isin(self._execution.op[events], ops)]
+
+    def _notified_in_vain(self, name: str) -> Act | None:
+        condition = self._signals.get(name, _NONE)
+        notified, woken = self._on(condition, *GIVES), self._on(condition, Op.WAKE)
+        if not notified.size or (self._execution.token[woken[woken > notified[-1]]] >= 0).any():
             return None
-        since = on_it[on_it > notified[-1]]
-        woke = (execution.op[since] == Op.WAKE) & (execution.token[since] >= 0)
-        return None if woke.any() else self._act(int(notified[-1]))
+        return self._act(int(notified[-1]))
 
     def _uses(self, name: str) -> Uses:
-        on_it = self._object == self._signals.get(name, -2)
-        gives = self._events[on_it & np.isin(self._op, GIVES)]
-        takes = self._events[on_it & (self._op == Op.TAKE)]
+        signal = self._signals.get(name, _NONE)
+        gives, takes = self._on(signal, *GIVES), self._on(signal, Op.TAKE)
         if not takes.size:
-            takes = self._passed(self._events[on_it & (self._op == Op.WAIT)])
+            takes = self._passed(self._on(signal, Op.WAIT), gives)
         thread = self._execution.thread
         has: Counter[int] = Counter()
         last: dict[int, int] = {}
@@ -126,21 +137,19 @@ class Past:
             filled,
         )
 
-    def _passed(self, waits: Int64) -> Int64:
+    def _passed(self, waits: Int64, notified: Int64) -> Int64:
         """Of a pool that is built on a condition: who left its lock where others now wait."""
         if not waits.size:
             return waits
         execution, wait = self._execution, int(waits[-1])
-        on_lock = self._object == execution.lock[wait]
-        held = self._events[on_lock & np.isin(self._op, (Op.ACQUIRE, Op.RELEASE))]
+        held = self._on(int(execution.lock[wait]), Op.ACQUIRE, Op.RELEASE)
         entered = held[(held < wait) & (execution.thread[held] == execution.thread[wait])]
         if not entered.size:
             return entered
         at_gate = execution.place[held] == execution.place[entered[-1]]
         left = held[at_gate & (execution.op[held] == Op.RELEASE)]
         # Who notifies from there takes turns, or from a buffer, and owes nothing.
-        tells = self._events[np.isin(self._op, GIVES) & (self._object == execution.object[wait])]
-        sections = np.searchsorted(held, tells) - 1
+        sections = np.searchsorted(held, notified) - 1
         return left[:0] if at_gate[sections[sections >= 0]].any() else left
 
     def _who(self, event: int) -> str:

@@ -59,6 +59,12 @@ def keepers(party: Party, past: Past) -> list[Act]:
     nothing was given back is no pool if a taker has ended, or is back for more at the same line."""
     if party.doing not in (*POOLS, *CONSUMED):
         return []
+    if (party.doing, party.object) not in past.keepers:
+        past.keepers[party.doing, party.object] = _keepers(party, past)
+    return past.keepers[party.doing, party.object]
+
+
+def _keepers(party: Party, past: Past) -> list[Act]:
     uses = past.uses(party.object)
     if party.doing in CONSUMED:
         idle = {other.name for other in consumers(party)}

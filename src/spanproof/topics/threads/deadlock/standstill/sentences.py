@@ -65,6 +65,8 @@ def headline(cause: Cause, *, certain: bool) -> str:
         said = f"{lead.name} blocks its event loop: it {_doing([lead])}"
     elif cause.kind == "executor_cycle":
         said = f"all workers of an executor are blocked: {said}"
+    elif cause.root.cycle and len(cause.root.members) > 1:
+        said = f"threads wait for each other: {said}"
     if cause.kind == "task_done":
         said += ", but the queue is empty"
     if certain and cause.root.stuck and cause.kind in ("no_signal", "not_notified", "no_item"):
@@ -77,35 +79,33 @@ def details(cause: Cause, pasts: Pasts) -> Iterator[str]:
     lead, root = cause.lead, cause.root
     if callers := _callers(lead):
         yield f"called from {', '.join(callers)}"
-    others = (party for process in pasts for party in process.parties.values())
-    parties = [
-        p for p in dict.fromkeys((lead, *root.members, *root.victims, *others)) if _is_told(p)
-    ]
-    near = [p for p in (lead, *root.members, *root.victims) if not p.behind]
+    held_up = (party for party in (lead, *root.members, *root.victims) if not party.behind)
+    near = list({(p.process, p.doing, p.object): p for p in held_up}.values())[:_LINES_MOST]
     yield from list(dict.fromkeys(w for p in near for w in _why(p, pasts[p.process])))[:_LINES_MOST]
-    past = pasts[lead.process]
-    told = {
-        act.who for party in near if party.process is lead.process for act in keepers(party, past)
-    }
-    failed = [end for end in past.ended.values() if end.has_failed and end.who not in told]
+    told = {act.who for party in near for act in keepers(party, pasts[party.process])}
+    failed = [end for end in pasts[lead.process].failed if end.who not in told]
     yield from (f"{end.who} {_ended(end)}" for end in failed[-_ERRORS_MOST:])
     groups: dict[str, list[Party]] = {}
-    for party in parties:
-        if party is not lead:
-            groups.setdefault(_doing([party]), []).append(party)
+    for party in filter(_is_told, _everybody(cause, pasts)[1:]):
+        groups.setdefault(_doing([party]), []).append(party)
     for group in list(groups.values())[:_LINES_MOST]:
         yield f"{few([party.name for party in group])} {_doing(group)}"
     if n_more := sum(map(len, list(groups.values())[_LINES_MOST:])):
-        yield f"{n_more:,} more threads and tasks: --format json lists them"
+        yield f"{n_more:,} more threads and tasks; --format json has the stacks of {_PARTIES_MOST}"
     yield _lasted(lead.process)
+
+
+def _everybody(cause: Cause, pasts: Pasts) -> list[Party]:
+    """The lead, the other members, those behind them, the rest."""
+    others = (party for process in pasts for party in process.parties.values())
+    return list(dict.fromkeys((cause.lead, *cause.root.members, *cause.root.victims, *others)))
 
 
 def evidence(cause: Cause, pasts: Pasts) -> Evidence:
     """As that of any deadlock, with a row for every party, and its stack."""
     root, process = cause.root, cause.lead.process
     members = list(dict.fromkeys((cause.lead, *root.members)))
-    others = (party for each in pasts for party in each.parties.values())
-    parties = list(dict.fromkeys((*members, *root.victims, *others)))
+    parties = _everybody(cause, pasts)
     return {
         "kind": cause.kind,
         "members": [party.name for party in members],
@@ -122,9 +122,8 @@ def evidence(cause: Cause, pasts: Pasts) -> Evidence:
 
 
 def _told(party: Party, pasts: Pasts) -> Evidence:
-    held_by = dict.fromkeys(other.name for other in ahead_of(party, pasts)) | dict.fromkeys(
-        () if party.behind else party.on
-    )
+    ahead = (other.name for other in ahead_of(party, pasts))
+    held_by = dict.fromkeys((*ahead, *(() if party.behind else party.on)))  # also who is gone
     return {
         "thread": party.name,
         "how": party.doing.value,
@@ -151,11 +150,9 @@ def _doing(group: Sequence[Party]) -> str:
         return f"{verb(group, 'wait')} for the blocked event loop{_where(party)}"
     if party.polls and party.doing is Doing.SLEEP:
         action, rest = "poll", ""
-    who = (
-        few(party.on).replace(" and ", " or " if party.ends_by is EndsBy.ANY else " and ")
-        if party.on
-        else "a thread"
-    )
+    who = few(party.on) if party.on else "a thread"
+    if party.ends_by is EndsBy.ANY:
+        who = " or ".join(who.rsplit(" and ", 1))
     if party.doing is Doing.SOCKET and party.object:
         rest += " in {what}()"
     said = " ".join(filter(None, (verb(group, action), rest.format(what=party.object, who=who))))
