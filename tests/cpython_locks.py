@@ -57,7 +57,7 @@ def _rlock_tests() -> type[unittest.TestCase]:
     """CPython tests the two classes behind `threading.RLock`; ours has to stand the same."""
     from test import lock_tests
 
-    class RLockTests(lock_tests.RLockTests):  # type: ignore[misc]
+    class RLockTests(lock_tests.RLockTests):  # type: ignore[misc]  # CPython's tests have no types
         locktype = staticmethod(threading.RLock)
 
     return RLockTests

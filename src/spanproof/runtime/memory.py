@@ -60,7 +60,7 @@ def shown(value: object) -> str:
     kind = type(value)
     if value is None or kind is bool or kind is float:
         return repr(value)
-    if kind is int and int(value).bit_length() <= _BITS_MAX:  # type: ignore[call-overload]
+    if kind is int and int(value).bit_length() <= _BITS_MAX:  # type: ignore[call-overload]  # it is an int
         return repr(value)
     number = hash(value) if kind in (int, str, bytes) else id(value)
     return f"{kind.__name__} {number & 2**64 - 1:x}"
@@ -198,7 +198,7 @@ class TracedDict(MutableMapping[K, V]):
         return self._locations.at(key).access(READ, lambda: self._items[key], itself)
 
     def __contains__(self, key: object) -> bool:
-        return self._locations.at(key).access(READ, lambda: key in self._items)  # type: ignore[arg-type]
+        return self._locations.at(key).access(READ, lambda: key in self._items)  # type: ignore[arg-type]  # as a dict takes any key
 
     def __setitem__(self, key: K, value: V) -> None:
         if key not in self._items:

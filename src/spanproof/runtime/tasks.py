@@ -73,7 +73,7 @@ class Proc:
     @property
     def n_steps(self) -> int:
         """How many numbers were given. A count shows its next one in its `repr` alone."""
-        return int(repr(self.step.__self__)[len("count(") : -1]) - 1  # type: ignore[attr-defined]
+        return int(repr(self.step.__self__)[len("count(") : -1]) - 1  # type: ignore[attr-defined]  # `step` is bound
 
 
 class _OfThread(threading.local):

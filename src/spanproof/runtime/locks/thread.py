@@ -78,9 +78,9 @@ def run_within(
         if vars(thread).get("run") is instead:
             del thread.run
             if own is not None:
-                thread.run = own  # type: ignore[method-assign]
+                thread.run = own  # type: ignore[method-assign]  # as it was
 
-    thread.run = instead  # type: ignore[method-assign]
+    thread.run = instead  # type: ignore[method-assign]  # of this one thread
     try:
         start()
     except BaseException:  # it did not start; or it did, and an interrupt came while we waited
