@@ -15,7 +15,7 @@ _INTRODUCTION: Final = """\
 # Collector components
 
 What `spanproof collector` knows of each type; [the
-model](../explanation/collector-model.md#components) explains the behaviours. T, M, L and P are
+model](../collector.md) explains the behaviours. T, M, L and P are
 traces, metrics, logs and profiles. Old names still work.
 
 The tables hold the whole core distribution, the forty most used types of contrib, and some more.

@@ -258,9 +258,7 @@ def edges() -> str:
     text = (
         "# Kinds of edges\n\nWhat orders spans, or their starts, events and ends (points), and how "
     )
-    text += (
-        "far it may be trusted;\nwhy, stands in [the causal order](../explanation/causal-order.md)."
-    )
+    text += "far it may be trusted;\nwhy, stands in [the causal order](../order.md)."
     text += "\n\n"
     return text + table(("kind", "joins", "from", "to", "grade", "source"), rows)
 
@@ -278,7 +276,7 @@ def attributes() -> str:
     text = (
         "# Attributes that are read\n\nNo other attribute changes a verdict, but for those of "
         "[concurrent programs and of operations](semantic-conventions.md), and those that a\n"
-        "[mapping of histories](mappings.md#histories) names, and those of "
+        "[mapping of histories](configuration.md) names, and those of "
         "[consensus](consensus-events.md#spans).\nA clock is named by the first of "
         "its attributes below that the resource has, in this order:\n"
         + ", ".join(code(n) for n in names.CLOCK_DOMAIN)
@@ -287,7 +285,7 @@ def attributes() -> str:
     text += table(("attribute", "what it is read for"), _named(wording.ATTRIBUTES))
     text += (
         "\n## Calls\n\nThese are read for labels and for [findings about requests]"
-        "(../how-to/requests.md). In each line, the first that a span has counts.\n\n"
+        "(../requests.md). In each line, the first that a span has counts.\n\n"
     )
     lists = (keys for name, keys in vars(calls).items() if name.isupper() and name not in prefixes)
     return text + "".join(f"- {', '.join(map(code, keys))}\n" for keys in lists)
@@ -466,26 +464,26 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
     "collector-components.md": components.page,
     "commands.md": commands,
     "consistency.md": consistency,
-    "consistency.svg": pictures.history,
+    "../images/consistency.svg": pictures.history,
     "edges.md": edges,
-    "cap.svg": pictures.cap,
-    "flp.svg": pictures.flp,
-    "figure-8.svg": pictures.figure_8,
+    "../images/cap.svg": pictures.cap,
+    "../images/flp.svg": pictures.flp,
+    "../images/figure-8.svg": pictures.figure_8,
     "findings.md": findings,
     "normalisation.md": rules,
     **{file: partial(interface.page, file) for file in public.PAGES},
     "report.md": report,
-    "lts.svg": pictures.lts,
-    "metrics.svg": pictures.metrics,
-    "pram.svg": pictures.pram,
-    "scaling.svg": pictures.scaling,
+    "../images/lts.svg": pictures.lts,
+    "../images/metrics.svg": pictures.metrics,
+    "../images/pram.svg": pictures.pram,
+    "../images/scaling.svg": pictures.scaling,
     "semantic-conventions.md": conventions,
-    "space-time.svg": pictures.space_time,
+    "../images/space-time.svg": pictures.space_time,
     "speed.md": speed.page,
     "tables.md": tables,
-    "turing-growth.svg": pictures.turing_growth,
-    "turing-states.svg": pictures.turing_states,
-    "turing-tape.svg": pictures.turing_tape,
+    "../images/turing-growth.svg": pictures.turing_growth,
+    "../images/turing-states.svg": pictures.turing_states,
+    "../images/turing-tape.svg": pictures.turing_tape,
 }
 
 
@@ -511,7 +509,7 @@ ROOT: Final = Path(__file__).parents[1]
 PARTS: Final = {  # of pages that are written by hand: what stands between the marks of that name
     "README.md": {"checks": questions, "figures": speed.chosen},
     "docs/architecture.md": {"map": rooms.plan},
-    "docs/how-to/requests.md": {"thresholds": thresholds},
+    "docs/requests.md": {"thresholds": thresholds},
     "docs/reference/consensus-events.md": {
         "properties": distributed.needs,
         "events": distributed.events,
@@ -528,7 +526,7 @@ PARTS: Final = {  # of pages that are written by hand: what stands between the m
 def texts() -> Iterator[tuple[Path, str]]:
     """Every file that is generated, whole or in part, as it should be."""
     for name, write in PAGES.items():
-        yield REFERENCE / name, HEAD + write()
+        yield (REFERENCE / name).resolve(), HEAD + write()
     for name, parts in PARTS.items():
         text = (ROOT / name).read_text("utf-8")
         for mark, write in parts.items():

@@ -379,7 +379,7 @@ NOTES: Final = {
 CONVENTIONS: Final = """
 What OpenTelemetry's conventions do not name: locks, conditions, shared variables, tasks, channels
 and actors. The checks `deadlock`, `race`, `lock`, `channel` and `actor` judge any trace that keeps
-to this page, from any source; [other names](mappings.md#names) can be mapped.
+to this page, from any source; [other names](configuration.md) can be mapped.
 
 **Counts order, times do not.** Two clock readings may be equal, and a thread may be stopped between
 an operation and the reading. So each object counts its own operations while it is held, and each
@@ -388,7 +388,7 @@ contradict each other are an error, and a number that is missing from a task's c
 recording is not whole. Traces with less can be judged too: `thread.id` and time stand in for
 `spanproof.proc` and `spanproof.seq`, a name for an id. An operation that does not record its task,
 or to what, is left out, and the recording is then
-[not whole](../explanation/lost-spans.md).
+[not whole](../races.md).
 
 **What has not ended is recorded as well**, or a program that hangs would leave nothing of what it
 hangs on: by a span without an end; by a log record with the event name `spanproof.span.start`; or
@@ -396,7 +396,7 @@ by a pending span, as Logfire has them. An operation that is about to wait is re
 
 **Ids hold within a process**, which is identified by `service.instance.id` or `process.pid` of its
 resource. Processes recorded at the same time need one or the other; `spanproof.run.id` tells
-[runs](../explanation/runs.md) apart.
+[runs](../verdicts.md) apart.
 """
 
 OPERATIONS: Final = """\
@@ -404,18 +404,18 @@ On the span of a request to a store, an object or a service: a client span of th
 conventions for databases or RPCs, as a rule. Those conventions say what was asked; these attributes
 add the answer, and whatever else an operation needs to be judged. One span may record a whole
 transaction. What is true of every operation may stand on the resource instead.
-[Histories](mappings.md#histories) says how to use them, and how spans with other names are read.
+[Histories](configuration.md) says how to use them, and how spans with other names are read.
 """
 
 PARALLEL: Final = """\
 Tasks that run on several workers at once, and the same tasks alone: what `spanproof scaling` reads,
-and [`spanproof.runtime.parallel`](../how-to/parallel.md) writes.
+and [`spanproof.runtime.parallel`](../scaling.md) writes.
 """
 
 AGGREGATIONS: Final = """\
 A span `simd_aggregation` or `scalar_aggregation`, of kind INTERNAL, for each call of
 `spanproof.metrics.SimdMetricAggregator`, from before its first value was read until the result was
-there. [Metrics](../how-to/metrics.md) has an example.
+there. [Metrics](../metrics.md) has an example.
 """
 
 CONVENTION_EVENTS: Final = """\
@@ -425,7 +425,7 @@ attributes.
 
 CONSISTENCY: Final = """\
 What `spanproof consistency` decides, by `--levels` and in its reports under these names. What they
-have to do with each other: [the explanation](../explanation/consistency.md).
+have to do with each other: [the explanation](../consistency.md).
 """
 LATTICES: Final = {
     "operations": "Single operations",
@@ -439,7 +439,7 @@ What `--object` names. An object of your own is `module:attribute`, a `spanproof
 
 TURING: Final = """\
 A run is a span, and below it stands a span for each configuration. The check `turing` judges any
-trace that keeps to this section, from any source. [Turing machines](../how-to/turing-machines.md)
+trace that keeps to this section, from any source. [Turing machines](../machines.md)
 says how spanproof makes them.
 """
 
@@ -451,11 +451,11 @@ a millisecond.
 
 PRAM: Final = """\
 A run of a parallel program is a root span, and below it a span for each processor that did anything
-in a step. Times are made up: a step takes a microsecond. [Parallel programs](../how-to/pram.md)
+in a step. Times are made up: a step takes a microsecond. [Parallel programs](../machines.md)
 says what can be read off them.
 """
 
 META: Final = """\
 What a program does to its tracer, each operation a span of another trace. [Trace a
-tracer](../how-to/meta-tracing.md) says how, and how the first trace is rebuilt from the second.
+tracer](../machines.md) says how, and how the first trace is rebuilt from the second.
 """

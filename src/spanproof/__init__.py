@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from spanproof.topics.stores.decision import Budget
     from spanproof.topics.stores.linearizable.specification import Spec
 
-__version__: Final = "0.1.0"
+__version__: Final = "0.3.0.dev0"
 """The version of spanproof."""
 
 _HOME: Final = {

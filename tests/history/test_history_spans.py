@@ -451,7 +451,7 @@ def test_messages_are_a_queue_only_by_the_mapping_that_the_error_offers(tmp_path
     with pytest.raises(UsageError, match="consumer groups") as refused:
         list(histories_in(traced(two_groups)))
     offered = dedent(refused.value.hint.partition("\n")[2])
-    assert offered in (ROOT / "docs/reference/mappings.md").read_text("utf-8")
+    assert offered in (ROOT / "docs/reference/configuration.md").read_text("utf-8")
     (tmp_path / "queue.toml").write_text(offered, "utf-8")
     (queue,) = read_mappings(str(tmp_path / "queue.toml"))
     assert ops(recorded(queue, *two_groups)) == ["enq m1 0-1", "deq m1 2-3", "deq m1 4-5"]

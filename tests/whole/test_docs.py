@@ -32,10 +32,8 @@ PAGES = sorted(
 CODE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 SLOW_PAGES = (  # their commands start clusters, or run machines and experiments
-    *("docs/how-to/maelstrom.md", "docs/how-to/nodes.md"),
-    *("docs/how-to/parallel.md", "docs/how-to/pram.md", "docs/how-to/turing-machines.md"),
-    *("docs/explanation/non-termination.md", "docs/tutorial/explore.md"),
-    *("docs/tutorial/impossibility.md", "docs/tutorial/simulate.md"),
+    *("docs/store-tests.md", "docs/simulate.md", "docs/scaling.md"),
+    *("docs/machines.md", "docs/cap-flp.md"),
 )
 REFERENCE = ROOT / "docs/reference"
 
@@ -134,15 +132,8 @@ def test_generated_pages_are_fresh() -> None:
         assert path.read_text("utf-8") == text, f"{path.name}: run python docs/generate.py"
     by_hand = {path.name for path in REFERENCE.iterdir()} - generated.PAGES.keys()
     assert by_hand == {
-        "conformance.md",
-        "formats.md",
-        "consensus-events.md",
-        "cspm.md",
-        "experiments.md",
-        "mappings.md",
-        "processes.md",
-        "simulation.md",
-        "systems.md",
+        *("formats.md", "configuration.md", "languages.md", "simulation.md"),
+        *("consensus-events.md", "limits.md", "framework.md"),
     }
 
 
@@ -214,7 +205,7 @@ def test_every_note_that_a_reader_writes_is_documented() -> None:
 
 SYSTEMS = [
     tuple(cell.strip() for cell in line.strip("|").split("|"))
-    for line in documented("systems.md").partition("\n## ")[0].splitlines()
+    for line in documented("framework.md").partition("\n## ")[0].splitlines()
     if line.startswith("| ") and not line.startswith("| framework")
 ]
 EVERY_SYSTEM = {
@@ -267,11 +258,3 @@ def test_the_readme_names_both_commands() -> None:
 def test_pages_name_no_machine(path: Path) -> None:
     text = path.read_text("utf-8")
     assert not re.search(r"/(work|root|home|tmp)/|localhost|\bpypi\.org\b", text)
-
-
-@pytest.mark.parametrize("path", sorted((ROOT / "docs/adr").iterdir()), ids=name_of)
-def test_a_decision_has_context_and_price(path: Path) -> None:
-    text = path.read_text("utf-8")
-    assert re.match(rf"# {path.name[:4]} \S", text)
-    places = [text.index(f"**{part}.**") for part in ("Context", "Decision", "Price")]
-    assert places == sorted(places)

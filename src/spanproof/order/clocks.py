@@ -2,7 +2,7 @@
 
 Too many domains only weaken what can be said; one too few would make it false. So equal
 names are one clock, and different names two, unless a span says that its parent is of its
-own process. A bare service name is one clock only by assumption. Source: docs/explanation/skew.md.
+own process. A bare service name is one clock only by assumption. Source: docs/clocks.md.
 """
 
 from __future__ import annotations

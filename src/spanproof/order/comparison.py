@@ -3,7 +3,7 @@
 Decides which pairs of spans stand in another relation to each other than before: by
 parents, links and real time on one resource, as `Order` has them. That a span has another
 ancestor is told by who has moved, and by no pair. Refuses to know whether a change is good.
-Source: docs/how-to/compare-traces.md for what each change may mean.
+Source: docs/view.md for what each change may mean.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Browsers and phones: one service name, and a clock for each visitor.
 
 Source: OpenTelemetry semantic conventions for browser, device, app and session;
-docs/explanation/skew.md.
+docs/clocks.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Edge builders: each yields edges of one kind; an order is the union of the chosen ones.
 
-Source: Lamport 1978 for happens-before; docs/explanation/causal-order.md for what each kind
+Source: Lamport 1978 for happens-before; docs/order.md for what each kind
 is worth.
 """
 

@@ -3,7 +3,7 @@
 Decides which edges make the order, and holds what follows from them. Edges that are in doubt
 take no part, nor does an assumed edge that one clock refutes: both are counted. Refuses to
 know what is a violation.
-Source: Lamport 1978; docs/explanation/causal-order.md.
+Source: Lamport 1978; docs/order.md.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Decides which starts, events and ends of spans are ordered by parenthood, calls, links and
 program order. Refuses to know what follows from them. What each kind is worth stands in
-relations.py. Source: Lamport 1978; docs/explanation/causal-order.md.
+relations.py. Source: Lamport 1978; docs/order.md.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ Decides whose count a clock's event is: `spanproof.node` names the node, else th
 if the clock counts it, else the clocks themselves tell (see `_Owners`). Clocks begin anew with
 each trace, but those of live processes (`spanproof.operation`) count across traces. Refuses to
 know what follows from the clocks.
-Source: Fidge 1988; Mattern 1989; docs/how-to/vector-clocks.md.
+Source: Fidge 1988; Mattern 1989; docs/order.md.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Too coarse a resolution only weakens what can be said; one too fine would make it false. What
 the data says for certain is used; what it merely suggests, only where times are in the wrong
-order. Source: docs/explanation/skew.md.
+order. Source: docs/clocks.md.
 """
 
 from __future__ import annotations

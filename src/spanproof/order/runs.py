@@ -4,7 +4,7 @@ Spans are of one run if a trace, a link, an id of a run or one life of a process
 one process worked on both at once. What is then still apart is joined, the shortest pause first,
 unless that puts two successive lives of a process into one run (Kruskal's algorithm with
 constraints). So one pod's restart under load is no new run. Pauses are measured on one process's
-clock before clocks are compared. Source: docs/explanation/runs.md.
+clock before clocks are compared. Source: docs/verdicts.md.
 """
 
 from __future__ import annotations

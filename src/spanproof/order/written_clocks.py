@@ -3,7 +3,7 @@
 A node is a process, or where a process ran several things at once, each of its chains; the
 clock is that of the span's start. Another tool then needs no order to say what came first:
 a → b iff the clock of b counts a. Refuses to write more than a trace can carry.
-Source: Mattern 1989, 4; docs/how-to/vector-clocks.md.
+Source: Mattern 1989, 4; docs/order.md.
 """
 
 from __future__ import annotations

@@ -10,7 +10,7 @@
     ret     = { read = "attr:app.result" }
 
 Decides what may stand there. Refuses to know what becomes of it: `history.recorded` does, and
-docs/reference/mappings.md explains every key.
+docs/reference/configuration.md explains every key.
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ Level 0 is the tracer of a program alone. On level 1 each of its operations is a
 each operation that writes those, and so on: twice as many a level. Times are those of a span with
 three attributes and an event, on this machine and now: the median, and the quartiles.
 
-docs/how-to/meta-tracing.md says how a program's tracer is wrapped.
+docs/machines.md says how a program's tracer is wrapped.
 """
 
 

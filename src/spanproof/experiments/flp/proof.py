@@ -54,7 +54,7 @@ def setup_for(protocol: Protocol, n_nodes: int) -> Setup:
     if (binary := protocol.binary) is None:
         raise UsageError(
             f"{protocol.name} does not say how it decides on a bit",
-            "give its Protocol a `binary=Binary(…)`: docs/reference/experiments.md",
+            "give its Protocol a `binary=Binary(…)`: docs/cap-flp.md",
         )
     played = replace(protocol, node=binary.node or protocol.node)
     return trial(played, nodes=n_nodes, faults="disk=0", settings=binary.settings).setup(0)

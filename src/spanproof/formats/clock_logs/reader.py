@@ -85,7 +85,7 @@ def to_wire(
         raise NotATraceError(
             "not a trace: no event of a log with vector clocks in it",
             "byte 0",
-            "--log-regex must match an event; see docs/how-to/vector-clocks.md",
+            "--log-regex must match an event; see docs/order.md",
         )
     return Wire.of(
         [message for message in messages if message], notes=reader.notes, left_out=gaps.errors

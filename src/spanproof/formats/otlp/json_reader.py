@@ -5,7 +5,7 @@ Decides which keys mean what (the signal's fields, and the dialects' names besid
 what an error is called and where it stands, and what `--keep-going` leaves out. Refuses to
 know how JSON is read (kernels.json_otlp) and what becomes of the messages.
 
-Which text is accepted, beyond proto3's JSON mapping: docs/explanation/decoder.md.
+Which text is accepted, beyond proto3's JSON mapping: docs/architecture.md.
 Decided here: a `null`
 among the values of an attribute's array is a value without a member, a `null` in any other
 list is an error; a key given twice adds to a list, merges into a message, and replaces

@@ -5,7 +5,7 @@
 
 An edge says that a point of one span comes before a point of another; with one unknown
 offset a clock domain that is a difference constraint. Refuses to know how it is worded.
-Source: Cormen et al., Introduction to Algorithms, 3rd ed., 24.4; docs/explanation/skew.md.
+Source: Cormen et al., Introduction to Algorithms, 3rd ed., 24.4; docs/clocks.md.
 """
 
 from spanproof.order.skew.answer import (

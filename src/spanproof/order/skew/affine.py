@@ -9,7 +9,7 @@ them, has δ = 1/2001 or −1/1999 here: DRIFT_MAX is 1/1999, so that neither is
 Before anything else, a rough offset is taken off each clock's times. That changes which o
 stands for what, not what can be satisfied; and after it, y − x is small, and floats are good
 enough to search with. What is found is checked in integers: nothing rests on a float.
-Source: Duda et al. 1987, Estimating global time in distributed systems; docs/explanation/skew.md.
+Source: Duda et al. 1987, Estimating global time in distributed systems; docs/clocks.md.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@
 
 where t is a recorded time, which stands for [t, t + ε], and o the offset of a clock. All in
 int64: times lie in [0, 2⁶³), so that no difference of two overflows.
-Refuses to know whether the constraints can be met. Source: docs/explanation/skew.md.
+Refuses to know whether the constraints can be met. Source: docs/clocks.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 Round by round: the least weight of a walk of k edges from a domain to every other, for k = 1,
 2, …; the first k at which some walk back to its start is negative is the length of the
 shortest negative cycle, and such a walk visits no domain twice (else a part of it were a
-shorter one). Exact, as `offsets` is. Source: Bellman 1958; docs/explanation/skew.md.
+shorter one). Exact, as `offsets` is. Source: Bellman 1958; docs/clocks.md.
 """
 
 from __future__ import annotations

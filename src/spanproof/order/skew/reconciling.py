@@ -2,7 +2,7 @@
 
 Constraints are set aside cause by cause, until offsets fit what is left. That only weakens what
 can be proved, and one fault does not hide the next. Refuses to know words.
-Source: docs/explanation/skew.md, "Assumptions".
+Source: docs/clocks.md, "Assumptions".
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Ids that name nobody for certain, and links: counted, nothing is changed.
 
-Source: docs/explanation/normalisation.md.
+Source: docs/reference/formats.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Parents that make no tree: counted, and left to the judges as evidence.
 
-Source: docs/explanation/normalisation.md.
+Source: docs/reference/formats.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 Sound and complete for constant offsets of named clocks: difference constraints have a solution or
 a negative cycle, never both (Cormen et al., 3rd ed., 24.4); *impossible* is said only where drift
 up to 500 ppm does not help the definite edges either. An assumption that the data contradicts is
-dropped, and reported. Source: docs/explanation/skew.md.
+dropped, and reported. Source: docs/clocks.md.
 """
 
 from __future__ import annotations

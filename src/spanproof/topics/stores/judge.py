@@ -3,7 +3,7 @@
 Decides what is an error. Nobody's store is broken for not being what it never claimed: only a level
 that the mapping or the spans name is judged, and an invariant that the kind of object itself is.
 Of all other histories the strongest level that holds is a figure, and a warning is what no level
-of their lattice allows. Source: docs/reference/mappings.md; the levels' sources stand in
+of their lattice allows. Source: docs/reference/configuration.md; the levels' sources stand in
 vocabulary/consistency.py.
 """
 

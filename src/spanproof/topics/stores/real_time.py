@@ -5,7 +5,7 @@ only takes order away, so what is violated then is violated, whatever the clocks
 violated only at the most likely offsets is unknown, with the precision that would decide it. The
 reference is the clock that timed most of an object, then the one that timed most of the violation:
 its operations keep their order. Refuses to know how offsets are found. Source:
-docs/reference/mappings.md, "Clocks".
+docs/reference/configuration.md, "Clocks".
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The spans do not say. So runs stay one history as long as that is not violated, and the store is
 taken to have begun anew only where it is. That is also what a store looks like that lost its data,
-so the later history passes only if the caller confirms it. Source: docs/explanation/runs.md.
+so the later history passes only if the caller confirms it. Source: docs/verdicts.md.
 """
 
 from __future__ import annotations

@@ -38,7 +38,9 @@ from spanproof.topics.stores.runs import split_by_run
 from spanproof.vocabulary.concurrency import MESSAGING_DESTINATION
 
 Decide = Callable[[Collection[str], Budget | None], dict[str, Answer]]
-_HINT = "name the spans that are operations with --mapping FILE; see docs/reference/mappings.md"
+_HINT = (
+    "name the spans that are operations with --mapping FILE; see docs/reference/configuration.md"
+)
 _NO_QUEUE = (
     "messaging spans are not checked as a queue by default: with consumer groups, partitions, "
     "redelivery or batches, messages rightly arrive twice or in another order"

@@ -1,7 +1,7 @@
 """What each kind of component does with one unit of data, as a term.
 
 Time, content and memory pressure are internal choices. The table in
-docs/explanation/collector-model.md says the same in words, with sources.
+docs/collector.md says the same in words, with sources.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@
     at     = "end"
     data   = ["attr:http.response.status_code"]
 
-docs/reference/conformance.md explains every key.
+docs/conform.md explains every key.
 """
 
 from __future__ import annotations

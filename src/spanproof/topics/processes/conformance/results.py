@@ -61,7 +61,7 @@ class Judged(NamedTuple):
         return [ids[given[event]] for event in events]
 
     def data(self) -> dict[str, Any]:
-        """As docs/reference/conformance.md describes it."""
+        """As docs/conform.md describes it."""
         outcome = self.outcome
         return {
             "id": self.case.id,

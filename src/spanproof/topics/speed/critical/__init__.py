@@ -1,7 +1,7 @@
 """What a trace's end waited for: critical paths, work and span, slack, drag, what-if.
 
 Decides which calls a span waited for, as far as kinds and times tell; that is an assumption
-(docs/explanation/critical-path.md), and nothing here is a verdict. Refuses to know files,
+(docs/latency.md), and nothing here is a verdict. Refuses to know files,
 wording and pictures.
 """
 

@@ -4,7 +4,7 @@ A child is a call of its parent if both are timed and ended, it began before the
 and ended after the parent began, it does not stick out on both sides, and it is not the
 CONSUMER of a PRODUCER. That the parent waited for it is assumed: a fire-and-forget task looks
 the same. Every other child is asynchronous. Source: CRISP (Zhang et al., USENIX ATC 2022),
-section 3; the rule in full: docs/explanation/critical-path.md.
+section 3; the rule in full: docs/latency.md.
 """
 
 from __future__ import annotations

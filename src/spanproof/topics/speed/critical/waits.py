@@ -4,7 +4,7 @@ A trace does not say so. It is inferred from semantic conventions where there ar
 a span's name together with its place; never from a word within a name alone: to hide work is worse
 than to count a wait. A wait beside other calls
 gives its place on the path to them; the time of any other wait is not counted.
-The rules in full: docs/explanation/critical-path.md. Refuses to know paths and wording.
+The rules in full: docs/latency.md. Refuses to know paths and wording.
 """
 
 from __future__ import annotations
