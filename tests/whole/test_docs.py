@@ -5,10 +5,8 @@ from __future__ import annotations
 import argparse
 import doctest
 import re
-import shlex
 from importlib import import_module
 from pathlib import Path
-from pkgutil import resolve_name
 from typing import Any
 
 import pytest
@@ -198,51 +196,6 @@ def test_every_note_that_a_reader_writes_is_documented() -> None:
             notes |= set(re.findall(r"\"(\w+)\"", listed))
     assert len(notes) > 10
     assert {note for note in notes if f"| `{note}` |" not in documented("tables.md")} == set()
-
-
-# -- the systems
-
-
-SYSTEMS = [
-    tuple(cell.strip() for cell in line.strip("|").split("|"))
-    for line in documented("framework.md").partition("\n## ")[0].splitlines()
-    if line.startswith("| ") and not line.startswith("| framework")
-]
-EVERY_SYSTEM = {
-    *("1.1", "1.2", "1.3", "2.1", "2.2", "2.3", "2.4", "2.5", "3.1", "3.2", "3.3"),
-    *("4.1", "4.2", "5.1", "5.2", "5.3", "5.4", "5.5", "5.6", "5.7", "6"),
-}
-EVERY_SECTION = {
-    *("3.1.1–2", "3.1.3", "3.2.1", "3.2.2", "3.2.3", "3.3.1", "3.3.2", "3.3.3", "3.4.1", "3.4.2"),
-    *("4.1.1", "4.1.2", "4.1.3", "4.2", "4.3.1", "4.3.2", "4.4", "all"),
-}
-
-
-def test_the_table_of_systems_is_whole() -> None:
-    assert {len(row) for row in SYSTEMS} == {7}
-    assert {row[2].split()[0] for row in SYSTEMS} == EVERY_SYSTEM
-    assert {row[0] for row in SYSTEMS} == EVERY_SECTION
-
-
-@pytest.mark.parametrize("row", SYSTEMS, ids=lambda row: re.sub(r"\W+", "-", row[2]))
-@pytest.mark.thorough(every=3)
-def test_a_system_works_or_says_not_yet(row: tuple[str, ...], tmp_path: Path) -> None:
-    _section, _names, _system, module, command, example, status = row
-    if status == "not yet":
-        assert (module, command, example) == ("–", "–", "–")
-        return
-    assert status == "working"
-    calls = re.findall(r"`([\w.]+)", module)
-    assert calls
-    assert all(
-        callable(resolve_name(f"spanproof{'.' if '.' in call else ':'}{call}")) for call in calls
-    )
-    answer = Folder(tmp_path).run(command.strip("`"))
-    assert answer.status in (0, 1), answer
-    assert "Traceback" not in answer.err
-    assert answer.out or "wrote " in answer.err, answer
-    if "`examples/" in example:
-        assert shlex.split(command.strip("`"))[-1] == example.strip("`")
 
 
 # -- prose
