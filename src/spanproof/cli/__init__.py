@@ -142,6 +142,11 @@ def main(argv: list[str] | None = None) -> int:
 
             sys.stdout.write(details())
         return 0
+    if arguments == ["help", "formats"]:
+        from spanproof.cli.usage import FORMATS_READ
+
+        sys.stdout.write(fitting(FORMATS_READ))
+        return 0
     if command == "help":
         command, rest = rest[0], ["--help"]
     if command not in (*COMMANDS, *_RETIRED):

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 if TYPE_CHECKING:
     from spanproof.report.model import Report
@@ -18,7 +18,7 @@ EVENTS_MAX: Final = 30  # of a window whose orders are all tried
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "check",
         "Check traces and say what is wrong, where, and what to do: N+1 calls, lost context,\n"
         "retry storms, queues, where errors began, clock skew and broken traces. In recordings of\n"
@@ -32,7 +32,7 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof check traces/ --baseline known.json -o findings.sarif\n\n"
         "[check] in spanproof.toml sets trust, distrust, same-clock, ignore, baseline, fail-on,\n"
         "only and thresholds for a whole project.\n\n"
-        + options.FORMATS_READ
+        + usage.SEE_FORMATS
         + "\nexit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown",
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")

@@ -6,7 +6,7 @@ import argparse
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from spanproof.cli import models, options
+from spanproof.cli import models, options, usage
 from spanproof.errors import UsageError
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ class _Reply(NamedTuple):
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "collector",
         "Find where an OpenTelemetry Collector configuration can lose, repeat or hold up data.",
         _EPILOG,

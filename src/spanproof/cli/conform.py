@@ -11,7 +11,7 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, Final
 
-from spanproof.cli import models, options
+from spanproof.cli import models, options, usage
 from spanproof.cli.progress import doing
 from spanproof.errors import UsageError
 
@@ -23,7 +23,7 @@ FORMATS: Final = ("text", "json", "ndjson")
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "conform",
         "Check recorded traces against a process. A trace is a partial order, so it has many\n"
         "schedules. It conforms if the specification allows one of them (exists). If the\n"
@@ -42,7 +42,7 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof conform traces.json --spec order.csp --map order.toml\n"
         "  tail -f traces.jsonl | spanproof conform - --stream --spec order.csp --map order.toml\n"
         "  spanproof conform cases.json --question forall --format ndjson\n\n"
-        + options.FORMATS_READ
+        + usage.SEE_FORMATS
         + "\nexit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown",
     )
     parser.add_argument(

@@ -6,7 +6,7 @@ import argparse
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.vocabulary.consistency import LEVELS, OBJECTS
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ or serializable
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "consistency",
         "Find the consistency levels that a store's answers satisfy: from linearizable down\n"
         "to eventual consistency, from strict serializability down to read committed.",

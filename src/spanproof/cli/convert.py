@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import sys
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 FORMATS = (
     "otlp-json", "otlp-jsonl", "otlp-protobuf", "otlp-protobuf-delimited", "jaeger-json", "parquet",
@@ -14,7 +14,7 @@ FORMATS = (
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "convert",
         "Translate traces, metrics and logs into OTLP JSON (.json), JSON lines (.jsonl),\n"
         "protobuf (.pb) or Parquet (.parquet), or what threads did into STD text (.std), which\n"
@@ -24,7 +24,7 @@ def parser() -> argparse.ArgumentParser:
         "Formats are translated (Zipkin's shared ids become two spans);\n"
         "nothing is repaired unless --normalise says so, and no time is moved unless\n"
         "--correct-skew does.",
-        options.FORMATS_READ,
+        usage.SEE_FORMATS,
     )
     parser.add_argument("paths", nargs="+", metavar="IN", help="a file, directory, glob, or -")
     parser.add_argument("out", metavar="OUT", help="the file to write, or -")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 if TYPE_CHECKING:
     from spanproof.topics.speed.critical.report import CriticalPathReport
@@ -14,7 +14,7 @@ FORMATS: Final = ("text", "json", "svg")
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "critical-path",
         "Find the operations that make requests slow: add up the critical paths of all traces.\n"
         "For a single trace, also show its path segment by segment.",
@@ -28,7 +28,7 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof critical-path traces.json --trace 4bf92f\n"
         "  spanproof critical-path traces.json -o flame.svg\n"
         "  spanproof critical-path traces.json --what-if 'cart · GET /items=50%'\n\n"
-        + options.FORMATS_READ
+        + usage.SEE_FORMATS
         + "\nexit status: 0 paths were found, 2 usage or unreadable input, 3 unknown: no span\n"
         "has a trace id, a start and an end",
     )

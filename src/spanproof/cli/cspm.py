@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import models, options
+from spanproof.cli import models, options, usage
 
 _FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
@@ -24,7 +24,7 @@ exit status: 0 no error, 2 an error, reported as FILE:LINE:COLUMN.
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "cspm", "Check a CSPm script for errors, and evaluate expressions in it.", _EPILOG
     )
     parser.add_argument("path", metavar="FILE.csp", help="a script, or - for standard input")

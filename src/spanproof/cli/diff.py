@@ -5,13 +5,13 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 FORMATS: Final = ("text", "json")
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "diff",
         "Compare the orders of two traces: which spans vanished, appeared or moved, and which\n"
         "pairs of spans changed order. Durations and attributes are not compared.",
@@ -22,7 +22,7 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof diff before-collector.json after-collector.json\n"
         "  spanproof diff monday.jsonl tuesday.jsonl --trace 0f3a --trace-b 77c1\n"
         "  spanproof diff --causal old.json new.json\n\n"
-        + options.FORMATS_READ
+        + usage.SEE_FORMATS
         + "\nexit status: 0 the order is the same, 1 it is different, 2 usage or unreadable\n"
         "input, 3 unknown: no difference was found, but not everything could be compared",
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 if TYPE_CHECKING:
     from spanproof.drawing.spacetime.picture import Picture
@@ -15,7 +15,7 @@ _ROWS: Final = {"text": 60, "svg": 500}
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "draw",
         "Draw a trace as a space-time diagram: a line for each process, and arrows for calls\n"
         "and messages. Violations are red, the critical path is heavy. Without TRACE, the\n"
@@ -26,7 +26,7 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof draw traces.json\n"
         "  spanproof draw traces.json 4bf92f -o trace.svg\n"
         "  spanproof draw --axis logical events.log\n"
-        "  spanproof draw --threads run.std\n\n" + options.FORMATS_READ,
+        "  spanproof draw --threads run.std\n\n" + usage.SEE_FORMATS,
     )
     parser.add_argument("path", metavar="FILE", help="a file of traces, or -")
     parser.add_argument(

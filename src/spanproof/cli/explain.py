@@ -5,12 +5,12 @@ from __future__ import annotations
 import argparse
 import sys
 
-from spanproof.cli import options
+from spanproof.cli import usage
 from spanproof.cli.terminal import fitting
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "explain", "Explain a finding's code: what it means, how sure it is, what to do."
     )
     parser.add_argument("code", metavar="CODE", nargs="?", help="default: list all codes")

@@ -8,7 +8,7 @@ import sys
 import time
 from typing import Final
 
-from spanproof.cli import options, protocols
+from spanproof.cli import options, protocols, usage
 from spanproof.cli.progress import doing
 
 _EPILOG: Final = (
@@ -28,7 +28,7 @@ exit status: 0 passed within the bounds, 1 failed, 2 usage, 3 unknown
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "explore",
         "Walk all interleavings of a few nodes, and check the protocol's properties in every "
         "state.",

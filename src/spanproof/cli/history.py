@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.consistency import add_input
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ try:
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "history",
         "List the store operations in traces, and how spans became operations:\n"
         "a mapping is wrong more often than a store.",

@@ -5,14 +5,14 @@ from __future__ import annotations
 import argparse
 import sys
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.terminal import fitting
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "info", "Count spans, services, missing parents and more. Nothing is repaired or checked.",
-        options.FORMATS_READ,
+        usage.SEE_FORMATS,
     )  # fmt: skip
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
     parser.add_argument("--format", choices=("text", "json"), default="text")

@@ -8,7 +8,7 @@ import sys
 import time
 from typing import Any, Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.terminal import complain
 
 _REQUESTS: Final = {  # word: its type, the fields that its arguments fill, and others
@@ -40,7 +40,7 @@ may or may not have happened
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser("kv", "Read or write a key of a store of `spanproof node`.", _EPILOG)
+    parser = usage.parser("kv", "Read or write a key of a store of `spanproof node`.", _EPILOG)
     parser.add_argument("nodes", metavar="[HOST:]PORT,…", help="one node, or several")
     parser.add_argument("request", choices=_REQUESTS, metavar="REQUEST", help="one of those below")
     parser.add_argument("arguments", nargs="*", metavar="ARGUMENT", help="its key and values")

@@ -9,7 +9,7 @@ import signal
 from collections.abc import Iterable
 from typing import Any, Final
 
-from spanproof.cli import options, protocols
+from spanproof.cli import options, protocols, usage
 from spanproof.cli.progress import doing
 
 WORKLOADS: Final = {  # as in `experiments/maelstrom/workloads.py`, which --help does not load
@@ -44,7 +44,7 @@ exit status: 0 passed, 1 failed, 2 usage, 3 unknown
 )
 
 
-class _Parser(options.Parser):
+class _Parser(usage.Parser):
     """What follows `--` is the node's, whichever version of argparse reads the rest."""
 
     def parse_args(self, args: Iterable[str] | None = None, namespace: Any = None) -> Any:

@@ -7,13 +7,13 @@ import sys
 from shutil import get_terminal_size
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 FORMATS: Final = ("text", "json", "svg")
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "metrics",
         "Add up the points of metrics: totals and rates of counters, extremes and means of\n"
         "gauges, quantiles of histograms, and their trend over the input's time range. Points\n"

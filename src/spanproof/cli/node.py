@@ -6,7 +6,7 @@ import argparse
 import os
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import options, protocols
+from spanproof.cli import options, protocols, usage
 from spanproof.cli.terminal import complain
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ exit status: 0 stopped by a signal, or by the end of its input; 1 the node faile
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "node",
         "Run one node of a replicated key-value store: the simulator's protocol code, over TCP "
         "and\n"

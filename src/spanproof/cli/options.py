@@ -7,10 +7,10 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import TYPE_CHECKING, Final
 
 from spanproof.cli.progress import doing
-from spanproof.cli.terminal import complain, fitting
+from spanproof.cli.terminal import fitting
 
 if TYPE_CHECKING:
     from spanproof.recording import Options
@@ -23,40 +23,6 @@ ENDINGS: Final = {  # of an output file: the format that it asks for
 }  # fmt: skip
 _SECONDS_MAX: Final = 1e9  # 30 years; clocks of some systems have room for no more
 _UNITS: Final = {"": 1, "k": 2**10, "m": 2**20, "g": 2**30}
-
-FORMATS_READ: Final = """\
-formats, recognised by content: OTLP protobuf (one message, or delimited by varints or by
-four big-endian bytes), OTLP/JSON (a document or lines, as the Collector, Tempo and others
-write it), Jaeger JSON (UI, API, API v3, domain), Zipkin JSON (v1, v2), both also as
-Elasticsearch returns them, SkyWalking's query, Langfuse's traces, Grafana's data frames,
-ClickHouse's otel_traces (JSON, CSV, Parquet), the console output of the Python, JavaScript,
-Go, Java and .NET SDKs and of the Collector (also within a log), Parquet that spanproof wrote,
-events of threads as RAPID has them (STD), logs with vector clocks as ShiViz has them (others:
---log-regex), Raft logs of etcd, CCF and hashicorp/raft, Paxos messages, consensus events as JSON
-lines (others: --log-map); each plain, gzip or zstd.
-"-" is standard input; directories and globs are read in parallel.
-"""
-
-
-class Parser(argparse.ArgumentParser):
-    """An argument parser whose errors look like every other error of the command."""
-
-    def error(self, message: str) -> NoReturn:
-        complain(f"spanproof: {message}\n  help: {self.prog} --help\n")
-        self.exit(2)
-
-    def format_help(self) -> str:
-        return fitting(super().format_help())
-
-
-def parser(command: str, description: str, epilog: str = "") -> Parser:
-    return Parser(
-        prog=f"spanproof {command}",
-        description=description,
-        epilog=epilog,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-        allow_abbrev=False,
-    )
 
 
 def add_output(parser: argparse._ActionsContainer, formats: Sequence[str], more: str = "") -> None:

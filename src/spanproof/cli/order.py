@@ -5,13 +5,13 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 FORMATS: Final = ("text", "json", "dot")
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "order",
         "Order the starts, ends and events of every trace by parents and links, and show\n"
         "how much of it is ordered: pairs, the longest chain (height), and how much may have\n"
@@ -23,7 +23,7 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof order traces.json\n"
         "  spanproof order traces.json --span 74280ae0\n"
         "  spanproof order traces.json --trace 1e223ff1 --format dot | dot -Tsvg > order.svg\n\n"
-        + options.FORMATS_READ
+        + usage.SEE_FORMATS
         + "\nexit status: 0 done, 2 usage or unreadable input",
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")

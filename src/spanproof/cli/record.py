@@ -5,11 +5,11 @@ from __future__ import annotations
 import argparse
 from pathlib import PurePath
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "record",
         "Run a Python program, unchanged, and write what its threads and asyncio tasks do with\n"
         "locks, and with the variables that are named, as OTLP spans.",

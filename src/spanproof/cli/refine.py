@@ -7,7 +7,7 @@ import json
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import models, options
+from spanproof.cli import models, options, usage
 from spanproof.cli.progress import doing
 from spanproof.cli.terminal import complain
 
@@ -36,7 +36,7 @@ After an error in one assertion, the others are still answered.
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "refine",
         "Check the assertions of a CSPm script. A failure comes with a shortest counterexample.",
         _EPILOG,

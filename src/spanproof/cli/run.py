@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from importlib import import_module
 
-from spanproof.cli import options
+from spanproof.cli import usage
 from spanproof.cli.protocols import PROTOCOLS
 from spanproof.cli.systems import SYSTEMS
 from spanproof.errors import suggestion
@@ -13,7 +13,7 @@ from spanproof.errors import suggestion
 
 def parser() -> argparse.ArgumentParser:
     width = max(map(len, [*SYSTEMS, *PROTOCOLS]))
-    parser = options.parser(
+    parser = usage.parser(
         "run",
         "Simulate a system in virtual time, and report what happened.",
         "systems:\n"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 if TYPE_CHECKING:
     from spanproof.topics.speed.scaling.report import ScalingReport
@@ -14,7 +14,7 @@ FORMATS: Final = ("text", "json", "svg")
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "scaling",
         "Measure how much faster work got with more workers, what limited the speed-up,\n"
         "and what more workers would bring: speed-up, efficiency, active spans over time, and\n"
@@ -29,7 +29,7 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof run parallel cpu -o cpu.jsonl && spanproof scaling cpu.jsonl\n"
         "  spanproof scaling cpu.jsonl --predict 16,32 -o cpu.svg\n"
         "  spanproof scaling --run 'nightly import' --workers import.pool_size exports/\n\n"
-        + options.FORMATS_READ
+        + usage.SEE_FORMATS
         + "\nexit status: 0 there are runs, 2 usage or unreadable input, 3 unknown: there are none",
     )
     parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")

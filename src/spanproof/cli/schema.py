@@ -6,13 +6,13 @@ import argparse
 import json
 import sys
 
-from spanproof.cli import options
+from spanproof.cli import usage
 
 
 def parser() -> argparse.ArgumentParser:
     from spanproof.report.schema import NAMES
 
-    parser = options.parser("schema", "Print the JSON Schema of a report in JSON.")
+    parser = usage.parser("schema", "Print the JSON Schema of a report in JSON.")
     parser.add_argument(
         "name",
         metavar="NAME",

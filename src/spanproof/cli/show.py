@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import argparse
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "show",
         "Draw a trace in the terminal as a waterfall, violations marked.\n"
         "Without TRACE, the trace with the worst findings, else the first.\n"
         "Three or more equal siblings share a row, unless they failed or have a finding\n"
         "other than N+1.",
-        options.FORMATS_READ,
+        usage.SEE_FORMATS,
     )
     parser.add_argument("path", metavar="FILE", help="a file of traces, or -")
     parser.add_argument(

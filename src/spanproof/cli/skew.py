@@ -7,7 +7,7 @@ import sys
 from shutil import get_terminal_size
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 if TYPE_CHECKING:
     from spanproof.topics.clocks.report import SkewReport
@@ -16,7 +16,7 @@ FORMATS: Final = ("text", "json", "svg")
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "skew",
         "Find clock offsets from the order of spans: a parent starts before its child.\n"
         "Each clock gets the interval in which its offset lies; where no offsets fit, the\n"
@@ -28,7 +28,7 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof skew --model drift --reference db-1 'exports/*.jsonl.gz'\n"
         "  spanproof skew --same-clock 5f2d886ca819,b1ebc66777d5 traces.json -o clocks.svg\n"
         "  spanproof convert --correct-skew traces.json corrected.json\n\n"
-        + options.FORMATS_READ
+        + usage.SEE_FORMATS
         + "\nexit status: 0 passed, 1 no clock offset or drift explains the order of the spans,\n"
         "2 usage or unreadable input, 3 unknown",
     )

@@ -5,13 +5,13 @@ from __future__ import annotations
 import argparse
 import sys
 
-from spanproof.cli import options
+from spanproof.cli import usage
 
 _NOTHING = "nothing to do: kernels are compiled when spanproof is built"
 
 
 def parser() -> argparse.ArgumentParser:
-    return options.parser("warmup", f"There is {_NOTHING}.")
+    return usage.parser("warmup", f"There is {_NOTHING}.")
 
 
 def run(_args: argparse.Namespace) -> int:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.consistency import FORMATS, add_telling, report
 from spanproof.cli.progress import doing
 
@@ -32,7 +32,7 @@ reached, 3 unknown
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "workload",
         "Run concurrent test clients against a store, and check its answers.",
         _EPILOG,

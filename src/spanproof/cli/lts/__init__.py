@@ -7,7 +7,7 @@ import sys
 from importlib import import_module
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import usage
 from spanproof.topics.processes.lts.bounds import BoundError
 
 ACTIONS: Final = {  # name: what it does; its code is the module of that name here
@@ -25,7 +25,7 @@ ACTIONS: Final = {  # name: what it does; its code is the module of that name he
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "lts",
         "Ask about a CCS, CSP or π process, or a labelled transition system (LTS).",
         "actions:\n"

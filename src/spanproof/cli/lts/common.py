@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from spanproof.cli import models, options
+from spanproof.cli import models, options, usage
 from spanproof.cli.progress import doing
 from spanproof.errors import UsageError
 from spanproof.findings.durations import plural
@@ -34,7 +34,7 @@ def parser(
     command: str, description: str, epilog: str = "", n: int | str = 1
 ) -> argparse.ArgumentParser:
     """The parser of a command that takes n systems."""
-    parser = options.parser(command, description, epilog)
+    parser = usage.parser(command, description, epilog)
     parser.add_argument("systems", metavar="SYSTEM", nargs=n, help=_SYSTEM)
     group = parser.add_argument_group("reading")
     group.add_argument(

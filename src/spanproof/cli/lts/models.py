@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import argparse
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.terminal import fitting
 from spanproof.errors import UsageError, suggestion
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "lts models",
         "List the models that come with spanproof, or print one to start from.",
         "try:\n  spanproof lts models philosophers.csp > dining.csp\n  spanproof refine dining.csp",

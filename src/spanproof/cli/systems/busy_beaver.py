@@ -6,7 +6,7 @@ import argparse
 import re
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
@@ -24,7 +24,7 @@ exit status: 0 every machine is decided, 2 usage, 3 some are not
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run busy-beaver",
         "Enumerate all Turing machines of a size: which halt last, and which never do.",
         _EPILOG,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import experiments, options, protocols
+from spanproof.cli import experiments, options, protocols, usage
 from spanproof.cli.progress import doing
 
 _N_MAX, _RATE_MAX = 9, 2000
@@ -26,7 +26,7 @@ exit status: 0 every store kept its promise, 1 one did not, 2 usage
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run cap",
         "Under a partition a store is linearizable or available, not both (Gilbert & Lynch).\n"
         "Measure that from the spans of clients on both sides.",

@@ -6,7 +6,7 @@ import argparse
 from contextlib import ExitStack
 from typing import Final
 
-from spanproof.cli import experiments, options, protocols
+from spanproof.cli import experiments, options, protocols, usage
 from spanproof.cli.progress import doing
 
 _EPILOG: Final = """\
@@ -27,7 +27,7 @@ exit status: 0, whatever the cells say; 2 usage
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run failures",
         "Run every protocol under every failure model, and judge its safety and its liveness.",
         _EPILOG,

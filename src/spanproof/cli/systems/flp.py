@@ -8,7 +8,7 @@ import sys
 import time
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import experiments, options, protocols
+from spanproof.cli import experiments, options, protocols, usage
 from spanproof.cli.progress import doing
 from spanproof.findings.printable import shell_line
 
@@ -41,7 +41,7 @@ exit status: 0 the flaw was found, or the certificate accepted; 1 it was refused
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run flp",
         "No deterministic consensus protocol always ends if one node may crash (Fischer, Lynch &\n"
         "Paterson). Build a protocol's configuration graph, and find the run in which it fails.",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
@@ -19,7 +19,7 @@ docs/machines.md says how a program's tracer is wrapped.
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run meta-tracing",
         "Trace a tracer, the tracer that does it, and so on; measure what each level costs.",
         _EPILOG,

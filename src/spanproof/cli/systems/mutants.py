@@ -7,7 +7,7 @@ import json
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
-from spanproof.cli import options, protocols
+from spanproof.cli import options, protocols, usage
 from spanproof.cli.progress import doing
 from spanproof.cli.terminal import fitting
 
@@ -28,7 +28,7 @@ exit status: 0 all were caught, with no false alarm; 1 otherwise; 2 usage
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run mutants",
         "Plant known bugs in the protocols, and catch each with a shrunk schedule.",
         _EPILOG,

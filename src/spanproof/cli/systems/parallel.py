@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.progress import doing
 from spanproof.cli.scaling import FORMATS, add_output, write
 
@@ -34,7 +34,7 @@ exit status: 0 it ran, 2 usage, or a task failed
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run parallel",
         "Run tasks on more and more workers, and measure the speed-up, and what limits it.",
         _EPILOG,

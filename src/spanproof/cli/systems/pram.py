@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json", "svg")
@@ -42,7 +42,7 @@ exit status: 0 the model allows it, 1 processors were in conflict, 2 usage
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run pram",
         "Play a parallel program on processors in lockstep over a shared memory (a PRAM).",
         _EPILOG,

@@ -7,7 +7,7 @@ import json
 import sys
 from typing import TYPE_CHECKING, Final
 
-from spanproof.cli import options, protocols
+from spanproof.cli import options, protocols, usage
 from spanproof.cli.progress import doing
 from spanproof.cli.terminal import fitting
 from spanproof.findings.printable import printable, shell_line
@@ -51,7 +51,7 @@ _OF_A_SEARCH: Final = (
 
 
 def parser(name: str) -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         f"run {name}",
         "Run a protocol in a simulated world of clocks, disks and a network, and judge its trace.\n"
         "A run is a function of its seed. One that fails is shrunk to the fewest steps that fail.",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 
 FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
@@ -20,7 +20,7 @@ try:
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run self-reference",
         "Find the trace on which a predicate is wrong that claims to know what will be traced.",
         _EPILOG,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import usage
 
 _EPILOG: Final = """\
 A scenario is a JSON object on one line:
@@ -26,7 +26,7 @@ and shutdown_events: what stops when the supervisor shuts down.
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run supervisor",
         "Play scenarios of a supervisor and its children, by the rules of Erlang/OTP.",
         _EPILOG,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json", "svg")
@@ -43,9 +43,7 @@ exit status: 0 every machine halts or is proved not to, 2 usage or no machine, 3
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
-        "run turing", "Run Turing machines, and show how each one ends.", _EPILOG
-    )
+    parser = usage.parser("run turing", "Run Turing machines, and show how each one ends.", _EPILOG)
     parser.add_argument("machines", nargs="+", metavar="MACHINE", help="a line, a file, or -")
     parser.add_argument(
         "--input", default="", metavar="WORD", help="the input on the tape (default: nothing)"

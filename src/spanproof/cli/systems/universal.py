@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import options
+from spanproof.cli import options, usage
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
@@ -30,7 +30,7 @@ exit status: 0 every machine halts, 1 the two disagree, 2 usage or no machine, 3
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = options.parser(
+    parser = usage.parser(
         "run universal", "Let the universal Turing machine run others, step by step.", _EPILOG
     )
     parser.add_argument("machines", nargs="+", metavar="MACHINE", help="a line, a file, or -")
