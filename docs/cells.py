@@ -1,10 +1,8 @@
 """Markdown tables, for every generated page."""
 
-# ruff: noqa: INP001 - beside a script, not part of a package
-
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping
 
 
 def table(head: Iterable[str], rows: Iterable[Iterable[object]]) -> str:
@@ -18,3 +16,8 @@ def table(head: Iterable[str], rows: Iterable[Iterable[object]]) -> str:
 
 def code(text: object) -> str:
     return f"`{text}`"
+
+
+def named(meanings: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Rows of a name, as code, and its meaning."""
+    return ((code(name), meaning) for name, meaning in meanings.items())

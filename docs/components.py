@@ -1,7 +1,5 @@
 """The page of the Collector's components, from the catalogue."""
 
-# ruff: noqa: INP001 - beside a script, not part of a package
-
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """The generated tables of the pages on consensus and the simulator."""
 
-# ruff: noqa: INP001 - beside a script, not part of a package
-
 from __future__ import annotations
 
 from typing import Any

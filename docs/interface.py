@@ -1,4 +1,3 @@
-# ruff: noqa: INP001 - a script's module, not part of a package
 """The Python reference: every public name with its signature and docstring.
 
 Decides how an entry looks. What is imported from several paths has one entry, and links from the

@@ -1,4 +1,3 @@
-# ruff: noqa: INP001 - beside a script, not part of a package
 """The pictures of docs/reference, drawn as the commands draw them."""
 
 from __future__ import annotations

@@ -1,4 +1,3 @@
-# ruff: noqa: INP001 - a script's module, not part of a package
 """Which modules and names are public, and on which page of the reference they stand.
 
 Public is what the manual or an example imports, and every released path;

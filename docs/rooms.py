@@ -1,4 +1,3 @@
-# ruff: noqa: INP001 - a script's module, not part of a package
 """The map of the package: rooms in the order of the import contract, each by its first sentence."""
 
 from __future__ import annotations

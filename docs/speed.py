@@ -1,4 +1,3 @@
-# ruff: noqa: INP001 - beside a script, not part of a package
 """The figures that benchmarks/run.py kept, as a page and as the README's few lines.
 
 Decides what stands where. Refuses to know how anything is measured.
@@ -113,13 +112,6 @@ CHAPTERS: Final = (
     ),
 )
 
-README: Final = (  # part, which of its rows
-    ("start", 0),
-    ("protobuf", 0),
-    ("order", 0),
-    ("linear_register", 0),
-)
-
 HEAD: Final = "| work | measured | ratio: median (least to most) | goal |\n|---|---|---|---|\n"
 
 
@@ -142,12 +134,6 @@ def page() -> str:
         text += HEAD + "".join(_line(row) for part in parts for row in part["rows"])
         text += "\nMeasured on " + " and ".join(_machines(parts)) + ".\n"
     return text
-
-
-def chosen() -> str:
-    """The README's table: the lines that say most to somebody new."""
-    kept = json.loads(FIGURES.read_text("utf-8"))
-    return HEAD + "".join(_line(kept[part]["rows"][n]) for part, n in README if part in kept)
 
 
 def _line(row: list[str]) -> str:

@@ -1,4 +1,3 @@
-# ruff: noqa: INP001 - read by a script beside it
 """What the generated reference says where the code has names and numbers only.
 
 Every key is a name in the code; `generate.py` fails where one is missing here or no longer
@@ -7,6 +6,8 @@ exists there.
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Iterable
 from typing import Final
 
 # Facts are counted in the input as it stands, before normalisation.
@@ -459,3 +460,10 @@ META: Final = """\
 What a program does to its tracer, each operation a span of another trace. [Trace a
 tracer](../machines.md) says how, and how the first trace is rebuilt from the second.
 """
+
+
+def require_same(code_names: Iterable[str], worded: Iterable[str], what: str) -> None:
+    """Stops the generator where a name has no description, or a description has no name."""
+    missing, extra = set(code_names) - set(worded), set(worded) - set(code_names)
+    if missing or extra:
+        sys.exit(f"docs/wording.py, {what}: not worded {sorted(missing)}, gone {sorted(extra)}")

@@ -60,8 +60,8 @@ def test_a_check_is_added_as_the_page_says(tmp_path: Path) -> None:
     python(rewrite, status=1)
     said = (tmp_path / "tests/transcripts/code-attempts.many.txt").read_text("utf-8")
     assert "warning attempts.many: this is the third attempt" in said
-    for name in ("README.md", "docs/reference/checks.md", "docs/reference/findings.md"):
-        assert "`attempts" in (tmp_path / name).read_text("utf-8"), name
+    for name in ("reference/checks.md", "reference/findings.md", "findings/attempts.many.md"):
+        assert "attempts.many" in (tmp_path / "docs" / name).read_text("utf-8"), name
     assert "**`attempts/`**" in (tmp_path / "docs/architecture.md").read_text("utf-8")
     # What the suite demands of every check and code holds of the new one.
     tests = ("whole/test_transcripts", "topics/causality/test_judges", "report/test_report_forms")

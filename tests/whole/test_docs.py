@@ -114,7 +114,7 @@ def test_links_lead_somewhere(path: Path) -> None:
 
 def test_every_page_is_in_the_index_or_the_readme() -> None:
     linked = set()
-    for index in (ROOT / "docs/README.md", ROOT / "README.md"):
+    for index in (ROOT / "docs/README.md", ROOT / "README.md", REFERENCE / "findings.md"):
         for link in LINK.findall(index.read_text("utf-8")):
             linked.add((index.parent / link.partition("#")[0]).resolve())
     missing = {name_of(path) for path in PAGES if path.resolve() not in linked}
@@ -128,7 +128,9 @@ def test_generated_pages_are_fresh() -> None:
     generated = import_generator()
     for path, text in generated.texts():
         assert path.read_text("utf-8") == text, f"{path.name}: run python docs/generate.py"
-    by_hand = {path.name for path in REFERENCE.iterdir()} - generated.PAGES.keys()
+    whole = {generated.DOCS / name for name in generated.PAGES}
+    assert set((generated.DOCS / "findings").iterdir()) <= whole
+    by_hand = {path.name for path in REFERENCE.resolve().iterdir() if path not in whole}
     assert by_hand == {
         *("formats.md", "configuration.md", "languages.md", "simulation.md"),
         *("consensus-events.md", "limits.md", "framework.md"),
@@ -163,7 +165,9 @@ def test_every_command_and_option_is_documented() -> None:
 
 def test_every_code_check_rule_and_table_is_documented() -> None:
     codes, checks = documented("findings.md"), documented("checks.md")
-    assert all(f"\n## {code}\n" in codes and f"`{code}`" in codes for code in CODES)
+    assert all(f"[`{code}`](../findings/{code}.md)" in codes for code in CODES)
+    for code, row in CODES.items():
+        assert f"\n# {code}: {row.title}\n" in documented(f"../findings/{code}.md")
     assert all(f"\n## {check}\n" in checks for check in CHECKS)
     assert all(f"| `{rule.name}` |" in documented("normalisation.md") for rule in RULES)
     assert all(f"\n### {table}\n" in documented("tables.md") for table in SCHEMAS)

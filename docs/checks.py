@@ -1,0 +1,76 @@
+"""The pages of the checks and their finding codes."""
+
+from __future__ import annotations
+
+import wording
+from cells import code, named, table
+
+
+def link(name: str) -> str:
+    """A link to a code's page, from a page of docs/reference."""
+    return f"[`{name}`](../findings/{name}.md)"
+
+
+def index() -> str:
+    """Every code, under the check that reports it."""
+    from spanproof.topics.registry import CHECKS
+
+    text = (
+        "# Finding codes\n\nEvery finding has a code and a severity. An error fails its check. "
+        "Warnings and notes do not,\nunless you pass `--fail-on`. Each code links to the text "
+        "that `spanproof explain CODE` prints.\n"
+    )
+    for check in CHECKS.values():
+        rows = ((link(name), row.severity.label, row.title) for name, row in check.codes.items())
+        text += f"\n## {check.name}\n\n{check.question}\n\n"
+        text += table(("code", "severity", "what was found"), rows)
+    return text
+
+
+def finding(name: str) -> str:
+    """What `spanproof explain` prints for a code, with what was found in the title."""
+    from spanproof.report.pages import page
+    from spanproof.topics.registry import CODES
+
+    body = page(name).strip().partition("\n")[2]
+    return (
+        f"# {name}: {CODES[name].title}\n{body}\n\n"
+        "See also [all finding codes](../reference/findings.md).\n"
+    )
+
+
+def page() -> str:
+    from spanproof.topics.registry import CHECKS
+
+    text = "# Checks\n"
+    for check in CHECKS.values():
+        rows = [
+            ("question", check.question),
+            ("sound", check.sound),
+            ("complete", check.complete),
+            ("cost", check.cost),
+            (
+                "must be judged together",
+                ", ".join(key.value for key in check.partition) or "all input",
+            ),
+            ("source", check.source),
+            (
+                "findings",
+                ", ".join(map(link, check.codes)),
+            ),
+        ]
+        text += f"\n## {check.name}\n\n" + table(("", ""), rows)
+    text += "\n## What a check covered\n\n"
+    return text + table(("name", "meaning"), named(wording.COVERED))
+
+
+def thresholds() -> str:
+    from dataclasses import fields
+
+    from spanproof.vocabulary.thresholds import Thresholds
+
+    rows = (
+        (code(row.name.replace("_", "-")), f"{row.default:g}", row.metadata["meaning"])
+        for row in fields(Thresholds)
+    )
+    return table(("name", "default", "meaning"), rows)

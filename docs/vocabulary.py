@@ -1,0 +1,73 @@
+"""The pages of the attributes that are read, the kinds of edges, and the consistency levels."""
+
+from __future__ import annotations
+
+import wording
+from cells import code, named, table
+
+
+def attributes() -> str:
+    from spanproof.vocabulary import attributes as names
+    from spanproof.vocabulary import calls
+
+    read: list[str] = []
+    prefixes = {"OTHER_SYSTEMS", "OWN_SPANS", "SCOPE_KEYS"}
+    for name, value in vars(names).items():
+        if name.isupper() and name not in {"LOGFIRE_PENDING", "FOLLOWS_FROM"}:
+            read += [value] if isinstance(value, str) else value
+    wording.require_same(read, wording.ATTRIBUTES, "attributes")
+    text = (
+        "# Attributes that are read\n\nNo other attribute changes a verdict, but for those of "
+        "[concurrent programs and of operations](semantic-conventions.md), and those that a\n"
+        "[mapping of histories](configuration.md) names, and those of "
+        "[consensus](consensus-events.md#spans).\nA clock is named by the first of "
+        "its attributes below that the resource has, in this order:\n"
+        + ", ".join(code(n) for n in names.CLOCK_DOMAIN)
+        + ", `service.name`.\n\n"
+    )
+    text += table(("attribute", "what it is read for"), named(wording.ATTRIBUTES))
+    text += (
+        "\n## Calls\n\nThese are read for labels and for [findings about requests]"
+        "(../requests.md). In each line, the first that a span has counts.\n\n"
+    )
+    lists = (keys for name, keys in vars(calls).items() if name.isupper() and name not in prefixes)
+    return text + "".join(f"- {', '.join(map(code, keys))}\n" for keys in lists)
+
+
+def edges() -> str:
+    from spanproof.order import EDGE_KINDS
+
+    rows = (
+        (code(kind.name.lower()), row.joins, row.cause, row.effect, row.grade, row.source)
+        for kind, row in EDGE_KINDS.items()
+    )
+    text = (
+        "# Kinds of edges\n\nWhat orders spans, or their starts, events and ends (points), and how "
+    )
+    text += "far it may be trusted;\nwhy, stands in [the causal order](../order.md)."
+    text += "\n\n"
+    return text + table(("kind", "joins", "from", "to", "grade", "source"), rows)
+
+
+def consistency() -> str:
+    """Levels of consistency, which implies which, and the objects that are judged."""
+    from spanproof.vocabulary.consistency import EDGES, LEVELS, OBJECTS
+
+    text = "# Levels of consistency\n\n" + wording.CONSISTENCY
+    for lattice, levels in LEVELS.items():
+        text += f"\n## {wording.LATTICES[lattice]}\n\n"
+        rows = ((code(name), level.short, level.promises) for name, level in levels.items())
+        text += table(("level", "in papers", "what clients may rely on"), rows)
+        if EDGES[lattice]:
+            text += "\nWhat implies what:\n\n"
+            edges = (
+                (code(edge.stronger), code(edge.weaker), edge.source) for edge in EDGES[lattice]
+            )
+            text += table(("stronger", "weaker", "source"), edges)
+    rows = []
+    for name, kind in OBJECTS.items():
+        first = "nil" if kind.initial is None else kind.initial
+        functions = ", ".join(map(code, kind.functions)) or "`r`, `w`, `append` in transactions"
+        rows.append((code(name), functions, first, ", ".join(kind.lattices)))
+    text += "\n## Objects\n\n" + wording.OBJECTS + "\n"
+    return text + table(("object", "functions", "holds at first", "levels of"), rows)
