@@ -54,6 +54,7 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
     "reference/edges.md": vocabulary.edges,
     "reference/findings.md": checks.index,
     "reference/normalisation.md": columns.rules,
+    "reference/protocols.md": distributed.page,
     **{f"reference/{file}": partial(interface.page, file) for file in public.PAGES},
     "reference/report.md": json_report.page,
     "reference/semantic-conventions.md": conventions.page,
@@ -64,16 +65,6 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
 PARTS: Final = {  # of pages that are written by hand: the text between the marks of that name
     "architecture.md": {"map": rooms.plan},
     "requests.md": {"thresholds": checks.thresholds},
-    "reference/consensus-events.md": {
-        "properties": distributed.needs,
-        "events": distributed.events,
-        "spans": distributed.phases,
-        "summaries": distributed.summaries,
-    },
-    "reference/simulation.md": {
-        "conditions": distributed.conditions,
-        "mutants": distributed.mutants,
-    },
 }
 
 

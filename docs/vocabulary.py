@@ -20,7 +20,7 @@ def attributes() -> str:
         "# Attributes that are read\n\nNo other attribute changes a verdict, but for those of "
         "[concurrent programs and of operations](semantic-conventions.md), and those that a\n"
         "[mapping of histories](configuration.md) names, and those of "
-        "[consensus](consensus-events.md#spans).\nA clock is named by the first of "
+        "[consensus](protocols.md#spans).\nA clock is named by the first of "
         "its attributes below that the resource has, in this order:\n"
         + ", ".join(code(n) for n in names.CLOCK_DOMAIN)
         + ", `service.name`.\n\n"

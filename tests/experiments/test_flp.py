@@ -149,10 +149,10 @@ def test_a_certificate_with_one_step_changed_or_left_out_is_refused(name):
         (lambda _: {"cycle": []}, "node 1 takes no step"),
         (lambda _: {"cycle": [{"node": n} for n in (1, 2, 3)]}, "never (reaches|fires)"),
         (lambda _: {"prefix": [], "cycle": [{"node": n} for n in (1, 2, 3)]}, "never reads"),
-        (lambda _: {"stopped": 2}, "node 2 steps in the cycle"),
-        (lambda _: {"inputs": [1]}, "inputs are not"),
-        (lambda _: {"prefix": [{"node": 1, "input": 1, "coins": [0]}]}, "coin that is not"),
-        (lambda _: {"prefix": [["node"]]}, "step 1: it is not"),
+        (lambda _: {"stopped": 2}, "node 2 is stopped but takes"),
+        (lambda _: {"inputs": [1]}, "inputs must be"),
+        (lambda _: {"prefix": [{"node": 1, "input": 1, "coins": [0]}]}, "does not flip"),
+        (lambda _: {"prefix": [["node"]]}, "step 1: a step needs"),
     ],
 )
 def test_what_is_no_admissible_run_is_refused(change, why):
@@ -214,5 +214,5 @@ def test_the_command_writes_json_a_picture_and_a_trace_that_holds(tmp_path):
         said["certificate"][part] for part in ("prefix", "cycle")
     ]
     assert said["initial"]["inputs"] == written["inputs"]
-    assert "for ever" in (tmp_path / "p.svg").read_text()
+    assert "forever" in (tmp_path / "p.svg").read_text()
     assert folder.run("spanproof check t.jsonl --only consensus").status == 0

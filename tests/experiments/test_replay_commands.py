@@ -90,5 +90,5 @@ def test_a_schedule_that_stops_early_proves_no_blocking(run, tmp_path):
 def test_an_invariant_that_raises_is_unknown_and_one_that_holds_passes(run):
     assert run("run OWN:FIRST --faults none")[1].startswith("passed: 1 property holds")
     status, output = run("run OWN:FIRST --faults crash=5 --seeds 0..1")
-    assert (status, "unknown third: it raised IndexError" in output) == (3, True)
+    assert (status, "unknown third: the property raised IndexError" in output) == (3, True)
     assert "not checked: eventually 2 enters" in run("run OWN:SPIN --faults duration=10ms")[1]

@@ -93,7 +93,7 @@ def test_a_clock_that_is_set_back_breaks_a_lease_and_the_run_names_the_assumptio
 
     assert (failures("lease"), failures("index")) == ({"consistency.linearizable"}, set())
     setup = trial(protocol("raft"), settings={"reads": "lease"}).setup(0)
-    assert "no clock jumps" in setup.protocol.assumes(setup.settings)[0]
+    assert "clocks never jump" in setup.protocol.assumes(setup.settings)[0]
 
 
 def test_multi_paxos_changes_its_acceptors_alpha_slots_later():

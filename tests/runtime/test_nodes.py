@@ -257,7 +257,7 @@ def test_a_node_without_a_majority_says_that_nobody_knows(tmp_path):
         cluster.start(1)
         with pytest.raises(LostError, match="too few nodes"):
             cluster.client(1).write("x", 1)
-        with pytest.raises(RefusedError, match="abd has no cas"):
+        with pytest.raises(RefusedError, match="abd does not support cas"):
             cluster.client(1).cas("x", 1, 2)
 
 

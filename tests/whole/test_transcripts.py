@@ -26,7 +26,9 @@ TRANSCRIPTS = sorted((ROOT / "tests/transcripts").glob("*.txt"))
 
 
 @pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
-@pytest.mark.thorough("record", "run-parallel", "run-protocols")
+@pytest.mark.thorough(
+    "consensus-examples", "experiments", "record", "run-parallel", "run-protocols"
+)
 def test_every_answer_is_what_stands_there(
     path: Path, tmp_path: Path, rewriting: Rewriting
 ) -> None:

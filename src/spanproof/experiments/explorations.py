@@ -17,8 +17,8 @@ from spanproof.simulation.setup import Explored
 
 SCHEMA: Final = "spanproof.explore/1"
 NOT_SAVED: Final = (
-    "no schedule was saved, since it does not fail again when read from JSON; help: keep "
-    "requests to tuples of text and numbers, and nodes free of other state"
+    "no schedule was saved, because it does not fail again when read from JSON; help: use only "
+    "tuples of strings and numbers as requests, and keep all state inside the nodes"
 )
 
 
@@ -119,28 +119,31 @@ def text(found: Exploration, replay: Replay | None, command: str | None) -> str:
             f"unknown: no failure in the first {amount}; help: raise --max-states, or lower a bound"
         )
     elif unreached(found):
-        head = f"{verdict.word}: no state in which {printable(unreached(found)[0])}; {amount}"
+        head = f"{verdict.word}: no state satisfies '{printable(unreached(found)[0])}'; {amount}"
     elif verdict is Verdict.UNKNOWN:
-        head = f"unknown: nothing is asked of the {amount}; help: add properties to its Space"
+        head = (
+            f"unknown: no property was checked in the {amount}; help: add properties to "
+            "Protocol.space"
+        )
     else:
         head = f"passed within the bounds: all {amount}"
     reduced = f"; {found.bounds.symmetry} symmetry" if found.bounds.symmetry else ""
-    cut = f"; the bounds kept out {plural(found.n_cut, 'move')}" if found.n_cut else ""
+    cut = f"; the bounds excluded {plural(found.n_cut, 'transition')}" if found.n_cut else ""
     lines = [head, f"  bounds: {bounds_of(found)}; no clocks, no fsync delays{reduced}"]
     lines += [f"  settings: {settings}"] if (settings := pairs(vars(found.setup.settings))) else []
     lines.append(f"  {plural(found.n_transitions, 'transition')}, depth {found.depth}{cut}")
     lines += [f"  {each.word}: {kind} {printable(name)}" for kind, name, each in _properties(found)]
     lines += [
-        f"  not checked: eventually {printable(name)}; help: write --messages 0, without --symmetry"
+        f"  not checked: eventually {printable(name)}; help: use --messages 0 without --symmetry"
         for name in _not_checked(found)
     ]
     if failed and replay:
         lines += ["", *story(replay.world)]
         if failed.kind == "eventually":
             ending = (
-                f"the last {plural(failed.cycle, 'step')} can repeat for ever"
+                f"the last {plural(failed.cycle, 'step')} can repeat forever"
                 if failed.cycle
-                else "nothing more can happen"
+                else "no further step is possible"
             )
             lines.append(f"      {ending}")
         lines += ["", f"replay: {command}" if command else f"note: {NOT_SAVED}"]

@@ -91,15 +91,15 @@ class Matrix(NamedTuple):
         n_unsafe, n_stuck = (sum(kind in cell.failures for cell in self.cells) for kind in KINDS)
         pairs = plural(len(self.cells), "pair")
         return (
-            f"of {pairs} of a protocol and a failure model, {n_unsafe} lose safety and {n_stuck} "
-            "liveness"
+            f"{pairs} of protocol and failure model: safety fails in {n_unsafe}, liveness in "
+            f"{n_stuck}"
         )
 
     @property
     def setting(self) -> str:
         return (
-            f"{plural(len(self.seeds), 'run')} each, on {self.n_nodes} nodes; liveness is judged "
-            "once the network is calm"
+            f"{plural(len(self.seeds), 'run')} each, on {self.n_nodes} nodes; liveness is checked "
+            "after the faults end"
         )
 
     def names(self, of: str) -> list[str]:
@@ -138,6 +138,14 @@ def matrix(
 
 
 def content(found: Matrix) -> dict[str, Any]:
+    """The result for each protocol under each failure model.
+
+    - `models` maps the name of each model to its value of `--faults`.
+    - Each item of `cells` has `protocol`, `model`, `safety` and `liveness`.
+    - `safety` and `liveness` each have `verdict` and `replay`. A violation also has `code`,
+      `message` and the number of failing `runs`.
+    """
+
     def said(cell: Cell, failure: Failure | None) -> dict[str, Any]:
         if failure is None:
             return {"verdict": "holds" if cell.is_tested else "unknown", "replay": None}
@@ -237,14 +245,14 @@ def svg(found: Matrix) -> str:
                 slides.text(x + width / 2, y + 19, said, 14, ink, bold=True, anchor="middle"),
             )
         legend = (
-            "unsafe: something wrong happened · stuck: something due never happened · both: in "
-            "the same or different runs"
+            "unsafe: a safety property failed · stuck: a liveness property failed · both: each "
+            "failed in some run"
         )
         yield slides.text(left, bottom + 24, legend, 13, SOFT)
 
     return slide(
         bottom + 48,
-        "What each protocol survives",
+        "Which failures each protocol tolerates",
         f"{found.headline}; {found.setting}".partition("; liveness")[0],
         *marks(),
     )

@@ -48,7 +48,7 @@ def hunted(
         if caught := outcome.first_of(broken.until):
             shrunk = smallest(world, caught, lambda what: progress(f"{mutant}: {what}"))
             break
-    progress(f"{mutant}: the real {protocol.name}, {n:,} runs")
+    progress(f"{mutant}: unmodified {protocol.name}, {n:,} runs")
     real = worlds(replace(broken, mutant=""), n)
     if shrunk:
         real = chain(real, [Replay(replace(shrunk.world.setup, mutant=""), shrunk.taken).world])

@@ -36,6 +36,17 @@ class Result(NamedTuple):
 
 
 def content(result: Result) -> dict[str, Any]:
+    """The result of one run. With `--seeds`, each seed prints one line.
+
+    - `protocol`, `nodes`, `mutant`, `settings` and `seed` describe the run.
+    - `config_hash` is a digest of these values except the seed, and of the faults and the strategy.
+    - `deliveries` and `virtual_ns` give the run's length. `runs` counts a guided search's attempts.
+    - `trace` is the file of `-o`, and `sha256` is its digest. Without `-o`, `sha256` is the digest
+      of the trace as OTLP protobuf.
+    - `verdict`, `violated`, `findings`, `undecided` and `assumptions` are the result of the checks.
+    - `replay` is the command that reproduces a failure, `replay_file` is its schedule, and
+      `shrunk_events` is the number of steps in that schedule.
+    """
     run, setup = result.run, result.run.world.setup
     return {
         "schema": SCHEMA,
@@ -114,8 +125,8 @@ def _lines(result: Result, *, with_story: bool) -> Iterator[str]:
     )
     if not (first or outcome.passed or outcome.undecided):
         yield (
-            "  help: let the nodes note events that a judge knows: "
-            "docs/reference/consensus-events.md"
+            "  help: make the nodes record events with Effects.note; see "
+            "docs/reference/protocols.md"
         )
     yield from _not_checked(run)
     if settings := pairs(vars(setup.settings)):
@@ -158,7 +169,7 @@ def _shrunk(replay: Replay, original: Setup, code: str) -> Iterator[str]:
     yield ""
     yield (
         " ".join([f"shrunk to {plural(len(replay.taken), 'step')}", *simpler])
-        + "; none can be left out:"
+        + "; each step is needed:"
     )
     yield from lines[:_STEPS_MAX]
     if len(lines) > _STEPS_MAX:

@@ -27,10 +27,10 @@ _DID: Final = {
     Kind.PREVOTE_STARTED: "asks for pre-votes",
     Kind.PREPARE_SENT: "prepares {term}",
     Kind.PROMISE_GIVEN: "promises {term}",
-    Kind.PROMISE_REJECTED: "refuses {term}",
+    Kind.PROMISE_REJECTED: "rejects {term}",
     Kind.ACCEPT_SENT: "proposes {value} in {term}",
     Kind.VALUE_ACCEPTED: "accepts {value} in {term}",
-    Kind.ACCEPT_REJECTED: "refuses {term}",
+    Kind.ACCEPT_REJECTED: "rejects {term}",
     Kind.VALUE_CHOSEN: "learns {value}",
     Kind.MESSAGE_DELIVERED: "delivers {value}",
     Kind.PARTICIPANT_PREPARED: "prepares",
@@ -67,8 +67,8 @@ def scenes(world: World) -> list[Scene]:
     found: list[Scene] = []
     for step, (_at, _tie, node, source, what, cause) in enumerate(world.steps, 1):
         if source == CALM:
-            deaf = f", but node {what} is deaf" if what >= 0 else ""
-            return [*found, Scene(step, -1, source, 0, f"a calm network{deaf}", [])]
+            deaf = f", but node {what} receives nothing" if what >= 0 else ""
+            return [*found, Scene(step, -1, source, 0, f"the faults end{deaf}", [])]
         if source != START:
             found.append(Scene(step, node, source, cause, _event(source, what), did[step]))
         elif found:  # the restart before it: what it loads is nothing new

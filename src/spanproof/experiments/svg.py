@@ -30,8 +30,8 @@ _TIP: Final = (
     '<path d="M0 0L7 3L0 6z" fill="#0a6cb3"/></marker>'
 )
 _LEGEND: Final = (
-    "thick: leader · dotted: down · ×: fault · 1@2: entry 1 of term 2 · "
-    "messages that never arrive are left out"
+    "thick line: leader · dotted line: down · ×: fault · 1@2: entry 1 of term 2 · "
+    "undelivered messages are not shown"
 )
 
 

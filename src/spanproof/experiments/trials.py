@@ -105,7 +105,7 @@ def trial(
     planted = protocol.mutants.get(checked_mutant(protocol, mutant))
     nodes = nodes or (planted.n_nodes if planted else 3)
     if not 1 <= nodes <= NODES_MAX:
-        raise UsageError(f"{nodes:,} nodes: the simulator runs 1 to {NODES_MAX}")
+        raise UsageError(f"the simulator supports 1 to {NODES_MAX} nodes, not {nodes:,}")
     if isinstance(strategy, str) and strategy not in ("random", GUIDED):
         name, _colon, bound = strategy.partition(":")
         if name not in _BOUNDED or not (

@@ -96,7 +96,7 @@ def _own_invariants(world: World, outcome: Outcome) -> None:
             when = f"false at {duration(world.steps[broken[name] - 1][0])} of virtual time"
             _fail(outcome, Violation(name, when, broken[name], -1))
         elif name in watched.raised:
-            _doubt(outcome, name, f"it raised {watched.raised[name]}")
+            _doubt(outcome, name, f"the property raised {watched.raised[name]}")
         elif name in watched.tests and name not in outcome.codes:
             outcome.passed.append(name)
 
@@ -104,10 +104,10 @@ def _own_invariants(world: World, outcome: Outcome) -> None:
 def _eventually(world: World, name: str, cycle: int, outcome: Outcome) -> None:
     reached = is_reached(world)
     if reached is None:
-        _doubt(outcome, name, "not reached, but the run can go on; help: run spanproof explore")
+        _doubt(outcome, name, "not reached, but the run can continue; help: run spanproof explore")
     elif not reached:
-        end = f"the last {plural(cycle, 'step')} can repeat for ever"
-        message = f"never reached: {end if cycle else 'nothing more can happen'}"
+        end = f"the last {plural(cycle, 'step')} can repeat forever"
+        message = f"never reached: {end if cycle else 'no further step is possible'}"
         _fail(outcome, Violation(name, message, len(world.steps), -1))
     elif name not in outcome.codes:
         outcome.passed.append(name)
@@ -152,7 +152,7 @@ def _convergence(
     """Every node answers its last reads, and alike; counters and sets hold what was added."""
     answered = {request for _step, request, _result in world.outputs}
     wrong = [
-        f"node {node} answered no read on a calm network"
+        f"node {node} did not answer a read after the faults ended"
         for request, node in reads.items()
         if request not in answered
     ]

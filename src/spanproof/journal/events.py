@@ -184,7 +184,7 @@ class Writer:
             given = said.get(name)
             if given is None:
                 if nth < event.n_required:
-                    raise ValueError(f"{kind.name.lower()} has no {name}")
+                    raise ValueError(f"the event {kind.name.lower()} has no field {name}")
             elif column == "peer":
                 row[column] = self.nodes[str(given)]
             elif name == "voters" and isinstance(given, list | tuple):
@@ -204,7 +204,7 @@ class Writer:
         try:
             table = np.fromiter(chain.from_iterable(self.rows), np.int64, n)
         except (OverflowError, TypeError, ValueError):
-            raise TraceError("a term or an index is not a whole number of 64 bits") from None
+            raise TraceError("a term or an index is not a 64-bit integer") from None
         columns: dict[str, Any] = dict(
             zip(STORED, table.reshape(-1, len(STORED)).T.copy(), strict=True)
         )

@@ -26,7 +26,7 @@ _PROMISES: Final = ("paxos.promise_kept",)
 _MAJORITY: Final = ("paxos.majority_before_decide",)
 _CHOICES: Final = ("paxos.agreement", "paxos.validity", "paxos.chosen_value_stays")
 _PROPOSALS: Final = (*_CHOICES, *_MAJORITY, "paxos.one_value_per_proposal", "paxos.value_rule")
-_NODE: Final = f"a node of its own ({names.NODE} or service.instance.id)"
+_NODE: Final = f"a unique node name ({names.NODE} or service.instance.id)"
 
 
 class Step(NamedTuple):

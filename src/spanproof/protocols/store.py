@@ -70,5 +70,5 @@ def operation(view: View) -> Request:
 
 def lease_assumption(settings: Settings) -> list[str]:
     """What reads from a leader's own store rest on."""
-    said = f"lease reads assume that no clock jumps, or drifts by more than {settings.drift:.0%}"
+    said = f"lease reads assume that clocks never jump and drift by at most {settings.drift:.0%}"
     return [said] if settings.reads == "lease" else []

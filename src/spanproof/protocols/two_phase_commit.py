@@ -136,12 +136,12 @@ TWO_PHASE_COMMIT: Final = Protocol(
     mutants={
         "coordinator-forgets": Mutant(
             _parties(_ForgetfulCoordinator, Participant),
-            "a restart forgets the decision",
+            "the coordinator forgets its decision when it restarts",
             ("commit.atomicity",),
         ),
         "abort-after-yes": Mutant(
             _parties(Coordinator, _ImpatientParticipant),
-            "a prepared participant gives up waiting",
+            "a prepared participant aborts after a timeout",
             ("commit.atomicity",),
         ),
     },

@@ -29,33 +29,36 @@ CHOICES: Final = {
     "omits": ("any", "send", "receive", "both"),
 }
 MEANINGS: Final = {
-    "duration": "how long faults and requests go on; then the network is calm",
-    "requests": "requests of clients, per second",
+    "duration": "how long faults are injected and clients send requests",
+    "requests": "client requests per second",
     "timing": "synchronous (delays up to `delay`), lock-step (rounds of `delay`), asynchronous "
     "(any finite delay), partial (asynchronous until `gst`, then synchronous)",
     "delay": "Δ, the longest delay of a timely message",
     "gst": "when a partially synchronous network becomes timely",
-    "tie": "which of two messages with the same time comes first: fifo or random",
-    "disk": "the longest fsync; 0: none takes time",
-    "signatures": "a forged message fails verification",
-    "loss": "chance that a message is lost",
-    "duplicate": "chance that a message arrives twice",
-    "reorder": "chance that a message takes up to three election time-outs",
-    "drift": "the largest drift of a clock, such as 0.01; rates change once a second",
-    "deaf": "chance that the leader stops receiving for good",
-    "crash": "crashes with a restart, per second",
-    "stop": "crashes without a restart, of a minority at most, per second",
-    "partition": "halves, one node, bridge, ring or one-way, per second",
-    "flap": "partitions that come and go quickly, per second",
-    "omission": "a node drops what it sends, receives or both, per second",
-    "omits": "what an omission drops: send, receive, both, or any of these",
-    "pause": "a process stops while its clock runs, per second",
-    "slow": "a node's messages are late, per second",
-    "slow_disk": "a node's fsyncs are late, per second",
-    "lossy": "a node's links lose half, per second",
-    "jump": "a clock is set, per second",
-    "lying_fsync": "a disk begins to keep nothing that is synced, per second",
-    "byzantine": "a node equivocates, forges, replays, is silent or alters messages, per second",
+    "tie": "the order of messages that arrive at the same time: fifo or random",
+    "disk": "the longest duration of an fsync; 0 makes fsyncs instantaneous",
+    "signatures": "whether nodes detect and drop forged messages",
+    "loss": "probability that a message is lost",
+    "duplicate": "probability that a message arrives twice",
+    "reorder": "probability that a message is delayed by up to three election timeouts",
+    "drift": "the largest clock drift, such as 0.01; each clock's rate changes once a second",
+    "deaf": "probability that the leader permanently stops receiving messages",
+    "crash": "crashes per second; the node restarts",
+    "stop": "permanent crashes per second; at most a minority of the nodes stops",
+    "partition": "partitions per second: two halves, one isolated node, a bridge, a ring or "
+    "one-way",
+    "flap": "flapping partitions per second, which start and heal in quick succession",
+    "omission": "omission faults per second: a node drops outgoing messages, incoming ones or both",
+    "omits": "which messages an omission fault drops: send, receive, both or any",
+    "pause": "pauses per second: a process is suspended while its clock keeps running",
+    "slow": "slowdowns per second: one node's messages are delayed",
+    "slow_disk": "disk slowdowns per second: one node's fsyncs are delayed",
+    "lossy": "link faults per second: one node's links lose half of their messages",
+    "jump": "clock jumps per second",
+    "lying_fsync": "disk faults per second: from then on, fsync succeeds without persisting "
+    "anything",
+    "byzantine": "Byzantine faults per second: a node equivocates, falls silent, or forges, "
+    "replays or alters messages",
 }
 
 
@@ -148,8 +151,8 @@ def weather(text: str) -> Weather:
             fixed[name.strip().replace("-", "_")] = value.strip()
         elif word not in ("random", "none"):
             raise UsageError(
-                f"--faults {word}: no such file, and no NAME=VALUE",
-                "write random, none, or such as loss=0.1,crash=2",
+                f"--faults {word}: neither a file nor NAME=VALUE",
+                "use random, none, or a list such as loss=0.1,crash=2",
             )
     return Weather(checked(fixed), "random" in words)
 
@@ -159,7 +162,7 @@ def checked(said: Mapping[str, Any]) -> dict[str, Any]:
     values: dict[str, Any] = {}
     for name, value in said.items():
         if name not in MEANINGS:
-            hint = suggestion(name, MEANINGS, f"there are {', '.join(MEANINGS)}")
+            hint = suggestion(name, MEANINGS, f"choose from {', '.join(MEANINGS)}")
             raise UsageError(f"there is no fault or condition {name!r:.40}", hint)
         if name in TIMES:
             values[name] = nanoseconds(value, name, least=1000 if name == "delay" else 0)
@@ -170,7 +173,7 @@ def checked(said: Mapping[str, Any]) -> dict[str, Any]:
                 name, value, 0.9 if name == "drift" else 1 if name in CHANCES else _RATE_MAX
             )
     if values.get("duplicate") == 1:
-        raise UsageError("duplicate=1 would copy each message for ever", "choose less than 1")
+        raise UsageError("duplicate=1 would copy each message forever", "choose a value below 1")
     return values
 
 
@@ -199,7 +202,7 @@ def nanoseconds(value: Any, name: str, least: int = 0) -> int:
         if least <= found <= _TIME_MAX:
             return found
     raise UsageError(
-        f"{name} is {value!r:.40}, not a time within an hour", "write such as 150ms or 2.5s"
+        f"{name} is {value!r:.40}, not a duration of at most an hour", "for example, 150ms or 2.5s"
     )
 
 
@@ -230,10 +233,10 @@ def _planned(table: dict[str, Any], duration_ns: int) -> tuple[int, Fault]:
     hows, unit = KINDS[fault.kind]
     for key, applies in (("how", hows), ("amount", unit), ("nodes", fault.kind == "partition")):
         if key in table and not applies:
-            raise UsageError(f"the fault {fault.kind} has no {key!r}", "leave it out")
+            raise UsageError(f"the fault {fault.kind} does not take {key!r}", "remove that key")
     if at > duration_ns:
         raise UsageError(
-            f"the fault {fault.kind} is planned after the run's duration", "raise the duration"
+            f"the fault {fault.kind} is scheduled after the end of the run", "increase duration"
         )
     return at, fault
 
@@ -242,7 +245,8 @@ def fault_of(said: Mapping[str, Any]) -> Fault:
     """Of a table with `kind`, and what applies of node, nodes, how, amount, lasts."""
     if strange := said.keys() - {"kind", "node", "nodes", "how", "amount", "lasts"}:
         raise UsageError(
-            f"a fault has no {min(strange)!r}", "it has at, kind, node, nodes, how, amount, lasts"
+            f"a fault has no key {min(strange)!r}",
+            "the keys are at, kind, node, nodes, how, amount, lasts",
         )
     kind = choice("kind", said.get("kind"), KINDS)
     hows, unit = KINDS[kind]

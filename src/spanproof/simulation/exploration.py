@@ -89,12 +89,13 @@ class _Search:
         if bounds.symmetry:
             if not (exchangeable := self._space.symmetric(system.ids)):
                 raise UsageError(
-                    f"the nodes of {setup.protocol.name} cannot be exchanged",
-                    "leave out --symmetry",
+                    f"the nodes of {setup.protocol.name} are not interchangeable",
+                    "remove --symmetry",
                 )
             if bounds.symmetry == "sorted" and bounds.depth:
                 raise UsageError(
-                    "a depth-first search cannot be bounded by depth", "write --symmetry exact"
+                    "--symmetry sorted cannot be combined with a depth bound",
+                    "use --symmetry exact",
                 )
             self._key = Symmetry(system, exchangeable, bounds.symmetry).key
         self._found = Exploration(setup, bounds)

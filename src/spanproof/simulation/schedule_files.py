@@ -38,7 +38,7 @@ _KEYS_OF_STEPS: Final[dict[str, tuple[str, ...]]] = {
     **dict.fromkeys(("timer", "request"), ("node",)),
     **dict.fromkeys(("sync", "calm", "fault"), ()),
 }
-_HELP: Final = "docs/reference/simulation.md describes schedules"
+_HELP: Final = "see Schedules in docs/reference/simulation.md"
 
 
 def text_of(replay: Replay) -> str:
@@ -78,7 +78,7 @@ def read(
 ) -> tuple[Setup, list[Step]]:
     """`mutant` replaces the file's; "" is the protocol as it should be. Unknown keys are added to
     `ignored`. Raises UsageError."""
-    document = read_json(path, "name a file that `spanproof run` wrote")
+    document = read_json(path, "pass a schedule that `spanproof run` saved")
     return parse(document, path, protocol, mutant, [] if ignored is None else ignored)
 
 
@@ -123,7 +123,7 @@ def parse(
             known = (step.kind, "at", *_KEYS_OF_STEPS[step.kind])
             ignored += _unknown(dict(each), known, f" of step {len(steps)}")
             if step.kind == "fault" and "lasts" in dict(each)["fault"]:
-                ignored.append(f"'lasts' of step {len(steps)} (end the fault by a step)")
+                ignored.append(f"'lasts' of step {len(steps)} (end the fault with another step)")
     except UsageError as error:
         raise UsageError(f"{path}: {where}{error.message}", error.hint) from None
     except (KeyError, TypeError, ValueError, RecursionError) as error:
@@ -142,7 +142,7 @@ def _unknown(table: dict[str, Any], known: Collection[str], where: str) -> list[
 
 def _explored(table: dict[str, Any], protocol: Protocol) -> Explored:
     if (never := table.get("never", "")) not in ("", *protocol.space.eventually):
-        raise ValueError(f"{protocol.name} has no property eventually {never!r:.40}")
+        raise ValueError(f"{protocol.name} has no `eventually` property {never!r:.40}")
     return Explored(
         choice("network", table.get("network", "unordered"), ("unordered", "duplicating")),
         _whole(table.get("crashes", 0), 0, 2**63),
@@ -168,7 +168,7 @@ def _step(said: dict[str, Any]) -> Step:
     if kind := next((kind for kind in ("sync", "calm") if kind in said), ""):
         return Step(kind, _whole(said[kind]), at=at)
     if not (kind := next((kind for kind in _NAMED if kind in said), "")):
-        raise ValueError("it is none of deliver, redeliver, timer, sync, request, fault and calm")
+        raise ValueError("expected deliver, redeliver, timer, sync, request, fault or calm")
     if kind == "timer":
         return Step(kind, _whole(said["node"]), str(said[kind]), at=at)
     nth = _whole(said.get("nth", 0), 0, 2**31)
@@ -177,5 +177,5 @@ def _step(said: dict[str, Any]) -> Step:
 
 def _tupled(value: Any) -> Hashable:
     if isinstance(value, dict):
-        raise TypeError("a request holds text, numbers and lists")
+        raise TypeError("a request may contain only strings, numbers and lists")
     return tuple(map(_tupled, value)) if isinstance(value, list) else value

@@ -86,8 +86,8 @@ def setup_of(
     else:
         said = ", ".join(f"{name}={value}" for name, value in pinned.items())
         raise UsageError(
-            f"these settings of {protocol.name} do not go together: {said}",
-            "docs/reference/simulation.md says what each needs",
+            f"these settings of {protocol.name} conflict: {said}",
+            "see Settings in docs/reference/simulation.md",
         )
     conditions = weather.conditions(seed, tuple(protocol.tolerates(settings)))
     ids = protocol.ids(n_nodes)
@@ -118,7 +118,7 @@ def checked_settings(protocol: Protocol, said: Mapping[str, Any]) -> dict[str, A
             known = ", ".join(protocol.settings) or "none"
             raise UsageError(
                 f"{protocol.name} has no setting {spelt!r:.40}",
-                suggestion(name, protocol.settings, f"it has {known}"),
+                suggestion(name, protocol.settings, f"its settings: {known}"),
             )
         choices = protocol.settings[name]
         if type(choices[0]) is int:
@@ -134,6 +134,8 @@ def checked_settings(protocol: Protocol, said: Mapping[str, Any]) -> dict[str, A
 
 def checked_mutant(protocol: Protocol, name: str) -> str:
     if name and name not in protocol.mutants:
-        hint = suggestion(name, protocol.mutants, f"it has {', '.join(protocol.mutants) or 'none'}")
+        hint = suggestion(
+            name, protocol.mutants, f"its mutants: {', '.join(protocol.mutants) or 'none'}"
+        )
         raise UsageError(f"{protocol.name} has no mutant {name!r:.40}", hint)
     return name

@@ -1,8 +1,11 @@
-"""The least schedule that still fails: ddmin (Zeller & Hildebrandt 2002), then simpler values.
+"""Shrinks a failing schedule with ddmin (Zeller & Hildebrandt 2002), then simplifies its setup.
 
-What "still fails" means is the caller's to say. The result is 1-minimal: without any one of its
-steps it does not fail. One that is still long has a history that no deletion removes, so a guided
-search then looks for the same failure from the beginning, in plainer setups.
+ddmin removes requests, faults and other steps; then delays, settings and nodes are dropped. The
+caller decides whether a candidate still fails: the same property must fail at the same kind of
+event. The result is 1-minimal, so removing any single step makes the failure disappear.
+
+A schedule that still has more than 35 steps depends on a history that deletion cannot remove. A
+guided search then looks for the same failure from the start, in simpler setups.
 """
 
 from __future__ import annotations

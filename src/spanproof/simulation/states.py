@@ -241,9 +241,9 @@ class System:
                 wrong = (
                     "keeps sending to itself"
                     if to in self._place
-                    else f"sends to node {to!r:.40}, and there is none"
+                    else f"sends to node {to!r:.40}, which does not exist"
                 )
-                raise UsageError(f"node {node.id} {wrong}", "the protocol is at fault")
+                raise UsageError(f"node {node.id} {wrong}", "fix the protocol's code")
             if to == node.id:
                 node.on_message(io, node.id, message)
             else:

@@ -100,7 +100,7 @@ def run_by(world: World, adversary: Adversary, until: int) -> None:
         else:
             raise UsageError(
                 f"the adversary chose {chosen!r:.60}",
-                "return one of the choices, or now and then a Fault",
+                "return one of the choices, or occasionally a Fault",
             )
     world.now = max(world.now, until)
 

@@ -21,8 +21,8 @@ class Symmetry:
     def __init__(self, system: System, exchangeable: tuple[int, ...], how: str) -> None:
         if how == "exact" and len(exchangeable) > EXACT_MAX:
             raise UsageError(
-                f"exact symmetry of {len(exchangeable)} nodes is over the limit of {EXACT_MAX}",
-                "add --symmetry sorted",
+                f"exact symmetry supports at most {EXACT_MAX} nodes, not {len(exchangeable)}",
+                "use --symmetry sorted",
             )
         self._system, self._exact = system, how == "exact"
         self._places = tuple(system.ids.index(node) for node in exchangeable)

@@ -42,8 +42,8 @@ _LATE_NS: Final = 3 * TIMEOUT_NS
 class _Hosts(dict[int, Host]):
     def __missing__(self, node: int) -> Host:
         raise UsageError(
-            f"something was sent to node {node!r:.40}, and there is none",
-            "send to ids of `self.cluster`",
+            f"a message was sent to node {node!r:.40}, which does not exist",
+            "send only to the ids in `self.cluster`",
         )
 
 

@@ -136,146 +136,160 @@ def _event(fields: str, meaning: str) -> Event:
 
 
 EVENTS: Final = {
-    Kind.LOGGED: _event("| value", "anything else that the node logged"),
+    Kind.LOGGED: _event("| value", "any other log line"),
     Kind.MESSAGE_RECEIVED: _event(
-        "| from message", "a message arrived; its span links to the sender's"
+        "| from message", "a message arrived; its span links to the sender's span"
     ),
-    Kind.MESSAGE_LOST: _event("| from fault", "a message did not arrive, and why"),
+    Kind.MESSAGE_LOST: _event("| from fault", "a message was lost; `fault` is the reason"),
     Kind.TIMER_FIRED: _event("| timer", "a timer fired"),
-    Kind.REQUEST_RECEIVED: _event("| value", "a client asked for something"),
+    Kind.REQUEST_RECEIVED: _event("| value", "a client request arrived"),
     Kind.DISK_SYNCED: _event("", "an fsync returned"),
     Kind.FAULT_INJECTED: _event("| fault", "a fault began or ended"),
-    Kind.EVENTS_MISSING: _event("| value", "events were lost here; `value` says which"),
+    Kind.EVENTS_MISSING: _event("| value", "events were lost here; `value` describes them"),
     Kind.RESTARTED: _event(
         "| term last_index vote",
-        "the node started again, with this state from its disk; with `term` and no `vote`, it "
-        "has no vote",
+        "the node restarted with this state from its disk; `term` without `vote` means that it has "
+        "not voted",
     ),
     Kind.PANICKED: _event("| error", "an assertion of the implementation failed"),
     Kind.CONFIGURATION_CHANGED: _event(
         "voters | slot",
-        "the node counts by these voters from now on: `1,2,3`, joint `1,2,4&1,2,3`; in Paxos "
-        "from this slot on",
+        "the node now uses these voters: `1,2,3`, or `1,2,4&1,2,3` for a joint configuration; in "
+        "Paxos, from `slot` on",
     ),
-    Kind.NETWORK_CALMED: _event("", "from here on, messages between correct nodes arrive in time"),
+    Kind.NETWORK_CALMED: _event(
+        "", "the faults have ended: messages between correct nodes now arrive in time"
+    ),
     Kind.SETTLED: _event(
         "| window_ns correct",
-        "it is one of `correct` correct nodes, and has had time enough; the last `window_ns` were "
-        "quiet",
+        "the node is correct and has had enough time to recover; `correct` is the number of "
+        "correct nodes, and the leader must have been stable for the last `window_ns`",
     ),
     Kind.LEADER_TRUSTED: _event(
-        "| leader term", "the node takes this one for the leader of `term`, or none"
+        "| leader term",
+        "the node considers `leader` the leader of `term`; without `leader`, it knows of none",
     ),
-    Kind.TERM_CHANGED: _event("term", "the node's current term"),
+    Kind.TERM_CHANGED: _event("term", "the node's current term is now `term`"),
     Kind.BECAME_LEADER: _event(
-        "term | last_index", "it won the election, with a log that ends at `last_index`"
+        "term | last_index", "the node won the election; its log ends at `last_index`"
     ),
     Kind.STEPPED_DOWN: _event(
-        "| term", "it stopped leading or campaigning; `term` is its term afterwards"
+        "| term", "the node stopped leading or campaigning; `term` is its term afterwards"
     ),
     Kind.APPENDED_LOCALLY: _event(
         "index entry_term | value term",
-        "it put an entry into its log, replacing a different one and all after it",
+        "the node stored an entry in its log, replacing a conflicting entry and all that follow it",
     ),
-    Kind.LOG_TRUNCATED: _event("index | term", "it deleted its entries from `index` on"),
+    Kind.LOG_TRUNCATED: _event("index | term", "the node deleted its entries from `index` on"),
     Kind.SNAPSHOT_INSTALLED: _event(
-        "index | entry_term term", "a snapshot replaced its log up to `index`"
+        "index | entry_term term", "a snapshot replaced the node's log up to `index`"
     ),
-    Kind.ENTRY_COMMITTED: _event("index | term", "its commit index is now `index`"),
+    Kind.ENTRY_COMMITTED: _event("index | term", "the node's commit index is now `index`"),
     Kind.ENTRY_APPLIED: _event(
-        "index | entry_term value term", "it gave an entry to the state machine"
+        "index | entry_term value term", "the node applied an entry to its state machine"
     ),
     Kind.STATE_PERSISTED: _event(
-        "| term vote last_index", "this much is on its disk; with `term` and no `vote`, no vote is"
+        "| term vote last_index",
+        "this state is on the node's disk; `term` without `vote` means that no vote is stored",
     ),
-    Kind.VOTED_FOR_SELF: _event("term", "it asks for votes, as the requests leave"),
-    Kind.VOTE_GRANTED: _event("term candidate", "it grants its vote, as the answer leaves"),
+    Kind.VOTED_FOR_SELF: _event("term", "a candidate sent its vote requests"),
+    Kind.VOTE_GRANTED: _event("term candidate", "the node sent a response that grants its vote"),
     Kind.VOTE_RECEIVED: _event("term voter", "a granted vote reached the candidate"),
     Kind.ENTRIES_SENT: _event("term follower index", "the leader sent entries up to `index`"),
     Kind.ENTRIES_ACKNOWLEDGED: _event(
-        "term index | leader", "it acknowledges entries up to `index`, as the answer leaves"
+        "term index | leader", "the node sent a response that acknowledges entries up to `index`"
     ),
     Kind.FOLLOWER_ACKNOWLEDGED: _event(
         "term follower index", "an acknowledgement reached the leader"
     ),
-    Kind.PREVOTE_STARTED: _event("term", "it asks whether it could win `term`"),
-    Kind.PREVOTE_RECEIVED: _event("term voter", "a granted pre-vote reached it"),
-    Kind.TRANSFER_RECEIVED: _event("term", "it was told to campaign for `term` without a pre-vote"),
+    Kind.PREVOTE_STARTED: _event("term", "the node requested pre-votes for `term`"),
+    Kind.PREVOTE_RECEIVED: _event("term voter", "a granted pre-vote reached the node"),
+    Kind.TRANSFER_RECEIVED: _event(
+        "term", "a leadership transfer lets the node campaign for `term` without a pre-vote"
+    ),
     Kind.VALUE_PROPOSED: _event(
         "value", "a client, or a leader that fills a gap, proposed a value"
     ),
-    Kind.PREPARE_SENT: _event("proposal_number | slot", "phase 1a"),
+    Kind.PREPARE_SENT: _event(
+        "proposal_number | slot", "a proposer sent a prepare request (phase 1a)"
+    ),
     Kind.PROMISE_GIVEN: _event(
         "proposal_number | proposer promised slot",
-        "phase 1b, as the answer leaves; `promised`: the highest promise that the answer names; "
-        "without `slot`, for all slots",
+        "an acceptor sent a promise (phase 1b); `promised` is the highest promise that the "
+        "response reports; without `slot`, the promise covers all slots",
     ),
     Kind.PROMISE_REJECTED: _event(
-        "proposal_number | proposer promised slot", "the acceptor refused phase 1"
+        "proposal_number | proposer promised slot", "an acceptor rejected a prepare request"
     ),
     Kind.ACCEPTANCE_REPORTED: _event(
         "proposal_number acceptor accepted_proposal value | slot",
-        "the promise that follows names this accepted value",
+        "the next `promise_received` reports this accepted value",
     ),
     Kind.PROMISE_RECEIVED: _event(
         "proposal_number acceptor | slot", "a promise reached the proposer"
     ),
-    Kind.ACCEPT_SENT: _event("proposal_number value | slot", "phase 2a"),
+    Kind.ACCEPT_SENT: _event(
+        "proposal_number value | slot", "a proposer sent an accept request (phase 2a)"
+    ),
     Kind.VALUE_ACCEPTED: _event(
-        "proposal_number | value slot proposer promised", "phase 2b, as the answer leaves"
+        "proposal_number | value slot proposer promised",
+        "an acceptor sent a response that accepts the proposal (phase 2b)",
     ),
     Kind.ACCEPT_REJECTED: _event(
-        "proposal_number | slot proposer promised", "the acceptor refused phase 2"
+        "proposal_number | slot proposer promised", "an acceptor rejected an accept request"
     ),
     Kind.VALUE_CHOSEN: _event(
-        "value | slot proposal_number", "a learner takes this value for chosen"
+        "value | slot proposal_number", "a learner learned that this value is chosen"
     ),
     Kind.MESSAGE_BROADCAST: _event(
         "id | guarantee",
         "the application broadcast a message; `guarantee`: 0 reliable, 1 causal, 2 total order",
     ),
-    Kind.MESSAGE_DELIVERED: _event("id", "the application was given a message"),
+    Kind.MESSAGE_DELIVERED: _event("id", "the node delivered a message to the application"),
     Kind.PARTICIPANT_PREPARED: _event(
-        "| id", "it votes to commit transaction `id`, as the vote leaves"
+        "| id", "a participant sent its vote to commit transaction `id`"
     ),
     Kind.TRANSACTION_COMMITTED: _event("| id", "the node committed"),
     Kind.TRANSACTION_ABORTED: _event("| id", "the node aborted"),
-    Kind.INPUT_GIVEN: _event("value", "the node got its input"),
-    Kind.ROUND_BEGUN: _event("round | value", "it begins a round, with this estimate"),
-    Kind.VALUE_DECIDED: _event("value | round", "it decided"),
+    Kind.INPUT_GIVEN: _event("value", "the node received its input"),
+    Kind.ROUND_BEGUN: _event("round | value", "the node began a round with the estimate `value`"),
+    Kind.VALUE_DECIDED: _event("value | round", "the node decided `value`"),
 }
 NAMED: Final = {kind.name.lower(): kind for kind in Kind}
 
 SPANS: Final = {  # span: (what it is, attribute: its level)
     RAFT_ELECTION: (
-        "a candidacy, until it is won or given up",
+        "one candidate's election, until the candidate wins or gives up",
         dict.fromkeys(("term", "candidate", "votes", "won"), "required"),
     ),
     RAFT_LOG_REPLICATION: (
-        "an entry of the leader, from its log to its commit",
+        "one entry, from the leader's append to its commit",
         dict.fromkeys(("term", "index", "committed"), "required"),
     ),
     APPEND_ENTRIES: (
-        "below it, one follower: from the first request with the entry to its acknowledgement",
+        "a child span for one follower, from the first request to the acknowledgement",
         dict.fromkeys(("follower", "index", "success"), "required"),
     ),
     PAXOS_PREPARE: (
-        "phase 1 of a proposer, or an acceptor's answer to it",
+        "a proposer's phase 1, or an acceptor's response to it",
         dict.fromkeys(("phase", "proposal_number", "role"), "required")
         | dict.fromkeys(("promises", "majority"), "of a proposer"),
     ),
     PAXOS_ACCEPT: (
-        "phase 2 of a proposer, or an acceptor's answer to it",
+        "a proposer's phase 2, or an acceptor's response to it",
         dict.fromkeys(("phase", "proposal_number", "role"), "required")
         | {"accepted_value": "unless it was refused", "majority": "of a proposer"},
     ),
     PAXOS_LEARN: (
-        "a learner finds a value chosen",
+        "a learner learns the chosen value",
         dict.fromkeys(("phase", "role", "accepted_value", "majority"), "required")
         | {"proposal_number": "if the learner knows it"},
     ),
-    "node": ("all that one node does in a run or a converted log", {}),
-    "<message, timer or fault>": ("one step of it; a message is a link to its sender's step", {}),
+    "node": ("everything that one node does in a run or a converted log", {}),
+    "<message, timer or fault>": (
+        "one step of a node; the span of a message links to the step that sent it",
+        {},
+    ),
 }
 
 SUMMARIES: Final = {  # the framework document's: span: (attributes, events)
@@ -301,44 +315,56 @@ SUMMARY_KEYS: Final = frozenset(
 MEANINGS: Final = {  # attribute: (type, what it says, example)
     "term": ("int", "the Raft term", "3"),
     "candidate": ("string", "the node that asks for votes", "2"),
-    "votes": ("int", "how many it got, its own included", "2"),
-    "won": ("boolean", "it became leader", "true"),
-    "index": ("int", "the entry's place in the log", "17"),
-    "committed": ("boolean", "this leader committed the entry", "true"),
-    "follower": ("string", "the node that is to append it", "3"),
-    "success": ("boolean", "the follower acknowledged it", "true"),
+    "votes": ("int", "the number of votes received, including the candidate's own", "2"),
+    "won": ("boolean", "whether the candidate became leader", "true"),
+    "index": ("int", "the entry's log index", "17"),
+    "committed": ("boolean", "whether this leader committed the entry", "true"),
+    "follower": ("string", "the follower that receives the entry", "3"),
+    "success": ("boolean", "whether the follower acknowledged the entry", "true"),
     "phase": ("string", "prepare, accept or learn", "prepare"),
-    "proposal_number": ("int", "the ballot; the simulator's is 100 × round + node", "201"),
+    "proposal_number": (
+        "int",
+        "the proposal (ballot) number; the simulator uses 100 × round + node",
+        "201",
+    ),
     "role": ("string", "proposer, acceptor or learner", "proposer"),
     "promises": ("int", "how many acceptors promised", "2"),
-    "accepted_value": ("string", "the value of phase 2", "a"),
-    "majority": ("boolean", "the phase reached a majority", "true"),
-    NODE: ("string", "of a span or its resource: the node; else `service.instance.id`", "2"),
-    CLUSTER: ("string", "of a span or its resource: tells clusters in one file apart", "orders"),
-    VOTERS: ("string", "of a summary span or its resource: the voters or acceptors", "a,b,c"),
-    ORDER: ("int", "of an event: a logical clock; without it, events go by their times", "41"),
-    SEQUENCE: ("int", "of an event: its number at its node, so that a lost one shows", "12"),
-    CAUSE: ("int", f"of a received message: the sender's `{ORDER}` as it sent", "37"),
+    "accepted_value": ("string", "the value proposed in phase 2", "a"),
+    "majority": ("boolean", "whether the phase reached a majority", "true"),
+    NODE: (
+        "string",
+        "on a span or resource: the node's name (default: `service.instance.id`)",
+        "2",
+    ),
+    CLUSTER: ("string", "on a span or resource: distinguishes clusters in one file", "orders"),
+    VOTERS: ("string", "on a summary span or resource: the voters or acceptors", "a,b,c"),
+    ORDER: ("int", "on an event: a logical clock; without it, events are ordered by time", "41"),
+    SEQUENCE: ("int", "on an event: a sequence number per node, which reveals lost events", "12"),
+    CAUSE: ("int", f"on a received message: the sender's `{ORDER}` at the send", "37"),
     RECORDED: (
         "string",
-        "of a resource: events that are recorded even if none occurs",
+        "on a resource: the kinds of event that the node records, even if none occurred",
         "vote_granted",
     ),
     ANSWERS: (
         "string",
-        "of a resource: logged `as they leave`, `when queued`, `in transit`",
+        "on a resource: when responses are logged: `as they leave`, `when queued` or `in transit`",
         "when queued",
     ),
-    ORDERED: ("boolean", "of a resource: one observer numbered the events of all nodes", "true"),
+    ORDERED: (
+        "boolean",
+        "on a resource: whether one observer numbered the events of all nodes",
+        "true",
+    ),
     DOUBTS: (
         "string",
-        "of a converted log's resource: JSON that says, by event, why some may be missing",
+        "on a converted log's resource: JSON with the reason why each kind of event may be missing",
         "{}",
     ),
-    SEED: ("int", "of a resource: the seed of a simulated run", "7"),
+    SEED: ("int", "on a resource: the seed of a simulated run", "7"),
     CONFIG_HASH: (
         "string",
-        "of a resource: a digest of everything else that made it",
+        "on a resource: a digest of a simulated run's parameters other than the seed",
         "9f2c41d07be3a655",
     ),
 }

@@ -126,7 +126,7 @@ def test_ccf_s_view_is_the_term(tmp_path):
         (json.dumps(TWO_VOTES[0])[:60], "line 4: .*truncated"),
         (json.dumps(etcd("1", "Ready", "two")), "line 4: Expected `int`"),
         (json.dumps(etcd("1", "Ready", 2**60)), "line 4: .* is not a term"),
-        (json.dumps(etcd("1", "Ready", 2**70)), "64 bits"),
+        (json.dumps(etcd("1", "Ready", 2**70)), "64-bit"),
     ],
 )
 def test_a_broken_line_is_named(tmp_path, line, said):
@@ -204,9 +204,9 @@ def test_the_logs_of_etcd_s_server_and_of_hashicorp_s_raft_are_recognised(tmp_pa
         ("", "no \\[\\[rule"),
         ("[[rule]", ":1: expected"),
         ("[[rule]]\nevent='became_leeder'", "did you mean became_leader"),
-        ("[[rule]]\nevent='became_leader'", "no pattern"),
+        ("[[rule]]\nevent='became_leader'", "is missing"),
         ("[[rule]]\nevent='became_leader'\npattern='('", "regular expression"),
-        ("[[rule]]\nevent='vote_granted'\npattern='x'", "needs candidate"),
+        ("[[rule]]\nevent='vote_granted'\npattern='x'", "needs the field candidate"),
         ("[[rule]]\nevent='restarted'\npattern='(?P<tern>x)'", "unknown field 'tern'"),
     ],
 )

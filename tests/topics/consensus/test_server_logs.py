@@ -120,7 +120,7 @@ def test_servers_without_a_prefix_are_told_apart_by_their_address(log, elect):
 
 
 def test_a_single_node_and_a_leader_without_a_term_leave_elections_unknown(log):
-    assert "one node only" in reason(log(HASHICORP), LEADERS)
+    assert "only one node" in reason(log(HASHICORP), LEADERS)
     files = [log(HASHICORP, "a.log"), log(old_election("h2", 2)[1:], "b.log")]
     assert "b.log: line 1 shows a new leader" in reason(files, LEADERS)
 

@@ -75,7 +75,7 @@ def test_acceptors_that_cannot_be_told_apart_are_not_accused():
     for process in ({}, {"service.instance.id": "all"}):
         report = spanproof.check(written(spans, lambda _node, process=process: process))
         assert not report.counts
-        assert "3 paxos_promise spans without a node of its own" in report.text()
+        assert "3 paxos_promise spans without a unique node name" in report.text()
     by_service = written([*spans, promise("b", 3)], lambda node: {"service.name": node})
     assert failed(by_service) == {"paxos.promise_kept"}
 

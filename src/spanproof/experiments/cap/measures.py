@@ -84,7 +84,7 @@ class Measured(NamedTuple):
         if not self.converged:
             return "did not converge"
         if self.store.promise == "CP" and self.levels["linearizable"] != "holds":
-            return "is not shown to be linearizable"
+            return "could not be shown to be linearizable"
         return "left a request unanswered" * (self.store.promise == "AP" and not self.is_available)
 
 

@@ -63,7 +63,7 @@ def pipeline(exporter: str) -> Pipeline:
         except (OSError, ValueError) as error:
             why = "it made no progress for a minute" if isinstance(error, TimeoutError) else error
             raise UsageError(
-                f"the pipeline failed: {why}", "leave it out: --pipeline none"
+                f"the pipeline failed: {why}", "skip it with --pipeline none"
             ) from None
         spans = read(folder, normalise=True)
     ids = _ids(spans)

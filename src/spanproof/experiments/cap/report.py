@@ -35,7 +35,7 @@ class Result(NamedTuple):
             return f"failed: {self.broken[0]}"
         if both:
             return (
-                f"too few requests to catch {both[0].store.label} answering wrongly; raise --rate"
+                f"too few requests to expose an anomaly in {both[0].store.label}; increase --rate"
             )
         return "under a partition, no store was both linearizable and available"
 
@@ -56,6 +56,29 @@ def share(window: dict[str, Any]) -> str:
 
 
 def content(result: Result) -> dict[str, Any]:
+    """The measurements of each store and of the OTLP pipeline.
+
+    Each item of `stores` has these keys:
+
+    - `store` is its name, and `promise` is `CP`, `AP` or `neither`.
+    - `r` and `w` are the numbers of nodes, out of `n`, that a read and a write wait for.
+    - `levels` has the verdict of each consistency level on the whole history.
+    - `converged` is true if the final reads agree.
+    - `windows` has an item for each `window` (`healthy`, `partition`, `healed`) and `side`
+      (`majority`, `minority`).
+
+    Each item of `windows` has these keys:
+
+    - `issued` counts requests, and `answered` counts those answered before the deadline. `p50_ms`
+      and `p99_ms` are latencies of the answered requests.
+    - `stale_reads` counts reads that began after a newer write was acknowledged. `stale_versions`
+      is the most writes that a read missed, and `stale_ms` is the longest staleness.
+    - `lost_acknowledged` counts acknowledged writes whose key ends with the value of a write that
+      had finished before they began.
+
+    `pipeline` has `each_once`, and `windows` with the numbers of spans `made` (created), `kept`
+    (buffered), `received` and `distinct`.
+    """
     schedule, pipeline = result.schedule, result.pipeline
     stores = [
         {
@@ -98,7 +121,7 @@ def _parts(result: Result, *, verbose: bool) -> Iterator[str]:
         (
             each.store.label,
             *(share(each.window("partition", side)) for side in SIDES),
-            "this time" if each.was_lucky else _YES[each.levels["linearizable"]],
+            "in this run" if each.was_lucky else _YES[each.levels["linearizable"]],
             f"{sum(fate.behind > 0 for fate in each.fates):,}",
             f"{sum(fate.lost for fate in each.fates):,}",
             "yes" if each.converged else "no",
@@ -109,25 +132,26 @@ def _parts(result: Result, *, verbose: bool) -> Iterator[str]:
     yield table([*head, *rows])
     if any(each.was_lucky and each.store.name.endswith("write-back") for each in result.stores):
         yield (
-            "this time: without write-back a quorum fails only when messages are unlucky\n"
-            "  help: see such a run: spanproof run mutants no-write-back\n"
+            "in this run: without write-back, other message timings can break linearizability\n"
+            "  help: to see such a run, use spanproof run mutants no-write-back\n"
         )
     for each in result.stores if verbose else ():
-        yield f"{each.store.label}: at best {' and '.join(highest(each.judged)) or 'no level'}"
+        yield (
+            f"{each.store.label}: strongest levels: {' and '.join(highest(each.judged)) or 'none'}"
+        )
         windows = [each.window(window, side) for window in WINDOWS for side in SIDES]
         cells = [["" if value is None else str(value) for value in w.values()] for w in windows]
         yield table([list(windows[0]), *cells])
     if pipeline := result.pipeline:
         during, after = pipeline.counts[1:]
-        end = "each arrived once" if pipeline.is_whole else f"{after.kept:,} were lost"
+        end = "each span arrived once" if pipeline.is_whole else f"{after.kept:,} were lost"
         yield (
-            "OTLP's own pipeline, in real processes: the service answered throughout, its "
-            "exporter\n"
-            f"kept {during.kept:,} spans, and {end}; {after.received - after.distinct:,} copies "
-            "were dropped by their ids\n"
+            "OTLP pipeline (real processes): the service stayed available, its exporter buffered\n"
+            f"{during.kept:,} spans, and {end}; {after.received - after.distinct:,} duplicates "
+            "were dropped by span id\n"
         )
         counts = [
             (c.window, *(f"{n:,}" for n in (c.made, c.kept, c.received, c.distinct)))
             for c in pipeline.counts
         ]
-        yield table([("by the end of", "made", "kept", "received", "distinct"), *counts])
+        yield table([("by the end of", "created", "buffered", "received", "distinct"), *counts])

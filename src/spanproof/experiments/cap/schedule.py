@@ -1,8 +1,12 @@
 """One schedule for every store: healthy, partitioned, healed, with clients at every node.
 
-A client gives up at the deadline. Nothing is asked within a deadline of a window's end, so each
-request lives in one window. Each node's clients write a key of their own, which all read: staleness
-shows. All write a shared key, which changes often and is read at the end: a lost write shows.
+Messages take 1 to 10 ms, and the nodes' clocks differ by seconds. A client gives up at the
+deadline. No request starts within one deadline of a window's end, so each request belongs to one
+window.
+
+The clients of each node write a key of their own, which all clients read; this reveals stale reads.
+All clients also write a shared key, which is replaced every 250 ms; this reveals lost writes. At
+the end, every node reads every key. A client of the CRDT takes the greatest sibling.
 """
 
 from __future__ import annotations
@@ -85,7 +89,7 @@ class Schedule(NamedTuple):
         """Of NAME, or NAME:R:W for a quorum. Raises UsageError."""
         (name, *numbers), n = spelt.strip().split(":"), self.n_nodes
         if name not in NAMES:
-            hint = suggestion(name, NAMES, f"there are {', '.join(NAMES)}")
+            hint = suggestion(name, NAMES, f"choose from {', '.join(NAMES)}")
             raise UsageError(f"there is no store {name!r:.40}", hint)
         is_quorum, allowed = name.startswith("quorum"), [str(k) for k in range(1, n + 1)]
         if numbers and not (is_quorum and len(numbers) == 2 and set(numbers) <= set(allowed)):

@@ -44,7 +44,9 @@ def svg(result: report.Result) -> str:
     marks = [box(_LEFT + third - 4, _TOP - 34, third, bottom - _TOP + 30, BAND, 6)]
     for nth, window in enumerate(WINDOWS):
         marks.append(text(_LEFT + third * nth, _TOP - 13, window, 15, bold=window == "partition"))
-    for (name, x), more in zip(_COLUMNS.items(), ("while split", "", "when healthy"), strict=True):
+    for (name, x), more in zip(
+        _COLUMNS.items(), ("in the partition", "", "when healthy"), strict=True
+    ):
         marks += [
             text(x, _TOP - (28 if more else 13), name, 14, bold=True, anchor="middle"),
             text(x, _TOP - 12, more, 12, SOFT, anchor="middle"),
@@ -54,8 +56,8 @@ def svg(result: report.Result) -> str:
     keys: dict[str, Callable[[float], str]] = {
         "answered": lambda x: box(x, bottom + 6, 14, 14, _PALE),
         "no answer": lambda x: box(x, bottom + 11, 14, 3, _GREY),
-        "stale read; the taller, the older": lambda x: box(x + 4, bottom + 6, 5, 14, ORANGE),
-        "acknowledged write, lost": lambda x: dot(x + 7, bottom + 13, 4, INK),
+        "stale read (taller is older)": lambda x: box(x + 4, bottom + 6, 5, 14, ORANGE),
+        "lost acknowledged write": lambda x: dot(x + 7, bottom + 13, 4, INK),
     }
     x = _LEFT
     for name, key in keys.items():
@@ -110,7 +112,7 @@ def _row(each: Measured, y: float) -> Iterator[str]:
     verdict = each.levels["linearizable"]
     sign, colour = {"holds": ("✓ yes", GREEN), "violated": ("✗ no", RED)}.get(verdict, ("?", SOFT))
     if each.was_lucky:
-        sign, colour = "this time", SOFT
+        sign, colour = "in this run", SOFT
     yield text(_COLUMNS["linearizable"], y + 31, sign, 17, colour, bold=True, anchor="middle")
     latency = f"{each.window('healthy')['p50_ms'] or 0:.1f} ms"
     yield text(_COLUMNS["latency"], y + 31, latency, 15, anchor="middle")
@@ -118,14 +120,14 @@ def _row(each: Measured, y: float) -> Iterator[str]:
 
 def _pipeline(pipeline: Pipeline, y: float, third: float) -> Iterator[str]:
     yield line(RULE, 1, (MARGIN, y - 4), (WIDTH - MARGIN, y - 4))
-    yield text(MARGIN, y + 21, "OTLP's own pipeline", 16, bold=True)
+    yield text(MARGIN, y + 21, "OTLP pipeline", 16, bold=True)
     yield text(MARGIN, y + 41, "AP · spans, in real processes", 13, SOFT)
     scale = (third - 32) / pipeline.counts[-1].made
     for nth, count in enumerate(pipeline.counts):
         x = _LEFT + third * nth
         yield box(x, y + 8, scale * count.distinct, 17, _PALE)
         yield box(x + scale * count.distinct, y + 8, scale * count.kept, 17, PURPLE)
-        kept = f", {count.kept} kept" * bool(count.kept)
+        kept = f", {count.kept} buffered" * bool(count.kept)
         yield text(x, y + 43, f"{count.distinct} arrived{kept}", 13, SOFT)
     said, colour = (
         ("✓ each span arrived once", GREEN) if pipeline.is_whole else ("✗ spans were lost", RED)

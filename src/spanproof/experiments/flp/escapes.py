@@ -51,7 +51,7 @@ def escapes(
     proof: Proof, seeds: range, progress: Callable[[str], None]
 ) -> Iterator[dict[str, Any]]:
     def measured(kind: str, run: Callable[[int], World]) -> dict[str, Any]:
-        progress(f"the escape by {kind}")
+        progress(f"measuring the workaround {kind}")
         return _measured(kind, map(run, seeds))
 
     n = max(proof.setup.n_nodes, 3)

@@ -1,8 +1,15 @@
 """The graph of all configurations, and the valence of each by backward reachability.
 
-Breadth first, a whole level at a time: a process's rules are looked up once for all configurations
-that it is in. A step that would take two processes more than the window apart is left out, so the
-valences are exact for an adversary that keeps to the window; bivalence holds beyond it too.
+The search is breadth first and handles a whole level at a time, so that a process's transitions are
+looked up once for all configurations that contain it.
+
+Round numbers grow without bound, so configurations that differ only by a shift of all rounds count
+as one. A step that would put two processes more than the window apart is omitted. The valences are
+therefore exact for an adversary that stays within the window, and bivalence also holds without it.
+
+Paxos is simplified to keep its graph finite, because old messages would otherwise accumulate:
+acceptors reject silently, a proposer abandons its ballot when it sees a higher one, and only the
+proposer learns the outcome of its ballot.
 """
 
 from __future__ import annotations

@@ -104,7 +104,9 @@ class Processes:
     def decision(self, process: int) -> int | None:
         node = self.states[self.processes[process].state].node
         if (value := self.binary.decision(node)) not in (None, 0, 1):
-            raise UsageError(f"node {node.id} decides {value!r:.40}", "a decision is 0, 1 or None")
+            raise UsageError(
+                f"node {node.id} decides {value!r:.40}", "a decision must be 0, 1 or None"
+            )
         return value
 
     # -- steps
@@ -178,8 +180,9 @@ class Processes:
         for nth, (to, message) in enumerate(io.sent):  # it grows as the node answers itself
             if to not in sent or nth > LOCAL_MAX:
                 raise UsageError(
-                    f"node {node.id} sends to itself without end, or to a node that there is not",
-                    "the protocol is at fault",
+                    f"node {node.id} keeps sending to itself, or sends to a node that does "
+                    "not exist",
+                    "fix the protocol's code",
                 )
             if to == node.id:
                 node.on_message(io, to, message)

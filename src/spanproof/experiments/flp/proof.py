@@ -53,8 +53,8 @@ def setup_for(protocol: Protocol, n_nodes: int) -> Setup:
     """Raises UsageError for a protocol that does not decide on a bit."""
     if (binary := protocol.binary) is None:
         raise UsageError(
-            f"{protocol.name} does not say how it decides on a bit",
-            "give its Protocol a `binary=Binary(…)`: docs/cap-flp.md",
+            f"{protocol.name} is not declared as a binary consensus protocol",
+            "set `binary=Binary(…)` in its Protocol; see docs/cap-flp.md",
         )
     played = replace(protocol, node=binary.node or protocol.node)
     return trial(played, nodes=n_nodes, faults="disk=0", settings=binary.settings).setup(0)

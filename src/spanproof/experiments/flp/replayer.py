@@ -37,7 +37,7 @@ class Replayed(NamedTuple):
 
 def read(path: str) -> dict[str, Any]:
     """Raises UsageError for a file that is no certificate."""
-    hint = "name a file that `spanproof run flp` wrote"
+    hint = "pass a certificate that `spanproof run flp` saved"
     document = read_json(path, hint)
     if not isinstance(document, dict) or document.get("schema") != SCHEMA:
         raise UsageError(f"{path} is not a certificate: it has no schema {SCHEMA}", hint)
@@ -45,7 +45,7 @@ def read(path: str) -> dict[str, Any]:
         if type(document.get(name)) is not kind:
             raise UsageError(f"{path}: {name} is missing, or not a {kind.__name__}", hint)
     if not 2 <= document["nodes"] <= _NODES_MAX:
-        raise UsageError(f"{path}: nodes is not from 2 to {_NODES_MAX}", hint)
+        raise UsageError(f"{path}: nodes must be from 2 to {_NODES_MAX}", hint)
     return document
 
 
@@ -71,7 +71,8 @@ def replayed(
     if odd := {each.node for each in lap}.symmetric_difference(live):
         node = min(odd)
         raise RefusedError(
-            f"node {node} {'takes no step in' if node in live else 'steps in'} the cycle"
+            f"node {node} "
+            f"{'takes no step in' if node in live else 'is stopped but takes a step in'} the cycle"
         )
     n_laps = 1
     while system.n_steps < max(n_steps, 2 * patience):
@@ -107,7 +108,7 @@ class _System:
         settings, make = Settings(**defaults | dict(binary.settings)), binary.node or protocol.node
         proposers, inputs = binary.proposers(ids), said["inputs"]
         if len(inputs) != len(proposers) or any(each not in (0, 1) for each in inputs):
-            raise RefusedError(f"inputs are not {len(proposers)} times 0 or 1")
+            raise RefusedError(f"inputs must be {len(proposers)} values, each 0 or 1")
         self._inputs, self._decision = dict(zip(proposers, inputs, strict=True)), binary.decision
         self.nodes = {node: make(node, ids, settings) for node in ids}
         self.buffers: dict[int, list[tuple[int, Any, int]]] = {node: [] for node in ids}
@@ -135,7 +136,7 @@ class _System:
 
     def _action(self, step: Any) -> _Action:
         if not isinstance(step, dict) or step.keys() - {"coins"} not in _SHAPES:
-            raise RefusedError("it is not a node with a message, a timer, an input or nothing")
+            raise RefusedError("a step needs a node and at most one message, timer or input")
         node, coins = step["node"], step.get("coins", [])
         if type(node) is not int or node not in self.nodes:
             raise RefusedError(f"there is no node {node!r:.40}")
@@ -149,8 +150,7 @@ class _System:
             if (source, repr(message)) == (step["from"], step["message"]):
                 return _Action(node, "message", (source, type(message)), place, flips)
         raise RefusedError(
-            f"no {step['message']!r:.80} from node {step['from']!r:.20} is on its way to node "
-            f"{node}"
+            f"no {step['message']!r:.80} from node {step['from']!r:.20} is in flight to node {node}"
         )
 
     def take(self, action: _Action, *, may_decide: bool = False) -> None:
@@ -161,7 +161,9 @@ class _System:
             buffer = self.buffers[self._node]
             source, message, since = buffer.pop(place) if place < len(buffer) else (-1, None, 0)
             if (source, type(message)) != what:
-                raise RefusedError(f"no {what[1].__name__} from node {what[0]} is there any more")
+                raise RefusedError(
+                    f"no {what[1].__name__} from node {what[0]} is in flight any more"
+                )
             self.n_delivered += 1
             node.on_message(self, source, message)
         elif kind == "timer":
@@ -176,7 +178,7 @@ class _System:
         self._answer_itself()
         self.longest_wait = max(self.longest_wait, self.n_steps - since)
         if self._coins:
-            raise RefusedError("it names a coin that is not flipped")
+            raise RefusedError("the step lists a coin that the node does not flip")
         if not may_decide and (value := self._decision(node)) is not None:
             raise RefusedError(f"node {self._node} decides {value}")
 
@@ -201,7 +203,7 @@ class _System:
 
     def random(self, n: int) -> int:
         if n == 2 and not self._coins:
-            raise RefusedError("a coin is flipped that it does not name")
+            raise RefusedError("the node flips a coin that the step does not list")
         return self._coins.pop(0) if n == 2 else 0
 
     def send(self, to: int, message: Hashable) -> None:

@@ -18,7 +18,7 @@ from spanproof.simulation.host import REQUEST, TIMER
 SCHEMA: Final = "spanproof.flp/1"
 _STEPS_MAX: Final = 30
 _ESCAPES: Final = {
-    "gst": "time-outs, once the network is timely",
+    "gst": "timeouts, once delays are bounded",
     "coin": "a fair coin",
     "detector": "a failure detector, with f crashes",
 }
@@ -30,6 +30,19 @@ def valences(proof: Proof) -> dict[str, int]:
 
 
 def content(proof: Proof, escapes: Sequence[dict[str, Any]], file: str | None) -> dict[str, Any]:
+    """The configuration graph, the violation that was found, and the workarounds.
+
+    - `configurations` is the size of the graph, and `valences` counts them by valence.
+    - `chain` has the valences of the inputs 0…00, 10…0 and so on, up to 1…11.
+    - `initial` has bivalent `inputs` with the runs `decides_0` and `decides_1`, or is null.
+    - `certificate` has the `file`, the numbers of steps in its `prefix` and `cycle`, and the node
+      that is `stopped`. It is null if every run decides.
+    - `lacks` is `termination`, `agreement` or `validity`. For the last two, `counterexample` is a
+      run that violates the property.
+    - `escapes` lists the workarounds, each with `kind`, `runs`, `decided` and `mean_rounds`. `gst`
+      continues the adversary's run on a timely network, `coin` runs Ben-Or with a fair coin, and
+      `detector` runs Chandra–Toueg with heartbeats and f crashes.
+    """
     endless, wrong = proof.endless, proof.wrong
     chain = [{"inputs": inputs, "valence": VALENCES[each]} for inputs, each in proof.chain.items()]
     deciding = {f"decides_{v}": list(map(step_of, r.prefix)) for v, r in enumerate(proof.deciding)}
@@ -65,7 +78,7 @@ def spelt(inputs: Inputs) -> str:
 def headline(proof: Proof) -> str:
     subject = f"{printable(proof.setup.protocol.name)} on {proof.setup.n_nodes} nodes"
     if proof.lacks is None:
-        return f"no flaw of {subject} shows within a window of {plural(proof.window, 'round')}"
+        return f"no violation found in {subject} within a window of {plural(proof.window, 'round')}"
     return f"{subject} lacks {proof.lacks}"
 
 
@@ -77,7 +90,7 @@ def reason(proof: Proof) -> str:
     if proof.endless is None:
         return "try a wider --window"
     if proof.endless.stopped is not None:
-        return f"if node {proof.endless.stopped} stops, the others wait for ever"
+        return f"if node {proof.endless.stopped} stops, the others wait forever"
     return "no node fails, every message arrives, and no node ever decides"
 
 
@@ -116,7 +129,7 @@ def text(proof: Proof, escapes: Sequence[dict[str, Any]], replay: str | None) ->
     return (
         said
         + "\n"
-        + table([("escape", "protocol", "decided", "mean rounds"), *escape_rows(escapes)])
+        + table([("workaround", "protocol", "decided", "mean rounds"), *escape_rows(escapes)])
     )
 
 
@@ -130,7 +143,9 @@ def _lines(proof: Proof) -> Iterator[str]:
         f"{counts}"
     )
     if graph.n_cut:
-        yield f"  up to a shift of rounds; nodes are at most {plural(proof.window, 'round')} apart"
+        yield (
+            f"  round numbers are relative; nodes are at most {plural(proof.window, 'round')} apart"
+        )
     proposers = graph.processes.binary.proposers(ids)
     whose = f" of nodes {', '.join(map(str, proposers))}" if proposers != ids else ""
     yield f"inputs{whose}: " + ", ".join(
@@ -139,23 +154,21 @@ def _lines(proof: Proof) -> Iterator[str]:
     if proof.bivalent:
         zero, one = (plural(len(run.prefix), "step") for run in proof.deciding)
         yield (
-            f"  from {spelt(proof.bivalent)}, a run of {zero} decides 0 and a run of {one} "
+            f"  from inputs {spelt(proof.bivalent)}, a run of {zero} decides 0 and a run of {one} "
             "decides 1"
         )
     elif pair := proof.critical:
         yield (
-            f"  none is bivalent; {spelt(pair[0])} and {spelt(pair[1])} differ only at node "
+            f"  no input is bivalent; {spelt(pair[0])} and {spelt(pair[1])} differ only at node "
             f"{proposers[sum(pair[0])]}, so the others cannot decide without it"
         )
     else:
-        yield "  none is bivalent"
+        yield "  no input is bivalent"
     if proof.wrong:
-        yield from ("", f"from {spelt(proof.wrong.inputs)}:", *_steps(proof.wrong.prefix, 1))
+        yield from ("", f"from inputs {spelt(proof.wrong.inputs)}:", *_steps(proof.wrong.prefix, 1))
     elif run := proof.endless:
-        yield from (
-            "",
-            f"from {spelt(run.inputs)}, after {plural(len(run.prefix), 'step')}, for ever:",
-        )
+        start = f"from inputs {spelt(run.inputs)}, after {plural(len(run.prefix), 'step')}"
+        yield from ("", f"{start}, this cycle repeats forever:")
         yield from _steps(run.cycle, len(run.prefix) + 1)
 
 
@@ -165,9 +178,9 @@ def _steps(moments: Sequence[Moment], first: int) -> Iterator[str]:
         source = moment.event.source if moment.event else -1
         who = f"{source} → {moment.node}" if source >= 0 else f"node {moment.node}"
         avoided = [VALENCES[each] for each in (ZERO, ONE) if each in moment.ways]
-        note = "too late to matter" if moment.event and not moment.ways else ""
+        note = "has no effect" if moment.event and not moment.ways else ""
         if first > 1 and avoided:
-            note = f"another step would make it {' or '.join(avoided)}"
+            note = f"avoids a {' or '.join(avoided)} configuration"
         elif moment.decision is not None:
             note = f"decides {moment.decision}"
         rows.append((f"{nth:>4}", who, label(moment), note))

@@ -43,7 +43,7 @@ def svg(proof: Proof, escapes: Sequence[dict[str, Any]]) -> str:
         y = _TOP + _LANE * len(proof.setup.ids)
         marks += _run(proof, run, y)
         y += 150 if run.cycle and run.stopped is None else 10
-    marks.append(text(MARGIN, y + 12, "The ways out", 16, bold=True))
+    marks.append(text(MARGIN, y + 12, "Workarounds", 16, bold=True))
     for nth, (how, protocol, decided, rounds) in enumerate(report.escape_rows(escapes)):
         x = MARGIN + nth * (WIDTH - 2 * MARGIN) / 3
         marks += [
@@ -87,11 +87,9 @@ def _run(proof: Proof, run: Run, bottom: float) -> Iterator[str]:
     x = {nth: _LEFT + step * (column + 0.5) for column, nth in enumerate(shown)}
     y = {node: _TOP + _LANE * (place + 0.4) for place, node in enumerate(proof.setup.ids)}
     loop = next((x[nth] - step / 2 for nth in shown if nth >= len(run.prefix)), _RIGHT)
-    note = "; messages that come too late to matter are left out" * (
-        len(shown) + cut < len(moments)
-    )
+    note = "; messages without effect are not shown" * (len(shown) + cut < len(moments))
     note += f"; {cut} more steps follow" * bool(cut)
-    yield text(MARGIN, 222, f"The run from {report.spelt(run.inputs)}{note}", 16, bold=True)
+    yield text(MARGIN, 222, f"The run from inputs {report.spelt(run.inputs)}{note}", 16, bold=True)
     if run.cycle:
         yield box(loop, _TOP - 4, _RIGHT - loop, bottom - _TOP, BAND, 8)
     for node, lane in y.items():
@@ -137,5 +135,5 @@ def _valences(moments: dict[float, Moment], step: float, loop: float, y: float) 
         yield dot(at - step / 2, y, radius, PURPLE)
     back = (end, y), (end + 14, y), (end + 14, y + 56), (loop, y + 56), (loop, y)
     yield arrow(PURPLE, 3, *back, short=radius + 3)
-    said = "the same again, some rounds higher, for ever"
+    said = "repeats forever, with higher round numbers"
     yield text((loop + end) / 2, y + 76, said, 14, PURPLE, anchor="middle")

@@ -24,7 +24,7 @@ from spanproof.guards.reading import read_toml
 from spanproof.journal import Answers, Journal, Writer
 from spanproof.vocabulary.consensus import EVENTS, NAMED, Kind
 
-_HELP: Final = "docs/reference/consensus-events.md describes mappings"
+_HELP: Final = "see Mappings in docs/reference/consensus-events.md"
 _OF_OWN_TERM: Final = (Kind.TERM_CHANGED, Kind.VOTED_FOR_SELF, Kind.RESTARTED)
 _RARE: Final = (Kind.PANICKED, Kind.ACCEPTANCE_REPORTED)  # a whole run may be without them
 _SIGNS: Final = rb'"(?:%s)"' % "|".join(NAMED).encode()
@@ -143,7 +143,7 @@ def of_text(lines: Lines, path: str, mapping: str) -> Journal:
                 lines.broken(number, error)
     if not n:
         raise TraceError(
-            f"no line matches a pattern of {mapping}", hint="try a pattern with grep -P"
+            f"no line matches a pattern of {mapping}", hint="test the patterns with grep -P"
         )
     doubts = {
         rule.kind: f"rule {nth} ({rule.kind.name.lower()}) {why}"
@@ -207,14 +207,16 @@ def _rule(said: dict[str, Any], where: str) -> Rule:
     if name not in NAMED:
         raise UsageError(f"{where}: unknown event {name!r:.40}", suggestion(name, NAMED, _HELP))
     if not isinstance(said.get("pattern"), str):
-        raise UsageError(f"{where}: it has no pattern", _HELP)
+        raise UsageError(f"{where}: the key 'pattern' is missing", _HELP)
     pattern = Pattern(said["pattern"], f"{where}: the pattern")
     constants = {key: value for key, value in said.items() if key not in ("event", "pattern")}
     event, given = EVENTS[NAMED[name]], {*constants, *pattern.groupindex}
     known = ["node", *event.fields]
     if strange := given - set(known):
-        hint = f"{name} has {', '.join(known)}"
+        hint = f"the fields of {name} are {', '.join(known)}"
         raise UsageError(f"{where}: unknown field {min(strange)!r}", hint)
     if missing := [field for field in _required(NAMED[name]) if field not in {*given, "term"}]:
-        raise UsageError(f"{where}: {name} needs {missing[0]}", f"add a group (?P<{missing[0]}>…)")
+        raise UsageError(
+            f"{where}: {name} needs the field {missing[0]}", f"add a group (?P<{missing[0]}>…)"
+        )
     return Rule(NAMED[name], pattern, constants)

@@ -60,13 +60,13 @@ def journal_of(lines: Lines) -> Journal:
 def _checked(words: list[str], orders: dict[str, tuple[int, str]]) -> list[str]:
     kind = words[2].lower()
     if len(words) != _N_WORDS[kind]:
-        raise ValueError(f"a {words[2]} has {_N_WORDS[kind]} fields, this one {len(words)}")
+        raise ValueError(f"a {words[2]} line needs {_N_WORDS[kind]} fields, not {len(words)}")
     if not (words[3].isascii() and words[3].isdecimal() and len(words[3]) < 16):
-        raise ValueError(f"{words[3]!r:.40} is not the number of a slot")
+        raise ValueError(f"{words[3]!r:.40} is not a slot number")
     named = words[4:5]
     if kind in ("promise", "decideres"):
         if words[-1].lower() not in ("true", "false"):
-            raise ValueError(f"a {words[2]} ends in True or False, not {words[-1]!r:.40}")
+            raise ValueError(f"a {words[2]} line must end in True or False, not {words[-1]!r:.40}")
         named += [word for word in (words[5], *words[7:8]) if word.lower() != "none"]
     for name in named:
         address, _colon, n = name.rpartition(":")

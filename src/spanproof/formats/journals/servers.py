@@ -72,7 +72,7 @@ def journals_of(lines: Lines, path: str, name: str) -> list[Journal]:
     if not clusters:
         raise NotATraceError(
             "not a trace: it mentions Raft, but no line can be read as an election or a panic",
-            hint="--log-map says which lines are which events",
+            hint="map the lines to events with --log-map",
         )
     lines.add_missed(clusters[0].writer)
     if other := lines.panics.describe_others():

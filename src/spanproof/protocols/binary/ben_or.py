@@ -72,11 +72,11 @@ BEN_OR: Final = replace(
     binary=BINARY,
     mutants={
         "coin-before-second-phase": Mutant(
-            _EarlyCoin, "a node without a majority proposes a coin flip", _AGREEMENT
+            _EarlyCoin, "a node that sees no majority proposes a random value", _AGREEMENT
         ),
         "half-is-enough": Mutant(
             _HalfIsEnough,
-            "n − f is counted as n/2",
+            "a node waits for n/2 messages instead of n − f",
             _AGREEMENT,
             faults="requests=1000,duration=50ms",
             n_nodes=4,

@@ -148,7 +148,7 @@ CHANDRA_TOUEG: Final = replace(
     mutants={
         "stamps-ignored": Mutant(
             _StampsIgnored,
-            "the coordinator proposes any estimate, not the latest",
+            "the coordinator proposes an arbitrary estimate instead of the most recent one",
             ("consensus.agreement",),
             settings={"detector": "timeouts"},
             faults="loss=0.5,reorder=0.3,requests=100,duration=2s",

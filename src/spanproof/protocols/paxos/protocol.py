@@ -126,33 +126,37 @@ PAXOS: Final = Protocol(
     mutants={
         "promise-forgotten": Mutant(
             _PromiseForgotten,
-            "a restart forgets the promise",
+            "an acceptor forgets its promise when it restarts",
             ("paxos.promise_kept",),
             strategy="guided",
         ),
         "accept-only-above": Mutant(
-            _AcceptOnlyAbove, "phase 2b wants a ballot above the promise", ("paxos.progress",)
+            _AcceptOnlyAbove,
+            "an acceptor rejects the proposal number that it promised",
+            ("paxos.progress",),
         ),
         "highest-by-arrival": Mutant(
             _HighestByArrival,
-            "the value of the last promise wins",
+            "a proposer uses the value of the last promise to arrive, not the highest-numbered one",
             ("paxos.value_rule",),
             strategy="guided",
         ),
         "ballot-reused": Mutant(
             _BallotReused,
-            "a restarted proposer begins at its first ballot",
+            "a restarted proposer reuses proposal numbers",
             ("paxos.one_value_per_proposal",),
             faults="duplicate=0.7,reorder=0.3,crash=50,requests=200,duration=300ms",
         ),
         "learner-counts-values": Mutant(
             _LearnerCountsValues,
-            "a learner counts a value over several ballots",
+            "a learner adds up acceptances of a value across proposals",
             ("paxos.agreement",),
             faults="loss=0.4,reorder=0.5,requests=100,duration=2s",
         ),
         "own-value": Mutant(
-            _OwnValue, "a proposer sends its own value despite a promise", ("paxos.agreement",)
+            _OwnValue,
+            "a proposer ignores the accepted values in its promises",
+            ("paxos.agreement",),
         ),
     },
     space=Space(

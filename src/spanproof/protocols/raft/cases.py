@@ -1,4 +1,18 @@
-"""Questions to Raft's own quorum and membership functions, as JSON values."""
+"""`spanproof run raft CASES.ndjson` evaluates Raft's quorum and membership functions.
+
+Each input line is a JSON object, and produces one line of output:
+
+    {"question": "vote", "cfg": [1, 2, 3], "cfgj": [3, 4, 5], "values": {"1": "y", "3": "y"}}
+    {"question": "committed", "cfg": [1, 2, 3], "values": {"1": 9, "2": 7}}
+    {"name": "swap", "steps": [{"cmd": ["simple", "v1"]}, {"cmd": ["enter-joint", "l1 v2"]}]}
+
+`cfg` lists the voters, and `cfgj` lists the other half of a joint configuration. An empty half wins
+every vote and has committed everything (`"inf"`).
+
+A step is `simple`, `enter-joint` (optionally with `autoleave=true`) or `leave-joint`. Its changes
+are written `v1` (add a voter), `l2` (add a learner), `r3` (remove) and `u4` (no change). Id 0 is
+ignored.
+"""
 
 from __future__ import annotations
 
@@ -16,12 +30,12 @@ def answer(case: Any) -> dict[str, Any]:
     heard = {int(node): value for node, value in values.items() if value not in (None, "_")}
     if case["question"] == "vote":
         if strange := [vote for vote in heard.values() if vote not in ("y", "n", True, False)]:
-            raise ValueError(f"a vote is y or n, not {strange[0]!r:.40}")
+            raise ValueError(f"a vote must be y or n, not {strange[0]!r:.40}")
         return {
             "answer": configuration.tally({n: vote in ("y", True) for n, vote in heard.items()})
         }
     if case["question"] != "committed":
-        raise ValueError(f"the question is vote or committed, not {case['question']!r:.40}")
+        raise ValueError(f"the question must be vote or committed, not {case['question']!r:.40}")
     index = configuration.agreed({node: int(index) for node, index in heard.items()})
     return {"answer": "inf" if index == EVERYTHING else index}
 

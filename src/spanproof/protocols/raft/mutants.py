@@ -183,19 +183,28 @@ _CHANGING: Final = {**_PLAIN, "membership": "simple", "pre_vote": True, "spare":
 _LEASED: Final = {**_PLAIN, "reads": "lease", "check_quorum": True}
 MUTANTS: Final = {
     "vote-not-persisted": Mutant(
-        _VoteNotPersisted, "a restart forgets the vote", _VOTE, strategy="guided"
+        _VoteNotPersisted, "a node forgets its vote when it restarts", _VOTE, strategy="guided"
     ),
-    "vote-granted-twice": Mutant(_VoteGrantedTwice, "every candidate gets the vote", _VOTE),
+    "vote-granted-twice": Mutant(
+        _VoteGrantedTwice, "a node can vote for several candidates in one term", _VOTE
+    ),
     "no-up-to-date-check": Mutant(
-        _NoUpToDateCheck, "votes ignore the candidate's log", _COMPLETENESS
+        _NoUpToDateCheck,
+        "voters do not check that the candidate's log is up-to-date",
+        _COMPLETENESS,
     ),
     "index-before-term": Mutant(
-        _IndexBeforeTerm, "the longer log wins over the later one", _COMPLETENESS
+        _IndexBeforeTerm, "voters compare the last index before the last term", _COMPLETENESS
     ),
     "figure-8": Mutant(
-        _Figure8, "entries of earlier terms commit by counting", _COMPLETENESS, strategy="guided"
+        _Figure8,
+        "a leader commits entries of earlier terms by counting replicas",
+        _COMPLETENESS,
+        strategy="guided",
     ),
-    "last-entries-lost": Mutant(_LastEntriesLost, "a restart loses the last entry", _DURABLE),
+    "last-entries-lost": Mutant(
+        _LastEntriesLost, "a node loses its last entry when it restarts", _DURABLE
+    ),
     "answer-before-fsync": Mutant(
         _AnswerBeforeFsync, "entries are acknowledged before they are on disk", _DURABLE
     ),
@@ -204,13 +213,16 @@ MUTANTS: Final = {
     ),
     "commit-beyond-covered": Mutant(
         _CommitBeyondCovered,
-        "a follower commits entries that the request did not cover",
+        "a follower commits beyond the last entry that AppendEntries matched",
         _DIVERGENCE,
         strategy="guided",
     ),
     "half-quorum": Mutant(_HalfQuorum, "⌊n/2⌋ votes win an election", _QUORUMS),
     "self-counted-after-removal": Mutant(
-        _SelfCountedAfterRemoval, "a removed leader counts itself", _QUORUMS, _CHANGING
+        _SelfCountedAfterRemoval,
+        "a leader that was removed still counts itself in majorities",
+        _QUORUMS,
+        _CHANGING,
     ),
     "joint-one-majority": Mutant(
         _JointOneMajority,
@@ -220,14 +232,14 @@ MUTANTS: Final = {
     ),
     "configuration-applied-late": Mutant(
         _ConfigurationAppliedLate,
-        "a configuration counts only once it is committed",
+        "a configuration takes effect when it is committed, not when it is appended",
         _TWO_MAJORITIES,
         _CHANGING,
         strategy="guided",
     ),
     "change-before-own-term-commit": Mutant(
         _ChangeBeforeOwnTermCommit,
-        "a new leader changes membership at once",
+        "a leader changes membership before it has committed an entry of its term",
         _TWO_MAJORITIES,
         _CHANGING,
         n_nodes=4,
@@ -235,42 +247,45 @@ MUTANTS: Final = {
     ),
     "snapshot-keeps-conflict": Mutant(
         _SnapshotKeepsConflict,
-        "a snapshot keeps a conflicting suffix",
+        "a follower keeps conflicting entries after installing a snapshot",
         _DIVERGENCE,
         {"snapshot_every": 2},
     ),
     "sessions-not-in-snapshot": Mutant(
         _SessionsNotInSnapshot,
-        "a snapshot leaves out the clients' sessions",
+        "snapshots omit client sessions",
         _READS,
         {"snapshot_every": 2},
     ),
     "read-on-old-round": Mutant(
         _ReadOnOldRound,
-        "a read trusts a heartbeat round from before it",
+        "a read relies on heartbeats that were sent before the read arrived",
         _READS,
         {"reads": "index"},
     ),
-    "local-reads": Mutant(_LocalReads, "a node answers reads from its own store", _READS),
+    "local-reads": Mutant(_LocalReads, "any node answers reads from its local state", _READS),
     "lease-ignores-pause": Mutant(
-        _LeaseIgnoresPause, "a timer ends the lease, not the clock", _READS, _LEASED
+        _LeaseIgnoresPause,
+        "a timer ends the lease, so the lease outlasts a process pause",
+        _READS,
+        _LEASED,
     ),
     "lease-ignores-drift": Mutant(
         _LeaseIgnoresDrift,
-        "the lease lasts a whole time-out",
+        "the lease lasts a full election timeout, with no margin for clock drift",
         _READS,
         {**_LEASED, "drift": 0.5},
         "drift=0.5,partition=4,requests=100",
     ),
     "pre-vote-raises-term": Mutant(
         _PreVoteRaisesTerm,
-        "asking for pre-votes raises the term",
+        "a node increments its term when it requests pre-votes",
         ("raft.leader_undisturbed",),
         {"pre_vote": True},
     ),
     "no-check-quorum": Mutant(
         _NoCheckQuorum,
-        "a leader that hears nobody stays leader",
+        "a leader that cannot reach a majority does not step down",
         ("raft.progress",),
         {**_PLAIN, "pre_vote": True, "check_quorum": True},
     ),

@@ -90,7 +90,9 @@ CRDT: Final = replace(
     ),
     mutants={
         "merge-not-idempotent": Mutant(
-            _MergeAdds, "a count that arrives twice is added twice", ("consistency.convergence",)
+            _MergeAdds,
+            "a counter update that arrives twice is added twice",
+            ("consistency.convergence",),
         )
     },
 )

@@ -150,7 +150,7 @@ ABD: Final = replace(
     mutants={
         "no-write-back": Mutant(
             _NoWriteBack,
-            "a read does not write back what it found",
+            "a read does not write back the value that it returns",
             ("consistency.linearizable",),
             faults="loss=0.3,requests=200,duration=300ms",
         )

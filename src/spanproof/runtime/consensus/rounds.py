@@ -81,7 +81,7 @@ def agrees(answer: Any, name: str) -> bool:
     if value not in (True, False, None):
         raise UsageError(
             f"the transport answered {answer!r:.40}",
-            f"return True, False, None for no answer, or something with `{name}`",
+            f"return True, False, None for no answer, or an object with `{name}`",
         )
     return bool(value)
 

@@ -27,7 +27,7 @@ def address(text: str) -> Address:
     labels = host.removesuffix(".").split(".") if host else []
     is_name = all(0 < len(label) < 64 and label.isascii() and "/" not in label for label in labels)
     if not (is_name and _is_number(port, 65535)):
-        raise UsageError(f"{text!r:.60} is not an address", "write HOST:PORT, or a port alone")
+        raise UsageError(f"{text!r:.60} is not an address", "use HOST:PORT or PORT")
     return Address(host.strip("[]") or LOOPBACK, int(port))
 
 
@@ -44,7 +44,7 @@ def peers(text: str) -> dict[int, Address]:
             raise UsageError(f"--peers names {parsed} twice", "give each node its own port")
         found[int(name)] = parsed
     if not found:
-        raise UsageError("--peers names no node", "write such as --peers 7101,7102,7103")
+        raise UsageError("--peers names no node", "for example, --peers 7101,7102,7103")
     return dict(sorted(found.items()))
 
 

@@ -97,7 +97,7 @@ class Client:
         except (ValueError, RecursionError):
             answer = None
         if not isinstance(answer, dict) or "type" not in answer:
-            raise ConnectionError(f"this is not a spanproof node: it says {line[:40]!r}")
+            raise ConnectionError(f"not a spanproof node: the server sent {line[:40]!r}")
         if "in_reply_to" not in answer:  # it has closed the connection
             self.close()
         return answer

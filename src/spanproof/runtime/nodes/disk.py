@@ -75,7 +75,7 @@ class Disk:
                 name = next(name for name in owner if found[name] != owner[name])
                 raise UsageError(
                     f"{self.path} was written with {name} {found[name]!r:.60}, not {owner[name]!r}",
-                    "start the node as before, or with another --data",
+                    "start the node with its original options, or choose another --data",
                 )
             else:
                 self.start = max(self.start, said["start"] + 1)
@@ -84,7 +84,8 @@ class Disk:
         if not self._n_lines or len(rest) > 1 or _holds_a_line(data[end:], self._n_lines):
             raise UsageError(
                 f"{self.path} is damaged at line {self._n_lines + 1}, or is not a node's log",
-                "restore the file; a node that starts empty has forgotten what it acknowledged",
+                "restore the file; a node that starts with an empty log loses its votes and "
+                "acknowledged writes",
             )
         self._head, self.n_cut = owner | {"start": self.start}, len(data) - end
         self._file = os.open(self.path, os.O_WRONLY | os.O_APPEND)

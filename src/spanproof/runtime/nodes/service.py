@@ -45,12 +45,12 @@ class Service:
         try:
             found = self._meant(body)
         except KeyError as missing:
-            found = error(Error.MALFORMED_REQUEST, f"the request has no {missing}")
+            found = error(Error.MALFORMED_REQUEST, f"the request lacks the field {missing}")
         except (TypeError, RecursionError) as wrong:
             found = error(Error.MALFORMED_REQUEST, str(wrong))
         protocol = self._driver.plan.protocol
         if isinstance(found, tuple) and found[0] not in protocol.serves:
-            found = error(Error.NOT_SUPPORTED, f"{protocol.name} has no {found[0]}")
+            found = error(Error.NOT_SUPPORTED, f"{protocol.name} does not support {found[0]}")
         elif len(self._open) >= OPEN_MAX:
             found = error(Error.TEMPORARILY_UNAVAILABLE, f"{OPEN_MAX:,} requests are in progress")
         if isinstance(found, dict):
@@ -95,7 +95,7 @@ class Service:
                 leader = getattr(node, "leader", NOBODY)
                 return {"id": node.id, "leader": None if leader == NOBODY else leader}
             case kind:
-                return error(Error.NOT_SUPPORTED, f"there is no such request: {kind!r:.40}")
+                return error(Error.NOT_SUPPORTED, f"unknown request type {kind!r:.40}")
 
     def _answered(self, request: Request, result: Any) -> None:
         if (waiting := self._open.pop(request, None)) is not None:
@@ -109,7 +109,7 @@ class Service:
             case "get":
                 return {"value": msgspec.Raw(result)}
             case "cas" if result != request[4]:
-                return error(Error.PRECONDITION_FAILED, f"the value is {result:.200}")
+                return error(Error.PRECONDITION_FAILED, f"the current value is {result:.200}")
             case "count":
                 return {"value": result}
             case "members" | "siblings":
@@ -125,7 +125,7 @@ class Service:
                 return
             del self._open[request]
             self._idle.append(request[1])
-            _send(body, reply, error(Error.TIMEOUT, "too few nodes answer"))
+            _send(body, reply, error(Error.TIMEOUT, "timed out: too few nodes responded"))
 
 
 def _send(asked: Body, reply: Reply, answer: Body) -> None:

@@ -150,19 +150,19 @@ class _Connection(asyncio.Protocol):
                 self._reply(error(Error.MALFORMED_REQUEST, str(wrong)))
                 self._flush()
             else:
-                self._station.warn(f"node {self.peer} sent something else: {wrong!s:.100}")
+                self._station.warn(f"node {self.peer} sent an invalid message: {wrong!s:.100}")
             self.transport.close()
 
     def _expect_at_most(self, n_bytes: int) -> None:
         if n_bytes > (most := REQUEST_MAX if self.peer is None else _FRAME_MAX):
-            raise ValueError(f"a line has over {most:,} bytes")
+            raise ValueError(f"the line is longer than {most:,} bytes")
 
     def _take(self, said: Any) -> None:
         station = self._station
         if self.peer is not None and isinstance(said, list) and said:
             station.driver.receive(self.peer, str(said[0]), said[1:])
         elif self.peer is not None or not isinstance(said, dict):
-            raise ValueError("a request is a JSON object on one line")
+            raise ValueError("a request must be a JSON object on one line")
         elif said.get("type") == "peer":
             self._admit(said)
         else:
@@ -173,8 +173,10 @@ class _Connection(asyncio.Protocol):
         station, node, peer = self._station, self._station.driver.node, said.get("id")
         is_other = type(peer) is int and peer in node.cluster and peer != node.id
         if not is_other or said != station.hello(said["id"], node.id):
-            station.warn(f"refused a node whose protocol, id or --peers do not fit: {said!r:.200}")
-            raise ValueError("this is another cluster")
+            station.warn(
+                f"refused a node whose protocol, id or --peers do not match: {said!r:.200}"
+            )
+            raise ValueError("the node belongs to a different cluster")
         for old in [each for each in station.incoming if each.peer == peer]:
             old.transport.abort()
         self.peer = peer

@@ -90,7 +90,7 @@ class Streams:
             reply({"type": "init_ok", **answering})
         elif self._driver and body.get("type") == _PEER:
             if message.src not in self._names or not isinstance(body.get("messages"), list):
-                raise ValueError("not a peer's message")
+                raise ValueError("not a message from a peer")
             source = self._names.index(message.src) + 1
             self._driver.receive(source, str(body.get("stamp", "")), body["messages"])
         elif body.get("in_reply_to") is not None or body.get("type") == _PEER:
@@ -98,12 +98,17 @@ class Streams:
         elif self._service:
             self._service.ask(body, reply)
         else:
-            reply(error(Error.TEMPORARILY_UNAVAILABLE, "init has not come yet") | answering)
+            reply(
+                error(Error.TEMPORARILY_UNAVAILABLE, "the node has not received init yet")
+                | answering
+            )
 
     def _begin(self, name: Any, names: Any) -> None:
         is_listed = isinstance(names, list) and name in names and len(names) <= ID_MAX
         if not is_listed or not isinstance(name, str) or Path(name).name != name or name == "..":
-            raise ValueError(f"node_id is not a plain name among at most {ID_MAX} node_ids")
+            raise ValueError(
+                f"node_id must be a plain name listed in node_ids (at most {ID_MAX} names)"
+            )
         self._name, self._names = name, names
         data, traces = (path.replace("{node}", name) for path in (self._data, self._traces))
         cluster = tuple(range(1, len(names) + 1))

@@ -21,8 +21,8 @@ def judge(journal: Journal, breaches: Breaches) -> None:
         name = journal.name(node)
         said = f"node {name} decided {shown(journal, value)}"
         if value != first_value:
-            both = f"{said}, and node {journal.name(other)} {shown(journal, first_value)}"
+            both = f"{said}, and node {journal.name(other)} decided {shown(journal, first_value)}"
             breaches.say("consensus.agreement", row, first, both, nodes=[journal.name(other), name])
         if value not in inputs:
-            said += ", which was no node's input"
+            said += ", which was not the input of any node"
             breaches.say("consensus.validity", row, -1, said, certain=False, node=name)

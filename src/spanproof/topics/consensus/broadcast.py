@@ -64,7 +64,10 @@ def judge(journal: Journal, breaches: Breaches) -> None:
                 said = f"{text} is delivered on a line before the one that broadcasts it"
                 breaches.unseen("broadcast.causal_order", row, said, "time")
             elif early := [cause for cause in causes[message] if cause not in delivered[node]]:
-                said = f"node {name} delivered {text} before its cause {shown(journal, early[0])}"
+                said = (
+                    f"node {name} delivered {text} before {shown(journal, early[0])}, which it "
+                    "depends on"
+                )
                 breaches.say(
                     "broadcast.causal_order", row, sent[message], said, certain=False, **about
                 )
@@ -78,7 +81,7 @@ def judge(journal: Journal, breaches: Breaches) -> None:
                     f"node {journal.name(journal.node[first])} delivered "
                     f"{shown(journal, journal.value[first])}"
                 )
-                said = f"node {name} delivered {text} as number {places[node]}, where {other}"
+                said = f"node {name} delivered {text} at position {places[node]}, where {other}"
                 breaches.say("broadcast.total_order", row, first, said, certain=False, **about)
                 places[node] = -1  # all that follows is out of place for the same cause
     _agreement(journal, breaches, delivered)
@@ -95,7 +98,7 @@ def _agreement(
             first, name = due[lacking[0]], journal.name(node)
             said = (
                 f"node {name} never delivered {shown(journal, lacking[0])}, which node "
-                f"{journal.name(journal.node[first])} did"
+                f"{journal.name(journal.node[first])} delivered"
             )
             if settled:
                 about: dict[str, Any] = {"node": name, "id": journal.text(lacking[0])}

@@ -48,8 +48,8 @@ def _progress(
     for node, row in settled.items():
         if node not in moved:
             name, waited = journal.name(node), int(journal.time[row] - journal.time[calm])
-            during = f"in {duration(waited)} of" if waited > 0 else "on a"
-            said = f"node {name} {lack} {during} calm network"
+            during = f"in the {duration(waited)} after" if waited > 0 else "after"
+            said = f"node {name} {lack} {during} the faults ended"
             breaches.say(code, row, calm, said, certain=False, node=name)
 
 
@@ -64,7 +64,7 @@ def _detector(journal: Journal, breaches: Breaches, settled: dict[int, int]) -> 
     if not settled or len(settled) < journal.mark[max(settled.values())]:
         settled = {}
         breaches.unseen(
-            code, max(last.values()), "the recording does not say that all have settled", "settled"
+            code, max(last.values()), "not every correct node recorded the event settled", "settled"
         )
     first = -1
     for node, row in settled.items():
@@ -72,10 +72,10 @@ def _detector(journal: Journal, breaches: Breaches, settled: dict[int, int]) -> 
         leader = int(journal.peer[trust]) if trust >= 0 else -1
         first = trust if first < 0 and leader in settled else first
         if leader < 0:
-            said, earlier = f"node {name} trusts no leader in the end", trust
+            said, earlier = f"node {name} trusts no leader at the end of the run", trust
         elif leader not in settled:
             said, earlier = (
-                f"node {name} still trusts {journal.name(leader)}, which is not correct",
+                f"node {name} still trusts {journal.name(leader)}, which is not a correct node",
                 trust,
             )
         elif leader != journal.peer[first]:
@@ -84,7 +84,7 @@ def _detector(journal: Journal, breaches: Breaches, settled: dict[int, int]) -> 
                 f"{journal.name(journal.peer[first])}"
             )
             said, earlier = (
-                f"in the end node {name} trusts {journal.name(leader)}, and {other}",
+                f"at the end of the run, node {name} trusts {journal.name(leader)} but {other}",
                 first,
             )
         elif journal.time[trust] and journal.time[row] - journal.time[trust] < journal.index[row]:

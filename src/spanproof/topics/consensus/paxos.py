@@ -88,7 +88,7 @@ class _Paxos:
         promised = int(journal.term[earlier]) if earlier >= 0 else -1
         if journal.answers is Answers.IN_TRANSIT:  # its answers may have overtaken each other
             if named < 0 and promised > number:
-                said = f"answers of acceptor {journal.name(node)} are logged out of order"
+                said = f"responses of acceptor {journal.name(node)} are logged out of order"
                 self._breaches.unseen("paxos.promise_kept", row, said, "promised")
             promised = -1
         if max(named, promised) > number:
@@ -121,7 +121,7 @@ class _Paxos:
         promised = [acceptor for acceptor in promises if acceptor in acceptors]
         if 2 * len(promised) <= len(acceptors):
             said = (
-                f"{proposal} went to phase 2 with promises from {len(promised)} of "
+                f"{proposal} began phase 2 with promises from {len(promised)} of "
                 f"{len(acceptors)} acceptors"
             )
             self._say("majority_before_decide", row, -1, said, certain=False)
@@ -145,9 +145,8 @@ class _Paxos:
             return
         highest = max(named, key=lambda at: journal.mark[at])
         said = (
-            f"proposal {journal.proposal(number)} carries {shown(journal, value)}, but its "
-            "promises "
-            f"require {shown(journal, journal.value[highest])}, accepted in "
+            f"proposal {journal.proposal(number)} has the value {shown(journal, value)}, but its "
+            f"promises require {shown(journal, journal.value[highest])}, accepted in proposal "
             f"{journal.proposal(int(journal.mark[highest]))}"
         )
         self._say(
@@ -200,9 +199,9 @@ class _Paxos:
             self._changed.add(row)
             journal = self._journal
             said = (
-                f"{shown(journal, chosen)} was chosen in proposal {journal.proposal(lowest)}, "
-                "yet the "
-                f"higher {journal.proposal(number)} carries {shown(journal, value)}"
+                f"{shown(journal, chosen)} was chosen in proposal {journal.proposal(lowest)}, but "
+                f"the higher-numbered proposal {journal.proposal(number)} has the value "
+                f"{shown(journal, value)}"
             )
             self._say(
                 "chosen_value_stays",
@@ -237,7 +236,7 @@ class _Paxos:
                 named = max((int(journal.mark[at]) for at in rows if at >= 0), default=-1)
                 if below and taken[acceptor, slot][below - 1] > named:
                     said = (
-                        f"a promise of acceptor {journal.name(acceptor)} leaves out a lower "
-                        "proposal that it accepted"
+                        f"a promise of acceptor {journal.name(acceptor)} omits a lower-numbered "
+                        "proposal that the acceptor accepted"
                     )
                     self._breaches.unseen("paxos.promise_kept", row, said, "acceptor's order")

@@ -37,6 +37,7 @@ _JUDGES: Final = {
 CONE_MAX: Final = 100_000  # events listed for a property's first finding
 _CONE_SHORT: Final = 20  # and for the others
 _UNREAD_SHOWN: Final = 3
+_IF_COMPLETE: Final = "help: if no event is missing, add --recording complete"
 _FIELD_OF: Final = {  # what people call a kind of event that is not there
     Kind.APPENDED_LOCALLY: "entries",
     Kind.ENTRY_APPLIED: "applied entries",
@@ -90,8 +91,8 @@ def _property(found: Breaches, code: str, *, complete: bool) -> Property:
     elif found.doubts[code]:
         lacking = found.doubts[code][0]
     elif Grade.IF_COMPLETE not in grades and (doubts := found.kept[code, Grade.IF_COMPLETE]):
-        lacking = f"it fails unless events are missing: {_located(journal, doubts[0])}; "
-        lacking += "some are missing" if has_gaps else "help: if none are, add --recording complete"
+        lacking = f"fails unless events are missing: {_located(journal, doubts[0])}; "
+        lacking += "the recording has gaps" if has_gaps else _IF_COMPLETE
     elif unseen := found.kept[code, Grade.UNSEEN]:
         lacking, missing = _located(journal, unseen[0]), (unseen[0].missing,)
     elif has_gaps and not flaws:

@@ -62,10 +62,12 @@ def judge(journal: Journal, breaches: Breaches) -> None:
     witnesses.judge(journal, breaches)
     bare = np.flatnonzero((journal.kind == Kind.APPENDED_LOCALLY) & (journal.value < 0))
     if journal.from_log and bare.size:
-        why = "entries are logged without their values, so two of one term cannot be told apart"
+        why = "entries are logged without their values, so entries of one term cannot be compared"
         breaches.unseen("raft.log_matching", int(bare[0]), why, "value")
     if len(journal) and not options & (kernel.AT_ANSWER | kernel.AT_RECEIPT):
-        said = "answers are logged before they leave, and the nodes' lines are not in one order"
+        said = (
+            "responses are logged before they are sent, and the nodes' lines have no common order"
+        )
         breaches.unseen("raft.durable_before_answer", 0, said, "order between nodes")
 
 
@@ -130,7 +132,7 @@ def _options(journal: Journal) -> int:
 def _unseen(journal: Journal, code: str, row: int) -> Breach:
     node = journal.name(journal.node[row])
     if code == "raft.state_machine_safety":
-        return Breach(row, -1, f"what node {node} applied was not recorded", {}, "value")
+        return Breach(row, -1, f"the entry that node {node} applied was not recorded", {}, "value")
     if code == "raft.leader_completeness":
         return Breach(
             row, -1, f"part of the log of leader {node} was not recorded", {}, "appended_locally"
@@ -186,8 +188,8 @@ def _breach(journal: Journal, code: str, row: int, earlier: int, detail: int) ->
         case "log_matching":
             term = at("mark")
             said = (
-                f"nodes {other} and {node} hold entry {index} of term {term} after different "
-                "entries"
+                f"nodes {other} and {node} both have entry {index} of term {term}, but the entries "
+                "before it differ"
             )
             if not detail:
                 values = (shown(journal, at("value", event)) for event in (earlier, row))
@@ -202,8 +204,8 @@ def _breach(journal: Journal, code: str, row: int, earlier: int, detail: int) ->
             index = detail or index
             own = "another entry" if detail else _entry(journal, row)
             said = (
-                f"at index {index} node {other} applied {_entry(journal, earlier)}, and node "
-                f"{node} {own}"
+                f"at index {index} node {other} applied {_entry(journal, earlier)}, but node "
+                f"{node} applied {own}"
             )
         case "commit_rule":
             term = at("term", earlier)
@@ -214,24 +216,27 @@ def _breach(journal: Journal, code: str, row: int, earlier: int, detail: int) ->
             )
             said = f"leader {node} of term {term} committed entry {index} {why}"
         case "term_monotonic":
-            which = "the term on the disk" if detail else "the term"
+            which = "the persisted term" if detail else "the term"
             said, index = f"{which} of node {node} fell from {at('term', earlier)} to {term}", -1
         case "commit_monotonic":
             said = f"the commit index of node {node} fell from {at('index', earlier)} to {index}"
         case "applied_monotonic":
             said = f"node {node} applied entry {index} after entry {at('index', earlier)}"
         case "durable_before_answer" if detail == 1:
-            said, index = f"node {node} restarted without the vote that it gave in term {term}", -1
+            said, index = (
+                f"node {node} restarted without the vote that it granted in term {term}",
+                -1,
+            )
         case "durable_before_answer" if detail == 2:
             said = (
-                f"node {node} acknowledged entry {at('index', earlier)} and restarted with "
-                f"entries up to {index} only"
+                f"node {node} acknowledged entry {at('index', earlier)} and restarted with a log "
+                f"that ends at index {index}"
             )
             index += 1
         case "durable_before_answer":
             if at("kind") in (Kind.VOTE_RECEIVED, Kind.FOLLOWER_ACKNOWLEDGED):
                 node = journal.name(at("peer"))
-            did = f"acknowledged entry {index}" if index >= 0 else "gave its vote"
+            did = f"acknowledged entry {index}" if index >= 0 else "granted its vote"
             said = f"node {node} {did} in term {term} before it was on disk"
         case _:
             more["error"] = journal.text(at("value"))

@@ -90,7 +90,7 @@ def _one_entry_an_index(journal: Journal, entries: list[_Entry], breaches: Breac
             if term != span.term:
                 message = (
                     f"at index {span.index_} {_who(journal.name(journal.node[earlier]))} committed "
-                    f"an entry of term {term}, and {_who(node)} one of term {span.term}"
+                    f"an entry of term {term}, and {_who(node)} committed one of term {span.term}"
                 )
                 code = "raft.state_machine_safety"
                 breaches.say(code, span.row, earlier, message, index=span.index_, node=node)
@@ -146,10 +146,12 @@ def _commit_rule(entries: list[_Entry], breaches: Breaches) -> None:
         elif not entry.halves:
             breaches.unseen(code, span.row, _NO_VOTERS, "voters")
         elif entry.led < 0:
-            message = f"{did}, and its election was not recorded"
+            message = f"{did}, but its election was not recorded"
             breaches.unseen(code, span.row, message, "became_leader")
         elif len(entry.halves) > 1:
-            message = f"{did} in a joint configuration, and acks_received names no followers"
+            message = (
+                f"{did} in a joint configuration, but acks_received does not identify the followers"
+            )
             breaches.unseen(code, span.row, message, "follower_acknowledged")
 
 
@@ -169,7 +171,7 @@ def _promises(journal: Journal, preparations: list[Preparation], breaches: Breac
         n, n_acceptors = counted[number] + len(named[number]), len(acceptors.of(slot))
         if 2 * n <= n_acceptors:
             of = f" of {n_acceptors}" if n_acceptors else ""
-            message = f"proposal {number} went to phase 2 with promises from {n}{of} acceptors"
+            message = f"proposal {number} began phase 2 with promises from {n}{of} acceptors"
             breaches.say(
                 code, row, -1, message, certain=False, node=journal.name(node), proposal=number
             )

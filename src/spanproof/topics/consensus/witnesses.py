@@ -20,7 +20,10 @@ def judge(journal: Journal, breaches: Breaches) -> None:
     _check_leaders(journal, breaches)
     _check_votes(journal, breaches)
     if journal.from_log and len(journal) and _has_one_witness(journal):
-        why = "the log shows one node only, so it cannot show two leaders; help: add the other logs"
+        why = (
+            "the log covers only one node, so it cannot show two leaders; help: add the other "
+            "nodes' logs"
+        )
         breaches.unseen("raft.election_safety", -1, why, "other nodes")
 
 

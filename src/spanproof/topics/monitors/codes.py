@@ -11,6 +11,6 @@ CODES: Final[dict[str, Code]] = {
         Severity.ERROR,
         "a log line breaks a monitor's rule",
         "The service did something that its specification forbids.",
-        "Read that key's lines up to the one named.",
+        "Read the log lines of that key up to the reported line.",
     ),
 }

@@ -47,7 +47,7 @@ class _Skipped:
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Raises UsageError for a monitor that does not exist or cannot be used."""
     if recording.how.monitor is None:
-        return Judgement(check="monitor", lacking="no monitor is named; help: add --monitor NAME")
+        return Judgement(check="monitor", lacking="no monitor was given; help: add --monitor NAME")
     monitor = _named(recording.how.monitor)
     counts = Counter({"lines": 0, "skipped_lines": 0, "keys": 0})
     others, damaged = _Skipped(), _Skipped()
@@ -55,9 +55,11 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     counts.update(lines=len(events), skipped_lines=others.n + damaged.n)
     if recording.how.sort:
         events.sort(key=_time)
-    findings, lacking = [], "" if events else f"no line has the form that {monitor.name} reads"
+    findings, lacking = [], "" if events else f"no line matches the pattern of {monitor.name}"
     if events and damaged.n:
-        lacking = f"cannot read {damaged.described('line')}; help: repair or remove what is damaged"
+        lacking = (
+            f"cannot read {damaged.described('line')}; help: repair or remove the damaged lines"
+        )
     for violation, key, event in _violations(monitor, events, counts):
         what = f"{violation.kind}: {violation.message}" if violation.message else violation.kind
         said = f"key {key}: {what} (line {event.number})"
@@ -67,15 +69,15 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             findings.append(Finding.of(CODES, "monitor.violated", said, (), evidence))
         elif not lacking:
             lacking = (
-                f"it fails unless lines are missing: {said}; help: if none are, add --recording "
-                "complete"
+                f"fails unless lines are missing: {said}; help: if no line is missing, add "
+                "--recording complete"
             )
     whole = Judgement.of(f"monitor.{monitor.name}", findings, limit)
     assumed = []
     if events and others.n:
-        assumed.append(f"no rule concerns {others.described('skipped line')}")
+        assumed.append(f"no rule applies to {others.described('skipped line')}")
     if findings and damaged.n:
-        assumed.append(f"no violation comes from {damaged.described('unreadable line')}")
+        assumed.append(f"no violation is hidden in {damaged.described('unreadable line')}")
     whole = replace(whole, covered=dict(counts), lacking=lacking, assumed=tuple(assumed))
     return replace(whole, check="monitor", properties=(whole,))
 
@@ -118,7 +120,7 @@ def _time(event: _Event) -> list[tuple[int, str]]:
     time = event.line.get("time")
     if time is None:
         raise UsageError(
-            f"{event.path}:{event.number}: the line has no time to sort by", "leave out --sort"
+            f"{event.path}:{event.number}: the line has no time to sort by", "remove --sort"
         )
     whole, *fractions = time.split(".")
     numbers = [digits.lstrip("0") for digits in re.findall(r"\d+", whole)]
@@ -149,5 +151,6 @@ def _violations(
             yield ending, key, last[key]
         elif ending is not None:
             raise UsageError(
-                f"finish of {monitor.name} gave {ending!r:.40}", "return a Violation, or None"
+                f"`finish` of monitor {monitor.name} returned {ending!r:.40}",
+                "return a Violation, or None",
             )

@@ -53,7 +53,8 @@ def _lock_step(lock: _Lock, line: Line) -> _Lock | Violation:
     if line["TransactionType"].upper() == "LOCK":
         if succeeded and lock.holder is not None:
             return Violation(
-                "granted_while_held", f"client {client} got the lock of client {lock.holder}"
+                "granted_while_held",
+                f"client {client} acquired a lock that client {lock.holder} holds",
             )
         if not succeeded and lock.holder is None:
             return Violation("refused_while_free", f"client {client} was refused a free lock")
@@ -109,9 +110,11 @@ def _bank_step(account: _Account, line: Line) -> _Account | Violation:
             "wrong_balance", f"no {lacking} explains the balance {amount}", certain=False
         )
     if amount != (expected := old - asked if succeeded else old):
-        return Violation("wrong_balance", f"the balance is {amount}, and should be {expected}")
+        return Violation("wrong_balance", f"the balance is {amount}, but should be {expected}")
     if not succeeded and old - asked >= _BALANCE_MIN:
-        return Violation("wrong_refusal", f"a withdrawal of {asked} from {old} was refused")
+        return Violation(
+            "wrong_refusal", f"a withdrawal of {asked} from a balance of {old} was refused"
+        )
     account.balance = amount
     account.asked.pop(transaction, None)
     return account
@@ -153,8 +156,10 @@ def _miscounted(counts: _Counts, *, certain: bool = False) -> Violation | None:
     seen = tuple(counts.seen[name] for name in ("node 1", "node 2", "lines"))
     if seen == (counts.wanted or (0, 0, 0)):
         return None
-    wanted = "not {}, {} and {}".format(*counts.wanted) if counts.wanted else "and no params say so"
-    said = "ones from node 1, from node 2 and lines are {}, {} and {}, {}".format(*seen, wanted)
+    wanted = "expected {}, {} and {}".format(*counts.wanted) if counts.wanted else "no params line"
+    said = "value 1 counted {} times from node 1 and {} from node 2 in {} lines; {}".format(
+        *seen, wanted
+    )
     return Violation("wrong_counts", said, certain)
 
 
@@ -174,7 +179,7 @@ def _pairs_step(running: dict[str, bool], line: Line) -> dict[str, bool] | Viola
     if starts and event in running:
         return Violation("started_twice", f"event {event} started twice")
     if not starts and not running.get(event):
-        return Violation("ended_without_start", f"event {event} ended, and was not running")
+        return Violation("ended_without_start", f"event {event} ended without having started")
     running[event] = starts
     return running
 
