@@ -37,6 +37,8 @@ RUNS: Final[dict[str, str | None]] = {  # None: it needs a server or is one
     "cspm": "examples/processes/transfers.csp",
     "explain": "",
     "schema": "",
+    "completion": "bash",
+    "help": "",
     "run paxos": "--seed 1 --mutant own-value --save /dev/null",
     "run busy-beaver": "1x2",
     "run failures": "--protocols two-phase-commit --models byzantine --runs 2",

@@ -35,7 +35,10 @@ def test_the_root_loads_nothing_heavy():
     assert python(code) == "[]\n"
 
 
-@pytest.mark.parametrize("arguments", [["--help"], ["check", "--help"], ["explain"], ["--version"]])
+@pytest.mark.parametrize(
+    "arguments",
+    [["--help"], ["check", "--help"], ["help", "formats"], ["a.json"], ["explain"], ["--version"]],
+)
 def test_help_loads_nothing_heavy(arguments):
     code = (
         "import sys\nfrom spanproof.cli import main\n"
@@ -140,7 +143,7 @@ def test_a_limit_bounds_the_list_and_never_the_counts():
 def test_there_is_nothing_to_warm_up(capsys):
     assert cli.main(["warmup"]) == 0
     assert capsys.readouterr().out.startswith("nothing to do")
-    assert cli.main(["--help"]) == 0
+    assert cli.main(["help", "commands"]) == 0
     assert "\n  warmup " in capsys.readouterr().out  # as released
 
 

@@ -13,53 +13,64 @@ from importlib import import_module
 from typing import Any, Final, NoReturn, TextIO
 
 from spanproof.cli.terminal import Inert, complain, fitting
-from spanproof.errors import suggestion
 
 COMMANDS: Final = {  # name: what it does; its code is the module of that name here, - as _
-    "check": "check traces: causality, clocks, threads, channels, actors, consensus",
+    "check": "find N+1 calls, lost context, clock skew, deadlocks and more",
     "info": "count spans, services, missing parents and more",
-    "show": "draw a trace in the terminal, violations marked",
-    "draw": "draw a trace as a space-time diagram, in the terminal or as SVG",
-    "order": "show which spans are ordered, and which may have run at the same time",
+    "show": "draw a trace in the terminal, with its findings marked",
+    "draw": "draw a trace, or threads and locks, as a space-time diagram",
+    "order": "show which spans are ordered, and which may be concurrent",
     "history": "list the store operations in traces",
-    "consistency": "find the consistency levels that a store's answers satisfy",
+    "consistency": "find stale reads and other anomalies in a store's answers",
     "critical-path": "find the operations that make requests slow",
     "scaling": "measure speed-up with more workers, and its limits",
     "metrics": "add up counters, gauges and histograms, by metric or series",
-    "diff": "compare two traces: spans that moved, appeared, vanished or changed order",
+    "diff": "compare the structure and the order of two traces",
     "skew": "find clock offsets, or why none fit",
-    "record": "run a Python program and record what its threads do with locks",
+    "record": "run a Python program and record its threads and locks",
     "convert": "translate traces into another format",
-    "run": "simulate a system in virtual time: Raft, Paxos, Turing machines, supervisors",
+    "run": "simulate a system: Raft, Paxos, a Turing machine and others",
     "explore": "check every interleaving of a few nodes of a protocol",
-    "node": "run one node of a replicated key-value store, over TCP or for Maelstrom",
-    "kv": "read or write a key of that store",
+    "node": "run one node of a replicated key-value store",
+    "kv": "read or write a key of the store that `node` runs",
     "maelstrom": "test your own nodes with Maelstrom's workloads and faults",
     "workload": "run test clients against a store and check its answers",
     "conform": "check recorded traces against a CSP, CCS or π specification",
-    "collector": "find where an OpenTelemetry Collector configuration can lose data",
+    "collector": "find where a Collector configuration can lose data",
     "refine": "check the assertions of a CSPm script",
     "cspm": "check a CSPm script for errors, and evaluate expressions",
-    "lts": "count, minimise, compare, check and draw processes and transition systems",
-    "explain": "explain a finding's code",
-    "schema": "print the JSON Schema of the report",
+    "lts": "compare, check, minimise and draw transition systems",
+    "explain": "explain a finding: what it means and how to fix it",
+    "schema": "print the JSON Schema of a report",
+    "completion": "print a completion script for bash, zsh or fish",
+    "help": "list the commands or the input formats, or describe a command",
 }
-_RETIRED: Final = {"warmup": "do nothing: kernels come compiled"}  # released; not in the manual
+RETIRED: Final = {"warmup": "do nothing (kept for old scripts)"}  # released; not in the manual
+_COMMON: Final = (
+    "check", "show", "critical-path", "record", "consistency", "info", "convert", "explain",
+)  # fmt: skip
 
 _HELP: Final = """\
-usage: spanproof COMMAND …
+usage: spanproof COMMAND [options]
+Find bugs in OpenTelemetry traces, Python programs and databases.
 
-spanproof judges OpenTelemetry traces and shows the evidence for every verdict.
+examples:
+  spanproof check traces.json -o report.html
+  spanproof record -o run.jsonl app.py; spanproof check run.jsonl
 
-commands:
-{commands}
+common commands:
+{common}
 
-try:
-  spanproof check traces.json            check a file; its format is detected
-  spanproof check --format html -o report.html 'exports/*.jsonl.gz'
-  spanproof show traces.json             draw the worst trace
-  spanproof COMMAND --help               show a command's options
-  spanproof --version --verbose          list versions, for a bug report
+more commands:
+  traces                   draw, order, diff, skew, metrics, collector, schema
+  Python programs          draw --threads, scaling, run parallel
+  databases and consensus  history, workload, maelstrom, run, explore, node, kv
+  models                   conform, refine, cspm, lts, run turing
+
+  spanproof COMMAND -h             show examples and main options (--help: all)
+  spanproof help commands|formats  list all commands, or the input formats
+  spanproof completion SHELL       set up completion for bash, zsh or fish
+  spanproof --version [--verbose]  show versions, for a bug report
 
 exit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown
 """
@@ -128,10 +139,9 @@ def main(argv: list[str] | None = None) -> int:
     """Run a command; the exit status."""
     arguments = sys.argv[1:] if argv is None else argv
     command, *rest = arguments or ["--help"]
-    if command in ("-h", "--help", "help") and not (command == "help" and rest):
-        listed = COMMANDS | _RETIRED
-        rows = (f"  {name:<{max(map(len, COMMANDS))}}  {what}" for name, what in listed.items())
-        sys.stdout.write(fitting(_HELP.format(commands="\n".join(rows))))
+    if command in ("-h", "--help"):
+        common = "\n".join(f"  {name:<13}  {COMMANDS[name]}" for name in _COMMON)
+        sys.stdout.write(fitting(_HELP.format(common=common)))
         return 0
     if command in ("-V", "--version") or arguments == ["--verbose", "--version"]:
         from spanproof import __version__
@@ -142,15 +152,10 @@ def main(argv: list[str] | None = None) -> int:
 
             sys.stdout.write(details())
         return 0
-    if arguments == ["help", "formats"]:
-        from spanproof.cli.usage import FORMATS_READ
+    if command not in (*COMMANDS, *RETIRED):
+        from spanproof.cli.unknown import refuse_command
 
-        sys.stdout.write(fitting(FORMATS_READ))
-        return 0
-    if command == "help":
-        command, rest = rest[0], ["--help"]
-    if command not in (*COMMANDS, *_RETIRED):
-        return _unknown(command)
+        return refuse_command(command, rest)
     try:
         with _as_a_command():
             return _run(command, rest)
@@ -228,9 +233,3 @@ def _forget(stream: TextIO) -> None:
 def _terminated(_signal: int, _frame: object) -> NoReturn:
     """An end from outside unwinds as an interrupt does: nothing half-written stays."""
     raise SystemExit(143)
-
-
-def _unknown(command: str) -> int:
-    hint = suggestion(command, COMMANDS, f"commands: {', '.join(COMMANDS)}")
-    complain(f"spanproof: there is no command {command!r}\n  help: {hint}\n")
-    return 2

@@ -1,43 +1,54 @@
-"""The argument parser of every command, and its help screens."""
+"""The argument parser of every command. `screens` draws its help, and is loaded only for that."""
 
 from __future__ import annotations
 
 import argparse
-from typing import Final, NoReturn
+import sys
+from itertools import takewhile
+from typing import Any, Final, NoReturn
 
-from spanproof.cli.terminal import complain, fitting
+from spanproof.cli.terminal import complain
 
 SEE_FORMATS: Final = "input formats: see `spanproof help formats`\n"
-FORMATS_READ: Final = """\
-formats, recognised by content: OTLP protobuf (one message, or delimited by varints or by
-four big-endian bytes), OTLP/JSON (a document or lines, as the Collector, Tempo and others
-write it), Jaeger JSON (UI, API, API v3, domain), Zipkin JSON (v1, v2), both also as
-Elasticsearch returns them, SkyWalking's query, Langfuse's traces, Grafana's data frames,
-ClickHouse's otel_traces (JSON, CSV, Parquet), the console output of the Python, JavaScript,
-Go, Java and .NET SDKs and of the Collector (also within a log), Parquet that spanproof wrote,
-events of threads as RAPID has them (STD), logs with vector clocks as ShiViz has them (others:
---log-regex), Raft logs of etcd, CCF and hashicorp/raft, Paxos messages, consensus events as JSON
-lines (others: --log-map); each plain, gzip or zstd.
-"-" is standard input; directories and globs are read in parallel.
-"""
 
 
 class Parser(argparse.ArgumentParser):
-    """An argument parser whose errors look like every other error of the command."""
+    """A parser with a short help (-h) and a full one (--help), and errors like all our others.
+
+    In the description and the epilog, lines that are not indented are wrapped as paragraphs;
+    indented lines keep their layout. A command's examples and main options are in `examples`.
+    """
+
+    def __init__(self, **settings: Any) -> None:
+        super().__init__(**{**settings, "add_help": False, "allow_abbrev": False})
+        group = self.add_argument_group("help")
+        group.add_argument("-h", action=_Help, help="show examples and the main options")
+        group.add_argument("--help", action=_Help, help="show all options")
+
+    def parse_intermixed_args(self, args: Any = None, namespace: Any = None) -> Any:
+        """Help is answered first, because argparse alters the parser during this kind of parse."""
+        for word in takewhile("--".__ne__, args or ()):
+            if word in ("-h", "--help"):
+                self.parse_args([word])
+        return super().parse_intermixed_args(args, namespace)
 
     def error(self, message: str) -> NoReturn:
         complain(f"spanproof: {message}\n  help: {self.prog} --help\n")
         self.exit(2)
 
     def format_help(self) -> str:
-        return fitting(super().format_help())
+        from spanproof.cli.screens import format_full
+
+        return format_full(self)
+
+
+class _Help(argparse._HelpAction):  # noqa: SLF001 - shtab recognises help by this class
+    def __call__(self, parser: argparse.ArgumentParser, *_given: Any, **_named: Any) -> None:
+        from spanproof.cli.screens import format_full, format_short
+
+        sys.stdout.write((format_short if self.option_strings == ["-h"] else format_full)(parser))
+        parser.exit()
 
 
 def parser(command: str, description: str, epilog: str = "") -> Parser:
-    return Parser(
-        prog=f"spanproof {command}",
-        description=description,
-        epilog=epilog,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-        allow_abbrev=False,
-    )
+    return Parser(prog=f"spanproof {command}", description=description, epilog=epilog)
