@@ -57,9 +57,9 @@ def consistency() -> str:
     for lattice, levels in LEVELS.items():
         text += f"\n## {wording.LATTICES[lattice]}\n\n"
         rows = ((code(name), level.short, level.promises) for name, level in levels.items())
-        text += table(("level", "in papers", "what clients may rely on"), rows)
+        text += table(("level", "in papers", "guarantee"), rows)
         if EDGES[lattice]:
-            text += "\nWhat implies what:\n\n"
+            text += "\nEach stronger level implies the weaker one:\n\n"
             edges = (
                 (code(edge.stronger), code(edge.weaker), edge.source) for edge in EDGES[lattice]
             )
@@ -70,4 +70,4 @@ def consistency() -> str:
         functions = ", ".join(map(code, kind.functions)) or "`r`, `w`, `append` in transactions"
         rows.append((code(name), functions, first, ", ".join(kind.lattices)))
     text += "\n## Objects\n\n" + wording.OBJECTS + "\n"
-    return text + table(("object", "functions", "holds at first", "levels of"), rows)
+    return text + table(("object", "functions", "initial value", "kinds of levels"), rows)

@@ -425,17 +425,17 @@ attributes.
 """
 
 CONSISTENCY: Final = """\
-What `spanproof consistency` decides, by `--levels` and in its reports under these names. What they
-have to do with each other: [the explanation](../consistency.md).
+These are the levels that [`spanproof consistency`](../consistency.md) checks, under the names that
+`--levels` and the reports use. If a level holds, every weaker level holds too.
 """
 LATTICES: Final = {
     "operations": "Single operations",
     "transactions": "Transactions",
-    "versions": "Transactions whose versions are known",
-    "workloads": "What a test's own arithmetic promises",
+    "versions": "Transactions whose version order is known",
+    "workloads": "Invariants of test workloads",
 }
 OBJECTS: Final = """\
-What `--object` names. An object of your own is `module:attribute`, a `spanproof.Spec`.
+`--object` takes one of these names, or `module:attribute` for a `spanproof.Spec` of your own.
 """
 
 TURING: Final = """\

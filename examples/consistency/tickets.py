@@ -1,10 +1,14 @@
-"""A machine that hands out numbers, each once: an object of one's own, to judge histories by."""
+"""A custom object that issues consecutive ticket numbers. From the repository's root, run:
+
+PYTHONPATH=examples/consistency spanproof consistency examples/consistency/tickets.jsonl \\
+    --object tickets:machine
+"""
 
 from spanproof import Spec
 
 
 def step(state: int, _function: str, _argument: None) -> list[tuple[int, int]]:
-    """What is answered, and the next state."""
+    """Return every allowed pair of an answer and the next state."""
     return [(state, state + 1)]
 
 

@@ -110,7 +110,7 @@ for line in sys.stdin:
         ("print('got it')", 1, "printed 'got it', which is not a message"),
         ("sys.exit('out of tea')", 1, "ended with status 1: out of tea"),
         ("del r['echo']", 1, "it has no 'echo'"),
-        ("del r['in_reply_to']", 1, "without a number in_reply_to"),
+        ("del r['in_reply_to']", 1, "without an integer in_reply_to"),
         ("r['type'] = 'read_ok'", 1, "expected echo_ok"),
         ("r |= {'type': 'error', 'code': 11}", 3, "nothing succeeded"),
     ],

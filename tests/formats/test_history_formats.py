@@ -431,25 +431,29 @@ def frozen(value: Any) -> Any:
     [
         ("", "byte 0", "empty"),
         (" \n\t", "byte 0", "empty"),
-        ("MZ\0\0", "byte 0", "no history"),
-        ("{:type :invoke\n:f [1 2)}", "line 2", "closes"),
+        ("MZ\0\0", "byte 0", "not a history"),
+        ("{:type :invoke\n:f [1 2)}", "line 2", "unmatched closing"),
         ("\n\n({:type :invoke :f :read}", "line 3", "never closed"),
         ('{:type :invoke\n:f "read}', "line 2", "never closed"),
         ("{:type :invoke\n:f}", "line 1", "a value for each key"),
-        ("{:type :invoke :f #_}", "line 1", "nothing behind"),
-        ("{:type :invoke :f \x01}", "line 1", "no meaning"),
-        ("{:type :invoke :f :read}\n:ok", "line 2", "no event"),
-        ("# What this is\nand what not", "line 1", "no event"),
-        ("; [section]\nname = value", "line 2", "no event"),
+        ("{:type :invoke :f #_}", "line 1", "not followed by a value"),
+        ("{:type :invoke :f \x01}", "line 1", "unexpected byte"),
+        ("{:type :invoke :f :read}\n:ok", "line 2", "expected an event"),
+        ("# What this is\nand what not", "line 1", "expected an event"),
+        ("; [section]\nname = value", "line 2", "expected an event"),
         ("{:type :invoke :f :read}\n{:f :read}", "line 2", "without a type"),
-        ("{:type :invoke :f :write}\n{:type :invoke :f :raed}", "line 2", "'raed' is no function"),
+        (
+            "{:type :invoke :f :write}\n{:type :invoke :f :raed}",
+            "line 2",
+            "'raed' is not a function",
+        ),
         (
             "{:type :invoke :f :read :process 1}\n{:type :ok :f :read :process 1 :value x}",
             "line 2",
             "'x'",
         ),
         ("{:type :invoke :f :cas :process 1\n:value [1 2 3 4]}", "line 2", "[expected new]"),
-        ("{:type :invoke :f :txn :value\n[[:append 1]]}", "line 2", "no operation"),
+        ("{:type :invoke :f :txn :value\n[[:append 1]]}", "line 2", "expected a read"),
         ("{:type :invoke :f :txn :value\n[[:append 1 2] [:incr 1 2]]}", "line 2", "'incr'"),
         ("{:type :invoke :f :txn :value\n[[:append 1 2] 5]}", "line 2", "a list"),
         ("{:type :invoke :f :txn}", "line 1", "without a value"),
@@ -457,16 +461,16 @@ def frozen(value: Any) -> Any:
         ('{"type":"invoke","f":"read"', "line 1", "truncated"),
         ('{"f":"read","invoke":1}\n{"f":"read","invoke":"now"}', "value 2.invoke", "int"),
         ('{"f":"read","invoke":1e30}', "value 1.invoke", "int"),
-        ('{"f":"cas","invoke":1,"arg":3}', "", "cas of 3"),
-        ('{"ops":[["r"]]}', "", "no operation"),
-        ('{"spans":[]}', "line 1", "no history"),
-        ("# queue\nenq 1 0 3\nenq 2 5 4", "line 3", "cannot end"),
-        ("# queue\nenq 1 0 3\npush 2 4 5", "line 3", "'push' is no function"),
-        ("# @object stack\n[1] call push(3)\n[2] return", "line 3", "[2] cannot"),
-        ("# @object stack\n[1] call push(3)\n[1] returned", "line 3", "no meaning"),
-        ("r(1,2,3,4)\nr(1,2,3)", "line 2", "no operation"),
-        ("r 1 2\nx 1 2", "line 2", "no operation"),
-        ("r 1 2\n-----\nr 1", "line 3", "no operation"),
+        ('{"f":"cas","invoke":1,"arg":3}', "", "invalid argument 3"),
+        ('{"ops":[["r"]]}', "", "not an operation"),
+        ('{"spans":[]}', "line 1", "not a history"),
+        ("# queue\nenq 1 0 3\nenq 2 5 4", "line 3", "before the start"),
+        ("# queue\nenq 1 0 3\npush 2 4 5", "line 3", "'push' is not a function"),
+        ("# @object stack\n[1] call push(3)\n[2] return", "line 3", "[2] do not match"),
+        ("# @object stack\n[1] call push(3)\n[1] returned", "line 3", "cannot parse"),
+        ("r(1,2,3,4)\nr(1,2,3)", "line 2", "expected an operation"),
+        ("r 1 2\nx 1 2", "line 2", "expected an operation"),
+        ("r 1 2\n-----\nr 1", "line 3", "expected an operation"),
     ],
 )
 def test_what_is_broken_is_refused_with_its_place(text, place, found, tmp_path):
@@ -495,7 +499,7 @@ def test_depth_is_bounded(opened, tmp_path):
 
 
 def test_cobras_logs_are_refused_with_file_and_byte(tmp_path):
-    with pytest.raises(NotATraceError, match="without logs"):
+    with pytest.raises(NotATraceError, match="no logs"):
         read_histories(str(tmp_path))
     log = content("formats/long-fork.cobra/T2.log")
     for broken, place in ((log[:-1], 75), (log[:9] + b"X" + log[10:], 9), (log + b"W", 84)):

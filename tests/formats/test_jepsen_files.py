@@ -159,7 +159,7 @@ def test_the_object_follows_from_the_values(kind, told):
 def test_a_vector_of_balances_names_the_account_by_its_place():
     text = edn(calls("0 read nil -> [3 4]", "1 transfer {:amount 5}", "0 read nil -> [9 -1]"))
     answers = spanproof.consistency(history(text))[0].answers
-    assert "read 8 in all" in answers["total-constant"].reason
+    assert "read a total of 8" in answers["total-constant"].reason
     assert "-1 on account 1" in answers["no-negative-balance"].reason
 
 
@@ -173,7 +173,7 @@ def test_a_vector_of_balances_names_the_account_by_its_place():
 )
 def test_an_unknown_word_is_refused_by_name_or_skipped(told, kind, tmp_path):
     (file := tmp_path / "h.edn").write_text(edn(calls(*told, "2 stats nil -> [1 2]")), "utf-8")
-    with pytest.raises(TraceError, match=f"'stats' is no .*{kind}") as refused:
+    with pytest.raises(TraceError, match=f"'stats' is not a .*{kind}") as refused:
         spanproof.consistency(file)
     assert (refused.value.place, refused.value.hint[-12:]) == ("line 5", "--skip stats")
     assert spanproof.consistency(file, skip=["stats"])[0].verdict is Verdict.HOLDS
@@ -182,7 +182,11 @@ def test_an_unknown_word_is_refused_by_name_or_skipped(told, kind, tmp_path):
 @pytest.mark.parametrize(
     ("told", "kind", "found"),
     [
-        (["0 enqueue 1", "0 read nil -> [1]"], None, "'read' is no function of the object 'queue'"),
+        (
+            ["0 enqueue 1", "0 read nil -> [1]"],
+            None,
+            "'read' is not a function of the object 'queue'",
+        ),
         (["0 enqueue 1", "0 drain nil -> 1"], None, "a drain without a list"),
         (["0 write [[:w 1 2]]"], "register", "this is a transaction"),
     ],

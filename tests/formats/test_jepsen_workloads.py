@@ -37,8 +37,8 @@ def test_a_client_with_a_name_is_judged_and_the_nemesis_counted(form, name):
     assert found.verdict.value == "violated"
     assert found.history.processes.to_pylist() == ["0", name.strip(':"')]
     assert found.notes == (
-        "1 event left out, of the nemesis: 'start'",
-        "1 event left out, of a function that no client invokes: 'kill'",
+        "1 event left out, from the nemesis: 'start'",
+        "1 event left out, with a function that no client invokes: 'kill'",
     )
 
 

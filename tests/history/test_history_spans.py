@@ -139,7 +139,7 @@ def test_a_trace_in_several_files_is_one(tmp_path: Path) -> None:
     mapping = str(DATA / "formats/stale.otlp.mapping.toml")
     (found,) = histories_in(files, mapping=mapping)
     assert len(found.history) == 6
-    assert found.notes[0] == "12 spans made 6 operations"
+    assert found.notes[0] == "12 spans became 6 operations"
     assert found.decide(["linearizable"], None)["linearizable"].verdict is Verdict.VIOLATED
 
 
@@ -157,18 +157,18 @@ def test_servers_and_other_functions_are_no_operations() -> None:
     assert ops(told) == ["write 1 0-9"]
     assert left_out(told) == {
         "not on the client side (server, internal)": 1,
-        "without a function of the object": 1,
-        "without the name of an object": 1,
+        "not mapped to a function of the object": 1,
+        "without a key": 1,
     }
     assert told.notes == {"'ping' is not a function in the mapping": 1}
-    assert told.lacking == ("1 operation does not name its object",)
+    assert told.lacking == ("1 operation does not record its key",)
     assert not told.history.complete
 
 
 def test_an_answer_that_was_not_recorded_is_no_answer_of_nil() -> None:
     silent = Span(0, 1, {"f": "read", "k": "x"})
     told = recorded(REGISTER, silent, write(2, 3))
-    assert (ops(told), left_out(told)) == (["write 1 2-3"], {"observations without an answer": 1})
+    assert (ops(told), left_out(told)) == (["write 1 2-3"], {"reads without a recorded answer": 1})
     assert told.lacking == ("no span records an answer",)
     assert not recorded(REGISTER, silent, write(2, 3), reads(4, 5)).lacking
     nil = recorded(replace(REGISTER, missing="null"), silent, write(2, 3))
@@ -179,7 +179,7 @@ def test_an_object_that_was_changed_in_an_unknown_way_cannot_be_judged() -> None
     silent = Span(0, 1, {"f": "write", "k": "x"})
     told = recorded(REGISTER, silent, reads(2, 3), write(4, 5, key="y"))
     assert ops(told) == ["write 1 4-5"]
-    assert left_out(told) == {"of objects that were changed in an unknown way": 2}
+    assert left_out(told) == {"on objects that were changed in an unknown way": 2}
     assert told.lacking == ("1 operation does not record the value written",)
 
 
@@ -278,7 +278,7 @@ def test_a_mapping_s_own_rules_come_first(tmp_path: Path) -> None:
     ]
     told = recorded(mapping, *spans)
     assert ops(told) == ["write 1 0-1", "write 2 2- info", "write 3 4-5 fail"]
-    assert told.notes == {"error 'odd' is in no rule, and taken as fail": 1}
+    assert told.notes == {"error 'odd' matches no rule, so its outcome is fail": 1}
 
 
 # -- calls and their tries
@@ -534,9 +534,9 @@ MISTAKES = {
     'level = "linearisable"': "6: history.test.level: unknown value 'linearisable'|linearizable",
     '[history.test.time]\nclock = "ntp"': "7: history.test.time.clock: unknown value 'ntp'",
     "[history.test.time]\nwiden_ns = -1": "7: history.test.time.widen_ns: -1 is not a number",
-    '[history.test.outcome]\nfail = ["x"]': "7: history.test.outcome.fail: 'x' says no value",
-    "[history.test.transaction]\n": "6: history.test.transaction: it does not say which spans",
-    "[history.other]\n": "6: history.other: it does not name the function",
+    '[history.test.outcome]\nfail = ["x"]': "7: history.test.outcome.fail: 'x' has no value",
+    "[history.test.transaction]\n": "6: history.test.transaction: the mapping does not",
+    "[history.other]\n": "6: history.other: the key f is missing",
 }
 
 

@@ -172,7 +172,9 @@ def history_from(kind: str, told: Columns, *, initial: Any = ..., complete: bool
     number = {name: i for i, name in enumerate(functions)}
     if strange := set(told.f) - set(number):
         name = next(f for f in told.f if f in strange)
-        raise UsageError(f"a {kind} has no function {name!r}", f"it has {', '.join(functions)}")
+        raise UsageError(
+            f"a {kind} has no function {name!r}", f"its functions are {', '.join(functions)}"
+        )
     coder, processes, keys = Coder(), Names(), Names()
     key, arg, new = _arguments(kind, told)
     first = initial if initial is not ... else (known.initial if known else None)
@@ -295,7 +297,10 @@ def _entry(f: str, key: Hashable, arg: Any) -> Any:
         twice = isinstance(arg, list | tuple) and len(arg) == 2 and arg[0] == key
         return arg if twice else (key, arg)
     if arg is not None and arg is not ... and arg != key:
-        raise UsageError(f"{f} of {arg!r:.40} has the key {key!r:.40} too", "give the key once")
+        raise UsageError(
+            f"{f} has a key in its argument {arg!r:.40} and also the key {key!r:.40}",
+            "give the key once",
+        )
     return key, ...
 
 
@@ -303,7 +308,7 @@ def _check(f: Sequence[str], pairs: Sequence[Any], shape: str) -> None:
     """Raises UsageError for the first that is no pair."""
     for name, pair in zip(f, pairs, strict=True):
         if not isinstance(pair, list | tuple) or len(pair) != 2:
-            raise UsageError(f"{name} of {pair!r:.40}", shape)
+            raise UsageError(f"{name} has the invalid argument {pair!r:.40}", shape)
 
 
 def _answers(kind: str, told: Columns, coder: Coder) -> list[int]:
@@ -331,7 +336,7 @@ def _flag(f: str, ret: Any) -> Any:
         return ...
     if isinstance(ret, int) and ret in (0, 1):
         return bool(ret)
-    raise UsageError(f"{f} answered {ret!r:.40}", "it says true or false")
+    raise UsageError(f"{f} answered {ret!r:.40}", "the answer must be true or false")
 
 
 def _told(history: History, column: Int32, row: int) -> Any:

@@ -45,7 +45,7 @@ def transactions_of(
     have written a recorded value again. Raises UsageError for another function. O(operations).
     """
     if kind not in OBJECTS or OBJECTS[kind].functions:
-        raise UsageError(f"transactions are no operations on a {kind}", "leave out --object")
+        raise UsageError(f"a {kind} does not support transactions", "omit --object")
     told = list(transactions)
     coder, sessions, keys = Coder(), Names(), Names()
     access: list[tuple[int, int, int]] = []
@@ -53,17 +53,22 @@ def transactions_of(
     for t in told:
         for f, key, value in t.ops:
             if f not in ACCESS:
-                raise UsageError(f"a transaction has no {f!r}", f"it has {', '.join(ACCESS)}")
+                raise UsageError(
+                    f"unknown function {f!r} in a transaction", f"use one of {', '.join(ACCESS)}"
+                )
             if f == ("w" if kind == "list-append" else "append"):
                 raise UsageError(
-                    f"{kind} has no {f!r}", "a history has appends or writes, not both"
+                    f"{kind} has no function {f!r}", "a history has appends or writes, not both"
                 )
             what, code = ACCESS[f], NOTHING
             if f == "r" and kind == "list-append":
                 what = Access.READ_LIST
                 if value is not ...:
                     if not isinstance(value, list | tuple | None):
-                        raise UsageError(f"a list of {key!r} is read as {value!r:.40}", "no list")
+                        raise UsageError(
+                            f"a read of the list {key!r} returned {value!r:.40}",
+                            "the value must be a list",
+                        )
                     code = len(lists) - 1
                     items += map(coder.code, value or ())
                     lists.append(len(items))

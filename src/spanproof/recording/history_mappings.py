@@ -112,7 +112,7 @@ class _Reader(KeyReader):
     ) -> tuple[tuple[Source, ...], dict[str, str], str]:
         """(where the function stands, what its names mean, whether others change something)."""
         if "f" not in table:
-            raise self._wrong("it does not name the function", 'f = "attr:db.operation.name"')
+            raise self._wrong("the key f is missing", 'f = "attr:db.operation.name"')
         if not isinstance(table["f"], dict):
             return self._several(table["f"], "f"), {}, ""
         told = self._table(table["f"], ("from", "map", "strict"), "f")
@@ -128,7 +128,10 @@ class _Reader(KeyReader):
         also = ("read", "write") if "r" in known else ()
         if not isinstance(name, str) or (known and name not in (*known, *also)):
             others = [other for other, told in OBJECTS.items() if name in told.functions]
-            hint = f"it has {', '.join(known)}" + f"; others do: {', '.join(others)}" * bool(others)
+            hint = (
+                f"its functions are {', '.join(known)}"
+                + f"; these objects have it: {', '.join(others)}" * bool(others)
+            )
             raise self._wrong(f"a {kind} has no function {name!r}", hint, *keys)
 
     def _by_function(
@@ -174,7 +177,9 @@ class _Reader(KeyReader):
         """ "attr:error.type=23505": the place, and what stands there."""
         place, equals, value = str(told).partition("=")
         if not equals:
-            raise self._wrong(f"{told!r} says no value", '"attr:error.type=23505"', *keys)
+            raise self._wrong(
+                f"{told!r} has no value to compare with", '"attr:error.type=23505"', *keys
+            )
         return Condition(self._source(place, *keys)[0], (value,))
 
     def _transaction(self, table: Map[str, Any]) -> Grouping | None:
@@ -187,8 +192,8 @@ class _Reader(KeyReader):
         }
         if "id" not in told and not (marks["begin"] and marks["commit"]):
             raise self._wrong(
-                "it does not say which spans form a transaction",
-                "name an id, or what begin and commit look like",
+                "the mapping does not define which spans form a transaction",
+                "set id, or both begin and commit",
                 "transaction",
             )
         named = self._source(told["id"], "transaction", "id") if "id" in told else ()

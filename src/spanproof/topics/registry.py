@@ -263,11 +263,14 @@ CHECKS: Final = {
         Check(
             name="consistency",
             home="stores",
-            question="Did stores and shared variables answer as their clients were promised?",
-            sound="yes, of what was recorded: violated is what no order of operations explains, "
-            "whatever the clocks showed. Without a promise nothing is an error",
-            complete="for the level that was promised, within the budget of its search",
-            cost="O(operations log operations) where values are unique; else a search",
+            question="Did stores and shared variables provide their promised consistency level?",
+            sound=(
+                "yes, for the recorded operations: a level is violated only if no order of "
+                "operations explains the answers, whatever the clock offsets. If no level is "
+                "promised, no violation is an error"
+            ),
+            complete="for the promised level, within the search budget",
+            cost="O(operations log operations) if written values are unique; otherwise a search",
             partition=(),  # a key's operations may be in any trace
             source="Herlihy & Wing 1990 (linearizable); Bouajjani et al. 2017 (causal); Adya 1999 "
             "and Cerone et al. 2015 (isolation)",

@@ -31,60 +31,114 @@ class Edge(NamedTuple):
 
 LEVELS: Final[dict[str, dict[str, Level]]] = {
     OPERATIONS: {
-        "linearizable": Level("LIN", "each operation takes effect at a moment while it runs"),
-        "sequential": Level("SC", "one order of all operations that keeps each session's order"),
-        "cm": Level("CM", "each session sees all writes in an order that respects causes"),
-        "ccv": Level("CCv", "causes before effects, and concurrent writes in one order for all"),
-        "cc": Level("CC", "no read misses what its own causes did"),
-        "cache": Level("cache", "for each key alone, one order for all sessions"),
-        "pram": Level("PRAM", "each session sees the writes of every other in their order"),
-        "monotonic-reads": Level("MR", "a session never reads an older state than before"),
+        "linearizable": Level(
+            "LIN", "each operation takes effect at one instant between its call and its return"
+        ),
+        "sequential": Level(
+            "SC", "all sessions see one order of operations, which keeps each session's own order"
+        ),
+        "cm": Level("CM", "each session sees all writes in an order that respects causality"),
+        "ccv": Level(
+            "CCv", "sessions respect causality and agree on the order of concurrent writes"
+        ),
+        "cc": Level("CC", "a read sees every write that causally precedes it"),
+        "cache": Level("cache", "all sessions agree on the order of operations on each key"),
+        "pram": Level(
+            "PRAM", "each session sees every other session's writes in the order they were issued"
+        ),
+        "monotonic-reads": Level(
+            "MR", "a session never reads an older state than it has already read"
+        ),
         "read-your-writes": Level("RYW", "a session's reads see its own earlier writes"),
-        "monotonic-writes": Level("MW", "a session's writes are seen in their order"),
-        "writes-follow-reads": Level("WFR", "a client that sees a reply sees what it replied to"),
-        "strong-eventual": Level("SEC", "replicas with the same updates return the same value"),
+        "monotonic-writes": Level(
+            "MW", "a session's writes are seen in the order they were issued"
+        ),
+        "writes-follow-reads": Level(
+            "WFR", "a client that sees a write also sees what its writer had read"
+        ),
+        "strong-eventual": Level(
+            "SEC", "replicas that have received the same updates return the same value"
+        ),
         "eventual": Level("EC", "once writes stop, all clients read the same value"),
     },
     TRANSACTIONS: {
-        "strict-serializable": Level("strictSER", "one after the other, in the order of real time"),
-        "strong-session-serializable": Level(
-            "PSSER", "one after the other, each session's in order"
+        "strict-serializable": Level(
+            "strictSER", "transactions appear to run one at a time, in real-time order"
         ),
-        "serializable": Level("SER", "as if transactions had run one after the other"),
-        "strong-snapshot-isolation": Level("SSI", "a snapshot of all that was committed before"),
-        "strong-session-snapshot-isolation": Level("PSSI", "a snapshot with the session's past"),
-        "snapshot-isolation": Level("SI", "reads from one snapshot; of two that write a key, one"),
-        "prefix": Level("PC", "reads from a prefix of one order of commits"),
-        "psi": Level("PSI", "causal snapshots; of two that write a key at once, one"),
-        "cc": Level("CC", "transactions seen with all of their causes"),
-        "read-atomic": Level("RA", "a transaction is seen whole or not at all"),
-        "read-committed": Level("RC", "only what was committed is read, and never backwards"),
-        "pl-2": Level("PL-2", "only what was committed is read"),
+        "strong-session-serializable": Level(
+            "PSSER", "transactions appear to run one at a time, in each session's order"
+        ),
+        "serializable": Level("SER", "transactions appear to run one at a time"),
+        "strong-snapshot-isolation": Level(
+            "SSI", "each snapshot includes every transaction that committed before it"
+        ),
+        "strong-session-snapshot-isolation": Level(
+            "PSSI", "each snapshot includes the earlier transactions of its session"
+        ),
+        "snapshot-isolation": Level(
+            "SI",
+            (
+                "a transaction reads one snapshot; of two concurrent writers of a key, only one "
+                "commits"
+            ),
+        ),
+        "prefix": Level("PC", "each transaction sees a prefix of one commit order"),
+        "psi": Level(
+            "PSI", "snapshots are causal; of two concurrent writers of a key, only one commits"
+        ),
+        "cc": Level("CC", "a transaction sees every transaction that causally precedes it"),
+        "read-atomic": Level("RA", "a transaction's writes are seen all together or not at all"),
+        "read-committed": Level(
+            "RC", "a transaction reads only committed values, and never goes back to older ones"
+        ),
+        "pl-2": Level("PL-2", "a transaction reads only committed values"),
     },
     VERSIONS: {
-        "strict-serializable": Level("strictSER", "one after the other, in the order of real time"),
-        "strong-session-serializable": Level(
-            "PSSER", "one after the other, each session's in order"
+        "strict-serializable": Level(
+            "strictSER", "transactions appear to run one at a time, in real-time order"
         ),
-        "serializable": Level("SER", "as if transactions had run one after the other"),
-        "strong-snapshot-isolation": Level("SSI", "a snapshot of all that was committed before"),
-        "strong-session-snapshot-isolation": Level("PSSI", "a snapshot with the session's past"),
-        "snapshot-isolation": Level("SI", "reads from one snapshot; of two that write a key, one"),
-        "repeatable-read": Level("PL-2.99", "what was read does not change until the end"),
-        "read-committed": Level("PL-2", "only what was committed is read"),
-        "read-uncommitted": Level("PL-1", "writes of two transactions do not interleave"),
+        "strong-session-serializable": Level(
+            "PSSER", "transactions appear to run one at a time, in each session's order"
+        ),
+        "serializable": Level("SER", "transactions appear to run one at a time"),
+        "strong-snapshot-isolation": Level(
+            "SSI", "each snapshot includes every transaction that committed before it"
+        ),
+        "strong-session-snapshot-isolation": Level(
+            "PSSI", "each snapshot includes the earlier transactions of its session"
+        ),
+        "snapshot-isolation": Level(
+            "SI",
+            (
+                "a transaction reads one snapshot; of two concurrent writers of a key, only one "
+                "commits"
+            ),
+        ),
+        "repeatable-read": Level(
+            "PL-2.99",
+            "a value that a transaction has read does not change until the transaction ends",
+        ),
+        "read-committed": Level("PL-2", "a transaction reads only committed values"),
+        "read-uncommitted": Level("PL-1", "the writes of two transactions do not interleave"),
     },
     WORKLOADS: {
         "total-constant": Level("total", "transfers neither create nor lose money"),
         "no-negative-balance": Level("balance", "no account is ever below zero"),
-        "bounds": Level("bounds", "a counter shows what was added, no less and no more"),
-        "final-sum": Level("sum", "once adding has stopped, a counter shows the sum"),
-        "same-answer": Level("echo", "what was sent comes back"),
-        "unique": Level("unique", "no id is given twice"),
-        "ordered-offsets": Level("log", "an offset holds one message, and polls skip none"),
+        "bounds": Level(
+            "bounds", "each read lies between the lowest and highest sums possible at its time"
+        ),
+        "final-sum": Level("sum", "once additions stop, the counter equals their sum"),
+        "same-answer": Level("echo", "each reply repeats its request"),
+        "unique": Level("unique", "no id is generated twice"),
+        "ordered-offsets": Level("log", "each offset holds one message, and polls skip no message"),
         "no-long-fork": Level("fork", "no two reads see two writes in opposite orders"),
-        "no-lost-no-unexpected": Level("set", "what was added is there, and nothing else"),
-        "strict-serializable": Level("strictSER", "one after the other, in the order of real time"),
+        "no-lost-no-unexpected": Level(
+            "set",
+            "the final read contains every acknowledged element, and none that was never added",
+        ),
+        "strict-serializable": Level(
+            "strictSER", "transactions appear to run one at a time, in real-time order"
+        ),
     },
 }
 
@@ -110,22 +164,40 @@ EDGES: Final[dict[str, tuple[Edge, ...]]] = {
         Edge("ccv", "monotonic-writes", "Viotti & Vukolić 2016"),
         Edge("ccv", "writes-follow-reads", "Viotti & Vukolić 2016"),
         Edge("cc", "read-your-writes", "by the definitions"),
-        Edge("cache", "monotonic-reads", "by the definitions: one key is enough for both"),
-        Edge("cache", "read-your-writes", "by the definitions: one key is enough for both"),
+        Edge(
+            "cache", "monotonic-reads", "by the definitions: both levels concern one key at a time"
+        ),
+        Edge(
+            "cache", "read-your-writes", "by the definitions: both levels concern one key at a time"
+        ),
         Edge("pram", "monotonic-reads", _BRZEZINSKI),
         Edge("pram", "read-your-writes", _BRZEZINSKI),
         Edge("pram", "monotonic-writes", _BRZEZINSKI),
-        Edge("monotonic-writes", "monotonic-reads", "by the definitions, which keep read order"),
-        Edge("writes-follow-reads", "monotonic-reads", "by the definitions, which keep read order"),
+        Edge(
+            "monotonic-writes",
+            "monotonic-reads",
+            "by the definitions, which keep a session's reads in order",
+        ),
+        Edge(
+            "writes-follow-reads",
+            "monotonic-reads",
+            "by the definitions, which keep a session's reads in order",
+        ),
     ),
     TRANSACTIONS: (
         Edge("strict-serializable", "strong-session-serializable", _DAUDJEE),
         Edge("strict-serializable", "strong-snapshot-isolation", _DAUDJEE),
         Edge("strong-session-serializable", "serializable", _DAUDJEE),
-        Edge("serializable", "strong-session-serializable", "sessions are part of every level"),
+        Edge(
+            "serializable", "strong-session-serializable", "these levels all include session order"
+        ),
         Edge("strong-snapshot-isolation", "strong-session-snapshot-isolation", _DAUDJEE),
         Edge("strong-session-snapshot-isolation", "snapshot-isolation", _DAUDJEE),
-        Edge("snapshot-isolation", "strong-session-snapshot-isolation", "sessions are part of it"),
+        Edge(
+            "snapshot-isolation",
+            "strong-session-snapshot-isolation",
+            "these levels all include session order",
+        ),
         Edge("serializable", "snapshot-isolation", _CERONE),
         Edge("snapshot-isolation", "prefix", _CERONE),
         Edge("snapshot-isolation", "psi", _CERONE),
@@ -144,7 +216,11 @@ EDGES: Final[dict[str, tuple[Edge, ...]]] = {
         Edge("strong-session-snapshot-isolation", "snapshot-isolation", _DAUDJEE),
         Edge("serializable", "snapshot-isolation", _CERONE),
         Edge("serializable", "repeatable-read", _ADYA),
-        Edge("repeatable-read", "serializable", f"{_ADYA}: but for predicates, which nobody has"),
+        Edge(
+            "repeatable-read",
+            "serializable",
+            f"{_ADYA}: they differ only in predicate reads, which these histories do not have",
+        ),
         Edge("snapshot-isolation", "read-committed", _ADYA),
         Edge("repeatable-read", "read-committed", _ADYA),
         Edge("read-committed", "read-uncommitted", _ADYA),

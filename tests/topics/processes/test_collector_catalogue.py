@@ -62,7 +62,7 @@ DOES_NOT_START = [
     ),
     ("invalid-setting", "8192", config(processors="batch: {send_batch_max_size: 100}")),
     ("invalid-setting", "mean items", exporting("sending_queue::sizer: item")),
-    ("invalid-setting", "no room", exporting("sending_queue::queue_size: 0")),
+    ("invalid-setting", "no capacity", exporting("sending_queue::queue_size: 0")),
     (
         "invalid-setting",
         "its batch",
@@ -70,7 +70,7 @@ DOES_NOT_START = [
     ),
     (
         "invalid-setting",
-        "stores nothing",
+        "not a storage extension",
         exporting("sending_queue::storage: pprof")
         + "extensions::pprof:\nservice::extensions: [pprof]",
     ),

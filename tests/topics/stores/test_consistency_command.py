@@ -105,7 +105,7 @@ def test_sessions_of_a_file_that_do_two_things_at_once_are_reported_and_not_judg
     (judged,) = spanproof.consistency(str(path))
     assert judged.answers[level].verdict is verdict
     assert judged.notes == (
-        "once a session ran two operations at once, so it is not checked as a session",
+        "operations of one session overlap once, so session order is not checked",
     )
 
 
@@ -134,7 +134,7 @@ def test_a_trace_may_come_through_a_pipe(capsys):
     finally:
         os.close(end)
     assert status == 1
-    assert "\ntransactions: 2 transactions of 2 sessions" in out
+    assert "\ntransactions: 2 transactions in 2 sessions" in out
 
 
 def test_names_of_any_length_leave_the_reason_readable(capsys, tmp_path):
@@ -213,7 +213,7 @@ def test_the_ending_of_the_file_says_in_which_form(capsys, tmp_path, form):
         (["--why", "cm"], "--why cm: that level was not checked"),
         (
             ["--id", "two-buyer"],
-            "there is no history 'two-buyer'\n  help: did you mean two-buyers?",
+            "no history is named 'two-buyer'\n  help: did you mean two-buyers?",
         ),
         (["--format", "json", "-o", UPDATE], "is also an input"),
         (["--mapping", str(ROOT / "pyproject.toml")], "pyproject.toml"),

@@ -34,7 +34,7 @@ STALE = [
 ]
 
 
-AND_SO = (
+IMPLIED = (
     "cm, ccv, cc, cache, pram, monotonic-reads, read-your-writes, monotonic-writes and "
     "writes-follow-reads"
 )
@@ -209,12 +209,18 @@ def test_the_text_says_what_holds_then_what_does_not_then_what_is_lacking():
     assert text.render([stale()]).splitlines() == [
         "failed: not linearizable, but sequential",
         "",
-        "told: 4 operations of 3 processes on a register",
+        "told: 4 operations by 3 processes on a register",
         "",
-        "holds sequential: one order of all operations that keeps each session's order",
-        f"  and so {AND_SO}",
+        (
+            "holds sequential: all sessions see one order of operations, "
+            "which keeps each session's own order"
+        ),
+        f"  also holds: {IMPLIED}",
         "",
-        "violated linearizable: each operation takes effect at a moment while it runs",
+        (
+            "violated linearizable: each operation takes effect at one instant "
+            "between its call and its return"
+        ),
         "  stale read: db read 0 after web's write of 1 had returned",
         "",
         "  app    ├─read → 1───┤",

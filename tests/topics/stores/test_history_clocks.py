@@ -117,7 +117,7 @@ def test_operations_may_be_wider_than_their_spans() -> None:
     assert decide_timed(STALE, one_clock, [LIN])[LIN].verdict is Verdict.VIOLATED
     answer = decide_timed(STALE, replace(one_clock, widen_ns=50), [LIN])[LIN]
     assert answer.verdict is Verdict.UNKNOWN
-    assert "50 ns outside of their spans" in answer.reason
+    assert "50 ns outside their spans" in answer.reason
 
 
 def off_by(plain: History, ahead: Longs, slack: int) -> tuple[History, Clocks]:
@@ -186,7 +186,7 @@ def test_other_tools_are_told_the_times_of_one_clock(tmp_path: Path) -> None:
     (found,) = histories_in(traced(calls(3600 * 10**9)), mapping=str(file))
     assert isinstance(found.history, History)
     assert np.abs(found.history.invoke - found.history.invoke[0] - [0, 200, 400]).max() <= 20
-    assert found.notes[-1] == "times are as one clock would have shown them"
+    assert found.notes[-1] == "times are corrected for the estimated clock offsets"
 
 
 def test_a_mapping_that_fits_no_span_proves_nothing(tmp_path: Path) -> None:
@@ -224,7 +224,7 @@ def test_what_may_have_ended_a_tick_later_accuses_nobody() -> None:
     told, timing = script(first, write(2 * MS, 3 * MS - 1, 2), reads(3 * MS, 3 * MS + 1))
     answer = decide_recorded(told, timing, [LIN])[LIN]
     assert answer.verdict is Verdict.UNKNOWN
-    assert "999.999 µs outside of their spans" in answer.reason
+    assert "999.999 µs outside their spans" in answer.reason
     sure, timing = script(first, write(2 * MS, 3 * MS - 1, 2), reads(4 * MS, 4 * MS + 1))
     assert decide_recorded(sure, timing, [LIN])[LIN].verdict is Verdict.VIOLATED
 

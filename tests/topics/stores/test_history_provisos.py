@@ -47,7 +47,7 @@ def judged(*told: str, **more):
         (["0 write 1", "1 read nil info"], "no operation returned a value"),
         (["0 txn [[:w 1 2]]", "1 txn [[:r 1 nil]] fail"], "no transaction returned a value"),
         (["0 transfer {:amount 1}", "1 read nil info"], "no operation returned a value"),
-        (["0 tickle 1"], "cannot tell the object from the functions 'tickle'"),
+        (["0 tickle 1"], "cannot infer the object from the functions 'tickle'"),
         ([":nemesis start nil info"], "no operations"),
     ],
 )
@@ -96,7 +96,9 @@ def test_a_first_value_that_explains_a_violation_is_named_and_does(told, first, 
     (found,) = spanproof.consistency(file)
     option = {None: "nil", "a b": "'\"a b\"'"}.get(first, first)
     assert found.verdict is Verdict.VIOLATED
-    assert f"at first (--initial {option})" in str(found).partition("\n")[0]
+    assert (
+        f" (--initial {option})" in str(found).partition("\n")[0].partition("unless the initial")[2]
+    )
     (again,) = spanproof.consistency(file, initial=first, kind=found.history.object)
     assert again.verdict is Verdict.HOLDS
     assert not {each.about for each in again.assumptions} & {"initial", "object"}
@@ -116,7 +118,12 @@ def test_every_form_of_the_answer_has_the_assumptions(form, tmp_path, capsys):
     (file := tmp_path / "h.edn").write_text(text, "utf-8")
     assert main(["consistency", str(file), "--format", form]) == 1
     out = unescape(capsys.readouterr().out)
-    for said in ("--object KIND", "every key held nil at first", "--nil unknown", "(--initial 0)"):
+    for said in (
+        "--object KIND",
+        "the initial value of every key was nil",
+        "--nil unknown",
+        "(--initial 0)",
+    ):
         assert said in out
     if form == "json":
         jsonschema.validate(json.loads(out), schema("consistency"))
@@ -153,8 +160,8 @@ def test_check_says_what_it_assumed_in_every_form():
     recording.mappings = [replace(REGISTER, level="linearizable", complete=True, initial=...)]
     report = spanproof.check(recording, only=["consistency"])
     for out in (report.text(), unescape(report.html()), json_report.render(report)):
-        assert "it held 0 at first (initial = VALUE in a mapping" in out
-        assert "unless it held 7 at first (initial = 7 in a mapping" in out
+        assert "the initial value was 0 (initial = VALUE in a mapping" in out
+        assert "unless the initial value was 7 (initial = 7 in a mapping" in out
 
 
 # -- together
@@ -226,14 +233,14 @@ def test_a_causal_store_keeps_all_guarantees_though_it_orders_a_late_write_first
 
 def test_levels_that_are_judged_apart_say_so():
     told = ("0 write 1", "1 read nil -> 1")
-    assert "cache and pram are judged apart" in str(judged(*told, levels=["cache", "pram"]))
+    assert "cache and pram were checked separately" in str(judged(*told, levels=["cache", "pram"]))
     assert "apart" not in str(judged(*told, levels=GUARANTEES))
 
 
 def test_check_says_too_that_levels_are_judged_apart():
     spans = traced([write(0, 10, also={"who": "a"}), reads(20, 30, also={"who": "b"})])
     told = checked(spans, [replace(REGISTER, level="cache,pram")])
-    assert "cache and pram are judged apart" in "".join(told.assumed)
+    assert "cache and pram were checked separately" in "".join(told.assumed)
 
 
 def test_a_read_without_a_balance_hides_no_other():
@@ -257,7 +264,7 @@ def test_a_run_without_operations_is_unknown_at_any_level(tmp_path):
 
 def test_a_set_is_told_as_it_is_drawn():
     told = str(judged("0 add 1", "0 add 2", "1 read nil -> #{2}"))
-    assert "read() = [2] of process 1, which began after add(1) of process 0" in told
+    assert "read() = [2] by process 1, which began after add(1) by process 0" in told
 
 
 def test_the_steps_of_a_transaction_are_written_as_elles_keywords(tmp_path, capsys):
@@ -335,7 +342,7 @@ def test_a_key_says_which_object_whatever_its_kind(kind):
 
 
 def test_two_keys_of_one_operation_are_refused():
-    with pytest.raises(UsageError, match="has the key 'b' too"):
+    with pytest.raises(UsageError, match="also the key 'b'"):
         history_of("kv", [Operation("get", "a", 1, key="b")])
 
 

@@ -182,5 +182,5 @@ def test_comments_out_of_order_are_named() -> None:
         Operation("read", None, [2], 0, 9, 1),
     ]
     found = judged("comments", "strict-serializable", told)
-    assert found.reason == "process 1 read 2 and no 1, which was written before 2"
+    assert found.reason == "process 1 read 2 but not 1, which was written before 2"
     assert found.rows == (2, 0, 1)

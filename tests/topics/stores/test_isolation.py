@@ -232,14 +232,17 @@ def test_a_failed_transaction_is_not_read_from() -> None:
     failed = [told[0]._replace(outcome="fail"), told[1]]
     answer = judged(failed)["read-committed"]
     assert (answer.anomaly, answer.rows) == ("aborted read", (1, 0))
-    assert answer.reason == "T1 (session b) read x = 1, which T0 (session a) wrote, and that failed"
+    assert (
+        answer.reason == "T1 (session b) read x = 1, which T0 (session a) wrote before it aborted"
+    )
 
 
 def test_reasons_say_who_did_what() -> None:
     answers = judged(sketch("a wx1; b rx1 wy1; c ry1 rx0"))
     assert answers["cc"].reason == (
         "T0 (session a) wrote x = 1; T1 (session b) read x = 1 and wrote y = 1; "
-        "T2 (session c) read y = 1, x = 0: an effect is seen without its cause"
+        "T2 (session c) read y = 1, x = 0: "
+        "a write was seen without a write that causally precedes it"
     )
 
 

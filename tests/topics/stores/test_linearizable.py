@@ -361,7 +361,7 @@ def test_a_specification_with_keys_is_judged_key_by_key():
 
 
 def test_a_first_state_that_does_not_hash_is_told_at_once():
-    with pytest.raises(UsageError, match="first state: unhashable"):
+    with pytest.raises(UsageError, match="initial state: unhashable"):
         spanproof.Spec(init=[], step=_bounded)
 
 
@@ -401,7 +401,7 @@ def test_who_added_what_was_found_too_early_is_shown_with_it():
     made = [Operation("enq", i, None, 10 * i, 10 * i + 1, "A") for i in range(4)]
     answer = judged(history_of("queue", [*made, Operation("deq", None, 1, 50, 51, "B")]))
     assert answer.rows == (4, 0, 1)
-    assert answer.reason.endswith("enq(0) of process A and enq(1) of process A had returned")
+    assert answer.reason.endswith("enq(0) by process A and enq(1) by process A had returned")
 
 
 def test_a_core_accuses_whatever_the_others_did():
@@ -412,7 +412,7 @@ def test_a_core_accuses_whatever_the_others_did():
     assert answer.verdict is Verdict.VIOLATED
     assert answer.rows[0] == 400
     assert len(answer.rows) <= 4
-    assert "read() = 4 of process late" in answer.reason
+    assert "read() = 4 by process late" in answer.reason
 
 
 # -- what long histories need

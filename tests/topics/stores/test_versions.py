@@ -162,7 +162,7 @@ def test_reasons_name_what_happened() -> None:
     found = judged(sketch("a: x+1 y+1 | b: x= y=1"))["serializable"]
     assert found.reason == (
         "T1 (session b) read x = [], and T0 appended 1 to x after that; "
-        "T0 (session a) appended 1 to y, which T1 read: each before the other"
+        "T0 (session a) appended 1 to y, which T1 read: each must come before the other"
     )
     assert found.rows == (1, 0)
 
@@ -172,12 +172,12 @@ def test_what_is_missing_is_unknown_not_violated() -> None:
     assert {answer.verdict for answer in found.values()} == {UNKNOWN}
     assert "record every transaction" in found["serializable"].reason
     twice = judged(sketch("x+1 | x+1 | x=1"))
-    assert "write every value once" in twice["serializable"].reason
+    assert "write each value to a key only once" in twice["serializable"].reason
     plain = [t._replace(session=None, begin=None, commit=None) for t in sketch("x+1 | x=1")]
     found = judged(plain)
     assert found["serializable"].verdict is HOLDS
     assert "record a session" in found["strong-session-serializable"].reason
-    assert "record begin and commit" in found["strict-serializable"].reason
+    assert "record their begin and commit times" in found["strict-serializable"].reason
 
 
 def test_a_violation_is_seen_beside_what_is_missing() -> None:

@@ -169,7 +169,9 @@ class _Host:
         for _ in range(_LAST_TRIES):
             if await self._perform(next(self._processes), name, read) == "ok":
                 return
-        raise NodeError(f"{name} answers no read, {self._test.recovery:g} s after the last fault")
+        raise NodeError(
+            f"{name} still answers no read {self._test.recovery:g} s after the last fault"
+        )
 
     async def _perform(self, process: int, name: str, call: Call) -> str:
         operations, began = self._record.operations, time.monotonic_ns() - self._origin

@@ -180,7 +180,7 @@ class Network:
             self._write(to, msgspec.json.encode(message) + b"\n")
         elif to in self._clients:
             if type(number := body.get("in_reply_to")) is not int:
-                self.fail(f"{sender} answered {to} without a number in_reply_to: {body!r:.100}")
+                self.fail(f"{sender} answered {to} without an integer in_reply_to: {body!r:.100}")
             elif (call := self._calls.get((to, number))) and not call.done():
                 call.set_result(body)
         elif to not in self.names and _is_request(body):

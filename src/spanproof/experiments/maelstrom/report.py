@@ -54,7 +54,7 @@ def result_of(test: Test, record: Record, levels: tuple[str, ...], availability:
     page.unlink(missing_ok=True)
     if not record.operations:
         verdict = Verdict.VIOLATED if record.failure else Verdict.UNKNOWN
-        return Result(test, record, verdict, record.failure or "nothing was asked", None, None)
+        return Result(test, record, verdict, record.failure or "no request was sent", None, None)
     with written(str(path)) as file:
         file.write(write(history(test.workload, record), "ndjson").encode())
     kind, initial = WORKLOADS[test.workload].object, None if test.workload == "lin-kv" else ...
@@ -72,7 +72,10 @@ def result_of(test: Test, record: Record, levels: tuple[str, ...], availability:
     if record.failure:
         verdict, reason = Verdict.VIOLATED, record.failure
     elif verdict is not Verdict.VIOLATED and share < availability:
-        verdict, reason = Verdict.VIOLATED, f"{share:.1%} succeeded, not {availability:.1%}"
+        verdict, reason = (
+            Verdict.VIOLATED,
+            f"{share:.1%} of the requests succeeded, but {availability:.1%} must",
+        )
     elif verdict is Verdict.HOLDS and (never := [f for f in counts if not counts[f]["ok"]]):
         verdict, reason = Verdict.UNKNOWN, f"no {' and no '.join(never)} succeeded"
     return Result(test, record, verdict, reason, judged, shell_line(*words))
@@ -117,7 +120,7 @@ def text(result: Result) -> str:
         during = "".join(f", {plural(k, kind)}" for kind, k in faults if k)
         lines.append(
             f"  {plural(n, 'operation')} on {plural(test.n_nodes, 'node')}{during}; "
-            f"{record.n_between_servers / n:.1f} messages between servers for each"
+            f"{record.n_between_servers / n:.1f} messages between servers per operation"
         )
         if record.errors:
             lines.append(
@@ -134,6 +137,6 @@ def text(result: Result) -> str:
         lines += ["", table([("", "ok", "failed", "unknown", "median", "p99"), *rows])]
         if judged.verdict is not Verdict.HOLDS and not record.failure:
             lines.append(consistency_text.render([judged]))
-        lines.append(f"again: {result.command}")
+        lines.append(f"run again: {result.command}")
     lines.append(f"{'history and logs' if judged else 'logs'}: {printable(str(test.store))}")
     return "".join(f"{line}\n" for line in lines)

@@ -155,7 +155,7 @@ class ListAppend(Workload):
         def completed(body: Body) -> list[tuple[str, int, Any]]:
             done = convert(body["txn"], list[tuple[str, int, Any]])
             if [(f, key, None if f == "r" else value) for f, key, value in done] != steps:
-                raise ValueError("it is not the transaction that was asked for")
+                raise ValueError("it differs from the requested transaction")
             return [(f, key, convert(v, self._read) if f == "r" else v) for f, key, v in done]
 
         unanswered = [(f, key, ... if f == "r" else value) for f, key, value in steps]

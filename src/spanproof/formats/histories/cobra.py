@@ -29,7 +29,9 @@ def transactions(path: str, initial: Any, max_bytes: int | None) -> Transactions
     """Raises TraceError with the byte of what is no such log. O(bytes)."""
     files = sorted(Path(path).glob("*.log"))
     if not files:
-        raise NotATraceError("a directory without logs", "", "Cobra writes a *.log a session")
+        raise NotATraceError(
+            "the directory contains no logs", "", "Cobra writes one *.log file for each session"
+        )
     found: list[Transaction] = []
     remarks = Remarker()
     others = sorted(file.name for file in Path(path).iterdir() if file.suffix != ".log")
@@ -52,7 +54,7 @@ def transactions(path: str, initial: Any, max_bytes: int | None) -> Transactions
         for _f, key, (write, value) in t.ops
         if wrote.get((key, write), value) != value
     ]
-    what = f"of another value than the write with that id has, in {some(other)}"
+    what = f"whose value differs from the write with that id, in {some(other)}"
     remarks.add(len(other), "read", what, lacking=True)
     first = 0 if initial is ... else initial
     values = _values([op for t in found for op in t.ops if op[0] == "w"], first)
@@ -75,15 +77,19 @@ def _session(data: bytes, session: str) -> list[Transaction]:
     """What one client did; each value is (id of its write, value)."""
     found: list[Transaction] = []
     if data and data[:1] != b"S":
-        raise NotATraceError("no log of Cobra's", "byte 0", "it begins with S")
+        raise NotATraceError("not a Cobra log", "byte 0", "a Cobra log begins with S")
     at, ops = 0, _NONE
     while at < len(data):
         what, begin = data[at : at + 1], at
         n = _NUMBERS.get(what, 0)
         at += 1 + 8 * n
         if not n or at > len(data) or (ops is _NONE) != (what == b"S"):
-            told = "cut off" if n and at > len(data) else "no such record belongs here"
-            raise TraceError(told, f"byte {begin}", "S, then W and R, then C")
+            told = "the record is truncated" if n and at > len(data) else "unexpected record"
+            raise TraceError(
+                told,
+                f"byte {begin}",
+                "a transaction is an S record, then W and R records, then a C record",
+            )
         numbers = struct.unpack_from(f">{n}Q", data, begin + 1)
         if what == b"S":
             ops = []

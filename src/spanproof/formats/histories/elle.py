@@ -42,7 +42,7 @@ def transactions(events: Events, calls: Calls, kind: str, initial: Any) -> Trans
     _remark_on(events, calls, answer, np.diff(begins))
     if (other := f == (Access.WRITE if kind == "list-append" else Access.APPEND)).any():
         what = "write" if kind == "list-append" else "append"
-        raise TraceError(f"{kind} has no {what}", tokens.place(int(op[other][0])), SHAPE)
+        raise TraceError(f"{kind} does not allow {what}s", tokens.place(int(op[other][0])), SHAPE)
     if (events.key >= 0).any():  # each key of jepsen.independent has registers of its own
         outer = tokens.plain(np.repeat(events.key[calls.asked], np.diff(begins)))
         named = [f"{a}/{b}" for a, b in zip(outer, tokens.plain(key), strict=True)]
@@ -134,14 +134,16 @@ def _parts(tokens: Tokens, op: Int64) -> tuple[Int32, Int64, Int64]:
     begins, part = tokens.inside(op)
     if (wrong := np.flatnonzero(np.diff(begins) != 3)).size:
         place = tokens.place(int(op[wrong[0]]))
-        raise TraceError("this is no operation of a transaction", place, SHAPE)
+        raise TraceError("expected a read, write or append", place, SHAPE)
     name, key, value = part.reshape(-1, 3).T
 
     def access(names: Iterable[Any]) -> list[int]:
         told = list(names)
         if strange := [name for name in told if name not in ACCESS]:
             at = name[[n == strange[0] for n in tokens.plain(name)].index(True)]
-            raise TraceError(f"a transaction has no {strange[0]!r}", tokens.place(int(at)), SHAPE)
+            raise TraceError(
+                f"unknown function {strange[0]!r} in a transaction", tokens.place(int(at)), SHAPE
+            )
         return [ACCESS[name] for name in told]
 
     return tokens.coded(name, access), key, value

@@ -114,7 +114,7 @@ def events_of(tokens: Tokens) -> Events:
     event = np.flatnonzero(depth == level)
     around = np.flatnonzero(depth < level)
     if (strange := np.append(event[kind[event] != MAP], around[kind[around] != VECTOR])).size:
-        raise TraceError("this is no event", tokens.place(int(strange[0])), _EVENT)
+        raise TraceError("expected an event", tokens.place(int(strange[0])), _EVENT)
     keys = np.flatnonzero((kind == KEY + ATOM) & (depth == level + 1))
     owner, named = np.searchsorted(event, keys) - 1, tokens.value[keys]
     found = {name: np.full(event.size, -1, np.int64) for name in FIELDS}
@@ -139,7 +139,7 @@ def events_of(tokens: Tokens) -> Events:
     for atom, name in list(others.items())[:_FIELDS_MAX]:
         if right := meant(name, _JUDGED_BY):
             rows = owner[named == atom]
-            what = f"with {name!r:.40}, which is not read, and without {right!r}"
+            what = f"with the unknown field {name!r:.40} and without {right!r}"
             events.remark(
                 rows[found[right][rows] < 0], "event", what, lacking=right not in {"key", "error"}
             )
@@ -165,12 +165,12 @@ def of_clients(events: Events) -> Events:
     That is how a nemesis by another name, and a harness's own messages, appear.
     """
     tokens = events.tokens
-    events = events.without(tokens.spell(events.process, (NEMESIS,)), "of the nemesis")
+    events = events.without(tokens.spell(events.process, (NEMESIS,)), "from the nemesis")
     infos = (events.type == INFO) & tokens.are_words(events.f)
     if infos.any():
         used = events.f[(events.type != INFO) & tokens.are_words(events.f)]
         infos &= ~np.isin(tokens.value[events.f], tokens.value[used])
-        events = events.without(infos, "of a function that no client invokes")
+        events = events.without(infos, "with a function that no client invokes")
     nameless = tokens.spell(events.process, ("nil", "null"))
     return events._replace(process=np.where(nameless, -1, events.process))
 
@@ -223,7 +223,11 @@ def _with_own_value(events: Events, lonely: Mask) -> Mask:
 def _remark_on(events: Events, calls: Calls) -> None:
     """Name the calls that are not one invocation and its completion."""
     lonely, ended = calls.asked == calls.answered, calls.answered >= 0
-    events.remark(calls.asked[lonely], "completion", "without an invocation: begun at the earliest")
+    events.remark(
+        calls.asked[lonely],
+        "completion",
+        "without an invocation: assumed to begin as early as possible",
+    )
     events.remark(calls.asked[~ended], "invocation", "without a completion: outcome unknown")
     nameless = calls.process == NOTHING
     if not nameless.all():
@@ -231,7 +235,7 @@ def _remark_on(events: Events, calls: Calls) -> None:
     asked, answered = calls.asked[ended], calls.answered[ended]
     f = np.where(events.f < 0, -1, events.tokens.value[events.f])
     other = (f[asked] != f[answered]) & (f[asked] >= 0) & (f[answered] >= 0)
-    what = "with another function than the invocation"
+    what = "whose function differs from the invocation's"
     events.remark(answered[other], "completion", what, lacking=True)
 
 

@@ -60,12 +60,17 @@ def functions_of(
         if name not in own:
             own[name] = own_name(kind, name)
             if known is not None and own[name] not in known.functions:
-                hint = f"it has {', '.join(known.functions)}; --object says what a file is about"
+                hint = (
+                    f"its functions are {', '.join(known.functions)}; choose another object with "
+                    "--object"
+                )
                 hint += (
-                    f"; if it changes nothing, leave it out with --skip {shell_line(name)}"
+                    f"; if the function changes nothing, ignore it with --skip {shell_line(name)}"
                     * skippable
                 )
-                raise TraceError(f"{name!r} is no function of the object {kind!r}", place(i), hint)
+                raise TraceError(
+                    f"{name!r} is not a function of the object {kind!r}", place(i), hint
+                )
         found.append(own[name])
     return found
 

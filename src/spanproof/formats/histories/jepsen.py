@@ -96,7 +96,7 @@ def history(
     """
     events = of_clients(events)
     if skip:
-        events = events.without(events.does(*skip), "as --skip says")
+        events = events.without(events.does(*skip), "because of --skip")
     return events.remarks.onto(_history(events, kind, initial, failed_cas=failed_cas))
 
 
@@ -136,15 +136,18 @@ def _expect_transactions(events: Events) -> None:
         at = int(other.argmax())
         (name,) = tokens.plain(events.f[at : at + 1])
         hint = (
-            f"{elle.SHAPE}; if it changes nothing, leave it out with --skip {shell_line(str(name))}"
+            f"{elle.SHAPE}; if the function changes nothing, ignore it with --skip "
+            f"{shell_line(str(name))}"
         )
-        raise TraceError(f"{name!r} is no transaction", tokens.place(int(events.event[at])), hint)
+        raise TraceError(
+            f"{name!r} is not a transaction", tokens.place(int(events.event[at])), hint
+        )
 
 
 def _expect_no_transactions(events: Events, kind: str) -> None:
     lists = events.event[elle.are_transactions(events.tokens, events.value)]
     if lists.size:
-        place, hint = events.tokens.place(int(lists[0])), "leave out --object"
+        place, hint = events.tokens.place(int(lists[0])), "omit --object"
         raise TraceError(f"this is a transaction, not an operation on a {kind}", place, hint)
 
 
@@ -210,7 +213,7 @@ def _remark_on(said: _Said, calls: Calls, ret: Int32) -> None:
     if said.kind in OBJECTS:
         answers = (said.returns("value") | said.does("contains")) & (calls.outcome == OK)
         rows = calls.answered[answers & (ret == NOTHING)]
-        events.remark(rows, "answer", "without a value that can be judged", lacking=True)
+        events.remark(rows, "answer", "without a usable value", lacking=True)
         rows = calls.asked[said.does("write", "put") & (said.asked < 0) & (calls.outcome != FAIL)]
         events.remark(rows, "write", "without a value", lacking=True)
     named = said.key >= 0
@@ -221,7 +224,11 @@ def _remark_on(said: _Said, calls: Calls, ret: Int32) -> None:
     asked, told = said.asked[rows], said.told[rows]
     other = (tokens.kind[asked] == 0) & (tokens.kind[told] == 0)  # integers
     other &= tokens.value[asked] != tokens.value[told]
-    events.remark(calls.answered[rows[other]], "write", "completed with another value than invoked")
+    events.remark(
+        calls.answered[rows[other]],
+        "write",
+        "whose completion and invocation have different values",
+    )
 
 
 def _operations(said: _Said, calls: Calls, initial: Any, *, failed_cas: bool) -> History:
@@ -283,7 +290,7 @@ def _arguments(said: _Said, coder: Coder) -> tuple[Int32, Int32]:
         _key, expected[flat], written[flat] = tokens.triples(asked[cas][flat])
         if (expected < 0).any():
             wrong = max(int(asked[cas][np.argmin(expected)]), 0)
-            raise TraceError("[expected new] should stand here", tokens.place(wrong))
+            raise TraceError("a cas needs the value [expected new]", tokens.place(wrong))
         asked = asked.copy()
         asked[cas], new[cas] = expected, tokens.coded(written, coder.codes)
     arg = tokens.coded(asked, coder.codes)
@@ -309,5 +316,5 @@ def _atomic(tokens: Tokens, whole: Int64) -> Iterator[Any]:
             isinstance(op, tuple) and len(op) == 3 and op[0] in elle.ACCESS for op in operations
         ):
             place = tokens.place(token) if token >= 0 else ""
-            raise TraceError("this is no list of reads and writes", place, elle.SHAPE)
+            raise TraceError("expected a list of reads and writes", place, elle.SHAPE)
         yield tuple((op[0][0], *op[1:]) for op in operations)

@@ -37,7 +37,7 @@ def drained(events: Events, puts: Mask) -> Drained:
     lists &= drains & (events.type == OK)
     other = drains & (events.type == OK) & ~lists & (events.value >= 0)
     if (other := other & ~tokens.spell(events.value, ("nil", "null"))).any():
-        hint = "it answers with the elements that it removed; --skip drain leaves it out"
+        hint = "a drain returns the elements that it removed; ignore drains with --skip drain"
         raise TraceError("a drain without a list", tokens.place(int(events.event[other][0])), hint)
     first, elements = tokens.inside(events.value[lists])
     size, begin = np.zeros((2, lists.size), np.int64)

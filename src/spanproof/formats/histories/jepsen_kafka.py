@@ -26,7 +26,9 @@ _STEPS: Final = ("send", "poll")
 _CHOICES: Final = ("assign", "subscribe")
 _IDLE: Final = ("crash", "debug-topic-partitions")
 _OUTCOMES: Final = {OK: "ok", FAIL: "fail"}
-_SHAPE: Final = "it is written [[:send key [offset message]] [:poll {key [[offset message] …]}]]"
+_SHAPE: Final = (
+    "a value is written [[:send key [offset message]] [:poll {key [[offset message] …]}]]"
+)
 
 Step = tuple[str, Any, Any]  # function, argument, answer
 
@@ -59,13 +61,15 @@ def history(events: Events) -> History:
     mute: list[int] = []
     for at, (f, value, outcome, client, invoke, end, line) in enumerate(zip(*columns, strict=True)):
         if f not in (*_STEPS, *_CHOICES, "txn"):
-            hint = f"if it changes nothing, leave it out with --skip {shell_line(str(f))}"
-            raise TraceError(f"{f!r:.40} is no function of the object 'log'", f"line {line}", hint)
+            hint = f"if the function changes nothing, ignore it with --skip {shell_line(str(f))}"
+            raise TraceError(
+                f"{f!r:.40} is not a function of the object 'log'", f"line {line}", hint
+            )
         try:
             steps = list(_steps(f, value, done=outcome == OK))
         except (TypeError, ValueError):
             place = tokens.place(int(events.event[read[at]]))
-            raise TraceError(f"this is no {f} of a log", place, _SHAPE) from None
+            raise TraceError(f"malformed {f} operation", place, _SHAPE) from None
         if outcome == OK and any(step == "poll" and got is ... for step, _arg, got in steps):
             mute.append(at)
         process, returned = None if client is ... else client, None if end == NEVER else end

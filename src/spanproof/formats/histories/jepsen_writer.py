@@ -171,6 +171,8 @@ def _transactions(history: Transactions) -> Iterator[_Call]:
         outcome = Outcome(history.outcome[row])
         done = [[f, plain_name(str(key)), None if v is ... else v] for f, key, v in t.ops]
         if outcome == Outcome.OK and any(v is ... for _f, _key, v in t.ops):
-            raise UsageError("Elle has no word for an answer that nobody knows", "try ndjson")
+            raise UsageError(
+                "Elle's format cannot express a committed read whose value is unknown", "try ndjson"
+            )
         asked = [[f, key, None if f == "r" else v] for f, key, v in done]
         yield _Call("txn", asked, done if outcome == Outcome.OK else asked, outcome, {})

@@ -93,7 +93,9 @@ def decoded(type_: type[T], data: bytes) -> list[T]:
             return msgspec.json.Decoder(list[type_]).decode(data)  # type: ignore[valid-type] # known here
         return msgspec.json.Decoder(type_).decode_lines(data)
     except RecursionError:
-        raise LimitError("JSON nested too deeply", "", "no history needs that") from None
+        raise LimitError(
+            "JSON nested too deeply", "", "check that this file is a history"
+        ) from None
     except msgspec.DecodeError as error:
         told, place = str(error), f"line {_lines_read(data)}"
         if found := _BYTE.search(told):
@@ -138,7 +140,7 @@ def _unread(records: Iterable[tuple[type[Struct], Fields]]) -> Remarker:
     remarks = Remarker()
     remarks.add(unknown.total(), "field", f"left out: {some(unknown)}")
     for (name, right), n in misspelt.most_common(5):
-        what = f"with {name!r:.40}, which is not read, and without {right!r}"
+        what = f"with the unknown field {name!r:.40} and without {right!r}"
         remarks.add(n, "record", what, lacking=True)
     return remarks
 
@@ -172,7 +174,7 @@ def histories(
     """(id, history) of each."""
     for told, fields in zip(decoded(WholeHistory, data), decoded(Fields, data), strict=True):
         if told.ops and told.sessions is not None:
-            raise TraceError('a history with both "ops" and "sessions"', "", "give it one of them")
+            raise TraceError('a history with both "ops" and "sessions"', "", "remove one of them")
         first = told.initial if initial is ... else initial
         name = None if told.id is None else str(told.id)
         if told.sessions is not None:
@@ -188,7 +190,11 @@ def histories(
 def _named(kind: str | None) -> str | None:
     """The object that a line names: one of ours, and never a module to import."""
     if kind is not None and kind not in OBJECTS:
-        raise TraceError(f"{kind!r:.60} is no object", "", "--object module:attribute names yours")
+        raise TraceError(
+            f"{kind!r:.60} is not a known object",
+            "",
+            "name your own object with --object module:attribute",
+        )
     return kind
 
 
@@ -219,7 +225,7 @@ def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
         ).tolist()
         remarks.add(len(rows), "answer", "without a value", _first(rows))
     if kind in CONTAINERS and initial not in (..., None, *_EMPTY):
-        remarks.lacking.append(f"the first value is left out: a {kind} is empty at first")
+        remarks.lacking.append(f"the initial value is ignored: a {kind} starts empty")
     history = remarks.onto(history)
     pairs = [(i, update) for i, call in enumerate(calls) for update in call.heard or ()]
     if not pairs:
@@ -227,7 +233,9 @@ def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
     heard = np.array(pairs, np.int64)
     if (strange := (heard < 0) | (heard >= len(calls))).any():
         row, update = pairs[int(np.flatnonzero(strange.any(axis=1))[0])]
-        raise TraceError(f"operation {row} heard of {update}, which is no operation")
+        raise TraceError(
+            f"operation {row} lists {update} under 'heard', but no operation has that index"
+        )
     return replace(history, heard=heard)
 
 
@@ -270,7 +278,7 @@ def _transactions(units: list[Unit], kind: str | None, initial: Any) -> Transact
 def _access(op: tuple[Any, ...], outcome: str) -> tuple[str, Any, Any]:
     if len(op) not in {2, 3} or (len(op) == 2 and op[0] != "r"):
         raise TraceError(
-            f"{list(op)!r:.60} is no operation", "", '["r" | "w" | "append", key, value]'
+            f"{list(op)!r:.60} is not an operation", "", '["r" | "w" | "append", key, value]'
         )
     known = len(op) == 3 and (outcome == "ok" or op[0] != "r")
     return op[0], op[1], op[2] if known else ...

@@ -24,12 +24,12 @@ from spanproof.history import NOTHING
 DEPTH_MAX: Final = 64
 _FAULTS: Final = (
     "",
-    "this closes what was never opened",
-    "this is never closed",
+    "unmatched closing bracket",
+    "this bracket or string is never closed",
     "a map needs a value for each key",
-    f"more than {DEPTH_MAX} collections within each other",
-    "this byte has no meaning here",
-    "#_ with nothing behind it",
+    f"collections are nested more than {DEPTH_MAX} levels deep",
+    "unexpected byte",
+    "#_ is not followed by a value",
 )
 _CHARACTERS: Final = {"newline": "\n", "space": " ", "tab": "\t", "return": "\r"}
 _ESCAPE: Final = re.compile(r"\\(u[0-9a-fA-F]{4}(?:\\u[0-9a-fA-F]{4})*|[0-7]{1,3}|.)", re.DOTALL)
@@ -223,7 +223,7 @@ class Tokens:
             if self._atom(atom) is not None:
                 strange |= (kinds == k.ATOM) & (self.value[tokens] == atom)
         if strange.any():
-            raise TraceError("a list should stand here", self.place(int(tokens[strange][0])))
+            raise TraceError("expected a list", self.place(int(tokens[strange][0])))
         most = np.where(kinds >= k.VECTOR, self.value[tokens] - tokens - 1, 0).sum()
         first, inner = np.empty(tokens.size + 1, np.int64), np.empty(most, np.int64)
         return first, inner[: k.inside(self.kind, self.value, tokens, first, inner)]
@@ -339,7 +339,7 @@ def _word(text: str) -> Any:
             return int(digits)
         if math.isfinite(number := float(digits)):
             return number
-    raise ValueError(f"{text[:40]!r} is no value")
+    raise ValueError(f"{text[:40]!r} is not a valid value")
 
 
 def _unescaped(found: re.Match[str]) -> str:

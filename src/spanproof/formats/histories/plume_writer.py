@@ -16,15 +16,19 @@ from spanproof.history.building import value_of
 def text(history: History | Transactions) -> str:
     """Raises UsageError for what the format cannot say."""
     if isinstance(history, History) or (history.f == Access.READ_LIST).any():
-        raise UsageError("Plume knows transactions of reads and writes alone", "try ndjson or edn")
+        raise UsageError(
+            "Plume's format holds only transactions of reads and writes", "try ndjson or edn"
+        )
     if (history.outcome == Outcome.INFO).any():
-        raise UsageError("Plume has no word for an unknown outcome", "try ndjson or edn")
+        raise UsageError("Plume's format cannot express an unknown outcome", "try ndjson or edn")
     values = [value_of(history.values, code) for code in range(len(history.values))]
     first = value_of(history.values, history.initial)
     if history.initial != NOTHING and first != 0:
-        raise UsageError(f"Plume's keys are 0 at first, not {first!r}", "try ndjson or edn")
+        raise UsageError(
+            f"in Plume's format the initial value is 0, not {first!r}", "try ndjson or edn"
+        )
     if history.initial == NOTHING and 0 in values:
-        raise UsageError("Plume takes 0 for what was there at first", "try ndjson or edn")
+        raise UsageError("Plume's format reserves 0 for the initial value", "try ndjson or edn")
     keys, sessions = _numbers(history.keys.to_pylist()), _numbers(history.sessions.to_pylist())
     found = []
     for row in range(len(history)):
@@ -37,7 +41,10 @@ def text(history: History | Transactions) -> str:
                 continue
             value = first if code == history.initial else values[code] if code >= 0 else None
             if type(value) is not int:
-                raise UsageError(f"Plume cannot say {value!r:.40}", "it knows integers")
+                raise UsageError(
+                    f"Plume's format cannot express {value!r:.40}",
+                    "it holds only integers; try ndjson or edn",
+                )
             name = -1 if aborted else row
             found.append(
                 f"{'r' if reads else 'w'}({keys[history.key[i]]},{value},{client},{name})\n"

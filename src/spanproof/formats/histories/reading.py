@@ -38,8 +38,8 @@ _STRAY: Final = re.compile(
 )
 _FORMATS: Final = (
     "Jepsen, Knossos or Elle (EDN or JSON), Jepsen's store, log or history.txt, Plume, AWDIT, "
-    "Violin, LiMo, PolyLin, Fptlin, a directory of Cobra's logs, JSON lines with an operation or "
-    "a history each; any of these in a Markdown fence"
+    "Violin, LiMo, PolyLin, Fptlin, a directory of Cobra's logs, JSON lines with one operation "
+    "or history per line; any of these in a Markdown fence"
 )
 
 
@@ -73,7 +73,9 @@ def read_histories(
     except TraceError as error:
         raise error.within(path) from None
     except RecursionError:
-        raise LimitError("values nested too deeply", "", "no history needs that", path) from None
+        raise LimitError(
+            "values nested too deeply", "", "check that this file is a history", path
+        ) from None
 
 
 def histories_of(
@@ -128,7 +130,9 @@ def _fenced(
         if _STRAY.match(line)
     ]
     first = f"line {stray[0]}" if stray else ""
-    remarks.add(len(stray), "event", "left out, in no block that is a history", first, lacking=True)
+    remarks.add(
+        len(stray), "event", "left out, outside any block that holds a history", first, lacking=True
+    )
     n_lines = sum(bool(line.strip()) for part in others for line in part.text.split(b"\n"))
     remarks.add(n_lines - len(stray), "line", "of Markdown left out")
     found = []
@@ -153,7 +157,7 @@ def _plain(
         found = events.events_of(notation.edn(np.frombuffer(data, np.uint8)))
         return [Named(None, jepsen.history(found, kind, initial, skip=skip))]
     raise NotATraceError(
-        f"no history: it begins with {head[:20]!r}", "byte 0", f"expected {_FORMATS}"
+        f"not a history: the file begins with {head[:20]!r}", "byte 0", f"expected {_FORMATS}"
     )
 
 
@@ -181,6 +185,6 @@ def _json(data: bytes, kind: str | None, initial: Any, skip: Collection[str]) ->
     if "f" in first:
         return [Named(None, lines.operations(data, kind, initial))]
     raise NotATraceError(
-        f"no history: an object with {', '.join(list(first)[:5]) or 'nothing'}",
+        f"not a history: a JSON object with {', '.join(list(first)[:5]) or 'nothing'}",
         "line 1", f"expected {_FORMATS}",
     )  # fmt: skip

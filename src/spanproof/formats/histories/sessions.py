@@ -21,7 +21,10 @@ from spanproof.history import NOTHING, Access, Outcome, Transactions
 from spanproof.history.building import Coder, Names, assumed_first
 
 _PLUME: Final = "an operation is written r(key,value,session,transaction), or w(…)"
-_AWDIT: Final = "an operation is written r KEY VALUE or w KEY VALUE; ----- and ===== stand between"
+_AWDIT: Final = (
+    "an operation is written r KEY VALUE or w KEY VALUE; ----- separates transactions and ===== "
+    "sessions"
+)
 _LINE: Final = re.compile("-{3,}")
 _KINDS: Final = ("transactions", "rw-register", "long-fork")
 
@@ -80,7 +83,9 @@ def awdit(data: bytes, kind: str | None, initial: Any) -> Transactions:
 def _tokens(data: bytes, shape: str) -> Tokens:
     """Raises TraceError for what EDN would pass over, as a comment or a tag."""
     if marks := [at for at in (data.find(b";"), data.find(b"#")) if at >= 0]:
-        raise TraceError("this is no operation", f"line {data.count(10, 0, min(marks)) + 1}", shape)
+        raise TraceError(
+            "expected an operation", f"line {data.count(10, 0, min(marks)) + 1}", shape
+        )
     return edn(np.frombuffer(data, np.uint8))
 
 
@@ -95,7 +100,10 @@ def _transactions(
     held = usual if initial is ... else initial
     kind = kind or "transactions"
     if kind not in _KINDS:
-        raise UsageError(f"reads and writes are no {kind}", f"--object {' or '.join(_KINDS)}")
+        raise UsageError(
+            f"this file holds transactions of reads and writes, not operations on a {kind}",
+            f"use --object {' or '.join(_KINDS)}",
+        )
     f = _atoms(tokens, lambda name: {"r": Access.READ, "w": Access.WRITE}.get(name, NOTHING))[op]
     if (f < 0).any():
         raise _refusal(tokens, int(op[np.argmin(f)]), "operations are r and w")
@@ -133,4 +141,4 @@ def _atoms(tokens: Tokens, told: Callable[[str], int]) -> Int64:
 
 def _refusal(tokens: Tokens, token: int, shape: str) -> TraceError:
     place = tokens.place(min(token, len(tokens) - 1))
-    return TraceError("this is no operation", place, shape)
+    return TraceError("expected an operation", place, shape)

@@ -62,7 +62,7 @@ def _rows(data: bytes, form: re.Pattern[str], shape: str) -> tuple[list[int], Ro
             raise LimitError(f"a line of {len(line):,} characters", f"line {number}", shape)
         found = form.fullmatch(line)
         if found is None:
-            raise TraceError(f"{line[:60]!r} has no meaning here", f"line {number}", shape)
+            raise TraceError(f"cannot parse {line[:60]!r}", f"line {number}", shape)
         rows.append(found.groups())
     return numbers, rows
 
@@ -100,7 +100,9 @@ def _calls(data: bytes, kind: str | None, initial: Any) -> History:
         elif called is None and row is not None and returned[row] is None:
             returned[row], answer[row] = at, out
         else:
-            raise TraceError(f"[{name}] cannot do so here", f"line {numbers[at]}", shape)
+            raise TraceError(
+                f"calls and returns of [{name}] do not match", f"line {numbers[at]}", shape
+            )
     names = [events[at][1] or "" for at in asked]
     said = _named(data, kind)
     kind = said or kind_of(set(names)) or "queue"
@@ -144,7 +146,9 @@ def _intervals(
     invoke, returned = ([int(row[i] or 0) for row in rows] for i in (1, 2))
     for begin, end, number in zip(invoke, returned, numbers, strict=True):
         if not begin <= end < NEVER:
-            raise TraceError("an operation cannot end like that", f"line {number}", "")
+            raise TraceError(
+                "the end time is before the start time, or too large", f"line {number}", ""
+            )
     values = [
         _meaning(kind, name, [_value(value) for value in (row[4] or "").split()], number)
         for name, row, number in zip(f, rows, numbers, strict=True)

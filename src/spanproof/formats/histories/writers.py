@@ -31,4 +31,4 @@ def write(history: History | Transactions, form: str, *, spans: bool = False) ->
             return events.text(history, form)
         case "plume":
             return plume.text(history)
-    raise UsageError(f"histories are not written as {form!r}", f"formats: {', '.join(FORMATS)}")
+    raise UsageError(f"histories cannot be written as {form!r}", f"formats: {', '.join(FORMATS)}")

@@ -125,7 +125,7 @@ def told(places: Places) -> list[tuple[Mapping, Mask]]:
             raise TraceError(
                 f"{names.OBJECT} is {object_!r:.60}, which is not a known object",
                 "",
-                "a mapping can name one of yours: object = 'module:attribute'",
+                "name your own object in a mapping: object = 'module:attribute'",
             )
         mapping = Mapping(
             name=object_ if ids[0][row] < 0 else str(ids[1][ids[0][row]]),

@@ -21,7 +21,7 @@ FIELDS: Final = ("name", "kind", "status", "message", "trace", "parent")
 _HINT: Final = (
     "write attr:KEY, resource:KEY, event:NAME/attr:KEY, word:N/attr:KEY or span:"
     + "|".join(FIELDS)
-    + ", joined by + where several make one name"
+    + "; join several with + to form one name"
 )
 
 

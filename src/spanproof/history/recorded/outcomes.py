@@ -127,7 +127,7 @@ def ends(places: Places, mapping: Mapping, rows: Mask) -> Ends:
             outcome[failed & mask] = what
             listed |= mask
     unlisted = {
-        f"error {error!r} is in no rule, and taken as {mapping.outcome.default}": n
+        f"error {error!r} matches no rule, so its outcome is {mapping.outcome.default}": n
         for error, n in _counted(places, rows & ~listed & (told < 0)).items()
     }
     never = places.end == 0

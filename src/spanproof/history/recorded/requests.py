@@ -25,9 +25,9 @@ from spanproof.history.recorded.values import BARE, OBSERVING, Values, pool_of, 
 from spanproof.vocabulary.consistency import OBJECTS
 
 TRIES: Final = "parts of a call that another span records"
-NO_KEY: Final = "without the name of an object"
-NO_ANSWER: Final = "observations without an answer"
-UNKNOWN_CHANGE: Final = "of objects that were changed in an unknown way"
+NO_KEY: Final = "without a key"
+NO_ANSWER: Final = "reads without a recorded answer"
+UNKNOWN_CHANGE: Final = "on objects that were changed in an unknown way"
 NO_ANSWERS: Final = "no span records an answer"
 VALUES: Final = "values"
 
@@ -128,7 +128,7 @@ def _lacking(n_blind: int, n_nameless: int) -> tuple[str, ...]:
     """Why nothing can be said to hold."""
     told = (
         (n_blind, "does not record the value written", "do not record the value written"),
-        (n_nameless, "does not name its object", "do not name their objects"),
+        (n_nameless, "does not record its key", "do not record their keys"),
     )
     return tuple(
         f"{n:,} {'operation' if n == 1 else 'operations'} {one if n == 1 else many}"

@@ -18,7 +18,7 @@ from spanproof.history.recorded.sessions import left_alone, sessions
 from spanproof.history.transaction_building import ACCESS, Transaction, transactions_of
 from spanproof.vocabulary import operations as names
 
-NO_TRANSACTION: Final = "without operations that can be read"
+NO_TRANSACTION: Final = "without readable operations"
 Operations = list[tuple[str, Any, Any]]
 
 

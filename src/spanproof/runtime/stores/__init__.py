@@ -30,7 +30,7 @@ _SQL: Final = ("list-append", "transactions", "register")
 STORES: Final = {
     "sqlite": Offer(
         "sqlite:Sqlite",
-        "SQLite, in a file of its own",
+        "SQLite, in a temporary file",
         _SQL,
         {"serializable": "serializable"},
         ("kill",),
@@ -50,7 +50,7 @@ STORES: Final = {
     ),
     "redis": Offer(
         "redis:Redis",
-        "Redis, at --url; --replica URL reads from another one",
+        "Redis, at --url; --replica URL sends reads to a replica",
         ("register", "list-append"),
         {"serializable": "strict-serializable"},
         ("kill",),
@@ -58,7 +58,7 @@ STORES: Final = {
     ),
     "replicas": Offer(
         "replicas:Replicas",
-        "a leader and two followers that answer reads, in this process: to see what is caught",
+        "an in-process leader and two followers that serve reads, for trying out faults",
         ("register",),
         {"linearizable": "linearizable"},
         ("lag", "split"),

@@ -43,7 +43,10 @@ class Postgresql:
                 driver.execute(CREATE)
         except psycopg.Error as error:
             told = str(error).strip().split("\n")[0]
-            hint = "--url postgresql://USER@HOST:PORT/DATABASE; examples/stores starts a server"
+            hint = (
+                "pass --url postgresql://USER@HOST:PORT/DATABASE; examples/stores has a script "
+                "that starts a server"
+            )
             raise UsageError(f"PostgreSQL: {told}", hint) from None
 
     def connect(self, calls: Calls) -> Sql:

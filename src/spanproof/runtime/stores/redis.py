@@ -32,7 +32,10 @@ class Redis:
         try:
             self._remove()
         except (redis.RedisError, ValueError) as error:
-            hint = "--url redis://HOST:PORT/DATABASE; examples/stores starts a server"
+            hint = (
+                "pass --url redis://HOST:PORT/DATABASE; examples/stores has a script that starts "
+                "a server"
+            )
             raise UsageError(f"Redis: {error}", hint) from None
 
     def _remove(self) -> None:

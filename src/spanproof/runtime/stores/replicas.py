@@ -28,7 +28,9 @@ class Replicas:
 
     def __init__(self, url: str, replica: str) -> None:
         if url or replica:
-            raise UsageError("these replicas live in this process", "leave --url and --replica out")
+            raise UsageError(
+                "these replicas run inside spanproof and have no URL", "omit --url and --replica"
+            )
         self._lock = Lock()
         self._leader: dict[str, int] = {}
         self._followers: list[dict[str, int]] = [{} for _ in range(_N_FOLLOWERS)]

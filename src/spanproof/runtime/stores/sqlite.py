@@ -37,7 +37,7 @@ class Sqlite:
 
     def __init__(self, url: str, replica: str) -> None:
         if replica:
-            raise UsageError("SQLite has no replicas", "leave --replica out")
+            raise UsageError("SQLite has no replicas", "omit --replica")
         self._folder, self._path = "", url
         self._drivers: list[sqlite3.Connection] = []
 
@@ -52,7 +52,9 @@ class Sqlite:
             driver.execute(CREATE)
             driver.close()
         except sqlite3.Error as error:
-            raise UsageError(f"{self._path}: {error}", "--url names an SQLite file") from None
+            raise UsageError(
+                f"{self._path}: {error}", "pass the path of an SQLite file as --url"
+            ) from None
 
     def connect(self, calls: Calls) -> Sql:
         driver = self._driver()

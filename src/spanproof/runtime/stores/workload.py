@@ -225,4 +225,4 @@ def checked(clients: int, operations: int, keys: int) -> None:
         ("keys", keys, 100_000),
     ):
         if not 1 <= n <= most:
-            raise UsageError(f"{n:,} {what}", f"from 1 to {most:,} are possible")
+            raise UsageError(f"{n:,} {what}", f"choose a number from 1 to {most:,}")

@@ -67,7 +67,7 @@ def consistency(
     if kind is not None:
         _expect_known(kind)
     if nil is not None and nil not in NIL_MEANS:
-        raise UsageError(f"nil cannot mean {nil!r:.40}", f"it means {' or '.join(NIL_MEANS)}")
+        raise UsageError(f"unknown meaning of nil: {nil!r:.40}", f"choose {' or '.join(NIL_MEANS)}")
     how = source.how if isinstance(source, Recording) else How(**options)
     said = {about for about, told in (("nil", nil), ("complete", complete)) if told is not None}
     found, passed = [], list[str]()
@@ -89,7 +89,7 @@ def consistency(
         if ids and name not in ids and not (each.recorded and each.recorded.name in ids):
             passed.append(name)
             continue
-        how.progress(f"judging {name}")
+        how.progress(f"checking {name}")
         about = levels
         if kind is None and not len(each.history):  # nothing says what the object is
             about = [level for level in levels if level in levels_of(each.history.object)]
@@ -124,9 +124,9 @@ def _assumed(found: Found, answers: dict[str, Answer]) -> Iterator[Assumption]:
 def _nothing(ids: list[str], passed: list[str]) -> tuple[str, str]:
     """Why there is no answer, and what to do."""
     if not passed:
-        return "there is no history", "the file is empty, or every part of it was left out"
+        return "found no history", "the file is empty, or all of it was skipped"
     near = get_close_matches(ids[0], passed, n=3) or passed[:3]
-    return f"there is no history {ids[0]!r}", f"did you mean {' or '.join(near)}?"
+    return f"no history is named {ids[0]!r}", f"did you mean {' or '.join(near)}?"
 
 
 def _expect_known(kind: str) -> None:
@@ -134,7 +134,7 @@ def _expect_known(kind: str) -> None:
     if kind not in OBJECTS and ":" not in kind:
         hint = suggestion(kind, OBJECTS, f"objects: {', '.join(OBJECTS)}")
         raise UsageError(
-            f"{kind!r} is not a known object", f"{hint} A Spec of yours is module:attribute"
+            f"{kind!r} is not a known object", f"{hint} Name your own Spec as module:attribute"
         )
 
 

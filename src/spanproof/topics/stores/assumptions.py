@@ -26,9 +26,9 @@ H = TypeVar("H", History, Transactions)
 NIL_MEANS: Final = ("empty", "unknown")
 WHOLE: Final = Assumption("complete", "every operation was recorded", "--incomplete")
 _EMPTY_AT_FIRST: Final = {
-    **dict.fromkeys((*CONTAINERS, "comments", "log", "broadcast"), "it was empty at first"),
-    "list-append": "every list was empty at first",
-    "mutex": "it was free at first",
+    **dict.fromkeys((*CONTAINERS, "comments", "log", "broadcast"), "the object started empty"),
+    "list-append": "every list started empty",
+    "mutex": "the lock started unlocked",
 }
 """Objects that take no first value: what was there before is an operation that is missing."""
 _WITHOUT_STATE: Final = ("echo", "id-generator")
@@ -49,7 +49,11 @@ def assumptions(history: History | Transactions, *, spans: bool) -> Iterator[Ass
     if Assumed.DRAIN in assumed:
         yield Assumption("drain", "a drain removed elements until none was left", "--skip drain")
     if Assumed.FAILED_CAS in assumed:
-        yield Assumption("failed-cas", "a failed cas found another value", "--ignore-failed-cas")
+        yield Assumption(
+            "failed-cas",
+            "a failed cas found a value other than the expected one",
+            "--ignore-failed-cas",
+        )
 
 
 def held_at_first(history: History | Transactions, value: Any) -> Assumption:
@@ -85,7 +89,7 @@ def _first(history: History | Transactions) -> Iterator[Assumption]:
     elif history.object == "bank":
         yield Assumption("initial", "the first read shows the right total", "--initial TOTAL")
     elif history.initial == NOTHING:
-        yield Assumption("initial", "no key held a value at first", "--initial VALUE")
+        yield Assumption("initial", "no key had an initial value", "--initial VALUE")
     else:
         first = held_at_first(history, value_of(history.values, history.initial))
         yield first._replace(option="--initial VALUE")
@@ -93,7 +97,7 @@ def _first(history: History | Transactions) -> Iterator[Assumption]:
 
 def _held(history: History | Transactions, value: str) -> str:
     several = len(history.keys) > 1 or history.object == "multi-register"
-    return f"{'every key' if several else 'it'} held {value} at first"
+    return f"the initial value{' of every key' if several else ''} was {value}"
 
 
 def _nil(history: History | Transactions) -> Mask:
@@ -110,6 +114,8 @@ def _nil(history: History | Transactions) -> Mask:
 
 def _nil_means(kind: str) -> str:
     if kind == "list-append":
-        return "a read of nil or [] found the list empty"
+        return "a read of nil or [] means that the list was empty"
     empty = kind in _EMPTY_AT_FIRST
-    return f"an answer of nil means that {'it was empty' if empty else 'there was no value'}"
+    return (
+        f"an answer of nil means that {'the object was empty' if empty else 'there was no value'}"
+    )

@@ -18,12 +18,12 @@ CODES: Final[dict[str, Code]] = {
         Severity.ERROR,
         "not sequentially consistent: no single order explains the answers",
         "Sessions saw operations in conflicting orders.",
-        "Send each object's operations through one place that orders them.",
+        "Send all operations through one leader or log that orders them.",
     ),
     "consistency.causal": Code(
         Severity.ERROR,
         "not causally consistent: a session saw a write but not one that it depends on",
-        "A client can see a reply without the question.",
+        "A client can see a reply without the message that it answers.",
         "Send the versions that a session has seen with its requests, and let replicas wait for "
         "them.",
     ),
@@ -42,8 +42,8 @@ CODES: Final[dict[str, Code]] = {
     "consistency.isolation": Code(
         Severity.ERROR,
         "transactions violate their isolation level",
-        "Sums can be wrong, updates can be lost, and two transactions together can break a rule "
-        "that each keeps.",
+        "Sums can be wrong, updates can be lost, and two transactions together can break a "
+        "constraint that each one checks.",
         "Raise the isolation level, or lock the rows that are read.",
     ),
     "consistency.invariant": Code(
@@ -55,8 +55,8 @@ CODES: Final[dict[str, Code]] = {
     "consistency.mapping": Code(
         Severity.WARNING,
         "operations of one session overlap",
-        "A session does one operation at a time, so this is not one. Levels that depend on "
-        "sessions are unknown.",
+        "A session runs one operation at a time, so these come from several clients. Levels that "
+        "depend on sessions are unknown.",
         "Name another attribute for the session in spanproof.toml.",
     ),
 }

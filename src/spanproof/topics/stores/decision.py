@@ -81,3 +81,8 @@ def violated(level: str, algorithm: str, reason: str, rows: tuple[int, ...], **m
 def unknown(level: str, algorithm: str, reason: str, **more: Any) -> Answer:
     """Nobody can tell, for want of what `reason` names."""
     return Answer(level=level, verdict=Verdict.UNKNOWN, algorithm=algorithm, reason=reason, **more)
+
+
+def entry(key: object, value: object) -> str:
+    """A value for a reason's text: "x = 1", or only "1" if the object has no key."""
+    return f"{value}" if key is None else f"{key} = {value}"

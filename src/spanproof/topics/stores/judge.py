@@ -123,7 +123,7 @@ def _undecided(recorded: Recorded, answers: dict[str, Answer]) -> Iterator[str]:
     history, promised = recorded.history, _promised(recorded)
     yield from (no_level(x, history.object) for x in _named(recorded) if x not in answers)
     undecided = [a for a in answers.values() if promised and a.verdict is Verdict.UNKNOWN]
-    yield from (f"cannot decide whether it is {a.level}: {a.reason}" for a in undecided)
+    yield from (f"cannot decide whether the history is {a.level}: {a.reason}" for a in undecided)
     matters = promised or not (history.outcome == Outcome.OK).any()
     if matters and not undecided and (why := untested(history)):
         yield why
@@ -159,7 +159,7 @@ def _nothing(found: Sequence[Recorded], n_spans: int) -> list[str]:
     if not n_spans:
         return ["there are no spans"]
     if not found:
-        return ["no span describes a store operation; a mapping can name such spans"]
+        return ["no span describes a store operation; a mapping can select such spans"]
     empty = [recorded for recorded in found if not len(recorded.history)]
     return [
         f"{recorded.name}: " + ("; ".join(recorded.lacking) or "no span is an operation")
@@ -245,8 +245,8 @@ def _mapping(recorded: Recorded) -> Iterator[Finding]:
     yield Finding.of(
         CODES,
         f"{NAME}.mapping",
-        f"{recorded.title}: {plural(len(pairs), noun)} began while the one before in the "
-        f"same session still ran, so session levels are unknown",
+        f"{recorded.title}: {plural(len(pairs), noun)} began before the previous one in the same "
+        "session had ended, so session levels are unknown",
         _spans(history, (second, first)),
         {
             "history": recorded.name,

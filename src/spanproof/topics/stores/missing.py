@@ -35,9 +35,7 @@ from spanproof.history.operations import Assumed
 from spanproof.topics.stores.decision import EXCUSE, Answer, Assumption, unknown
 from spanproof.topics.stores.first_values import Judge
 
-NO_REPEATS: Final = Assumption(
-    "no-repeats", "no operation that would explain this is missing", "--incomplete"
-)
+NO_REPEATS: Final = Assumption("no-repeats", "no missing operation explains this", "--incomplete")
 _REGISTERS: Final = ("register", "cas-register", "kv")
 _SEQUENCES: Final = ("queue", "stack", "priority-queue", "deque")
 _UNIQUE: Final = ("list-append", "rw-register", "long-fork", "comments", "log", "broadcast")

@@ -181,7 +181,7 @@ def _undecided(likely: History | Transactions, clocks: Clocks, found: Answer) ->
     names = " and ".join([", ".join(clocks.names[i] for i in of[:-1]), clocks.names[of[-1]]][-2:])
     if len(of) < 2:
         wide_ns = clocks.widen_ns + int(np.max(clocks.late_ns))
-        doubt = f"operations may have taken effect up to {duration(wide_ns)} outside of their spans"
+        doubt = f"operations may have taken effect up to {duration(wide_ns)} outside their spans"
         if not wide_ns:  # what it was held against was timed by another clock
             doubt = f"the offset of {names} to the other clocks is not known well enough"
         reason = f"clock: {found.reason}; but {doubt}"

@@ -149,8 +149,8 @@ def decide_recorded(
     """
     if recorded.found_at and recorded.history.object not in OBJECTS:
         raise UsageError(
-            f"{recorded.found_at}: {recorded.history.object!r} is Python code, which only a file "
-            "that you name may import",
+            f"{recorded.found_at}: {recorded.history.object!r} is Python code, which is imported "
+            "only if you name this file on the command line",
             "if you trust the file, name it: check --names FILE, consistency --mapping FILE",
         )
     clocks = timing.clocks(recorded)
@@ -221,7 +221,10 @@ def _apart(
 def _at_once(history: Transactions, overlaps: Int64) -> str:
     name = history.sessions[int(history.session[overlaps[0, 0]])].as_py()
     more = f", and {len(overlaps) - 1:,} more such pairs were found" if len(overlaps) > 1 else ""
-    return f"session {name!r} did two things at once{more}: is it one client?"
+    return (
+        f"session {name!r} ran two transactions concurrently{more}; help: give each client its "
+        "own session"
+    )
 
 
 def _without_sessions(history: Transactions) -> Transactions:

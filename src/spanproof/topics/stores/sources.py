@@ -43,7 +43,7 @@ _HINT = (
 )
 _NO_QUEUE = (
     "messaging spans are not checked as a queue by default: with consumer groups, partitions, "
-    "redelivery or batches, messages rightly arrive twice or in another order"
+    "redelivery or batches, a correct system can deliver messages twice or out of order"
 )
 _QUEUE_HINT = """if each message must arrive once and in order, pass this as --mapping FILE:
     [history.messages]
@@ -82,7 +82,7 @@ class Found(NamedTuple):
         if self.recorded is None:
             notes, lacking = self.history.remarks
             return (*notes, *lacking, *_at_once(self.overlaps))
-        moved = ("times are as one clock would have shown them",)
+        moved = ("times are corrected for the estimated clock offsets",)
         return (*told(self.recorded), *moved * (self.history is not self.recorded.history))
 
 
@@ -117,7 +117,7 @@ def histories_in(
         return
     mappings = read_mappings(mapping) if mapping else []
     if mapping and not mappings:
-        raise UsageError(f"{mapping} describes no history", "it begins with [history.NAME]")
+        raise UsageError(f"{mapping} describes no history", "add a table [history.NAME]")
     mappings = [_changed(each, kind, initial) for each in mappings]
     given: Source = list(source) if isinstance(source, Iterator | AbstractSet) else source
     if not plainly_paths(given):
@@ -277,7 +277,7 @@ def _recorded(
 def told(recorded: Recorded) -> Iterator[str]:
     """How the spans became this history, a sentence each."""
     of = "transaction" if isinstance(recorded.history, Transactions) else "operation"
-    yield f"{plural(recorded.spans, 'span')} made {plural(len(recorded.history), of)}"
+    yield f"{plural(recorded.spans, 'span')} became {plural(len(recorded.history), of)}"
     for rule, of_rule in recorded.left_out.items():
         yield f"{plural(of_rule.n, 'span')} left out: {rule}"
     for note, n in recorded.notes.items():
@@ -289,4 +289,4 @@ def told(recorded: Recorded) -> Iterator[str]:
 def _at_once(pairs: Int64 | None) -> Iterator[str]:
     if pairs is not None and len(pairs):
         times = "once" if len(pairs) == 1 else f"{len(pairs):,} times"
-        yield f"{times} a session ran two operations at once, so it is not checked as a session"
+        yield f"operations of one session overlap {times}, so session order is not checked"

@@ -15,7 +15,7 @@ from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.vocabulary.consistency import GUARANTEES, SAME_TOGETHER
 
 AND: Final = "+"
-PROMISE: Final = "one order for each session keeps these guarantees together"
+PROMISE: Final = "for each session, one order of operations satisfies all of these guarantees"
 _IN_READ_ORDER: Final = frozenset({"monotonic-writes", "writes-follow-reads"})
 """Guarantees that contain monotonic reads."""
 

@@ -20,7 +20,7 @@ def untested(history: History | Transactions) -> str:
     noun = "operation" if isinstance(history, History) else "transaction"
     if isinstance(history, History) and history.strange:
         names = ", ".join(f"{name!r:.40}" for name in history.strange[:_NAMED])
-        return f"cannot tell the object from the functions {names}; help: name it with --object"
+        return f"cannot infer the object from the functions {names}; help: name it with --object"
     if not len(history):
         return "the history has no operations"
     if not (history.outcome == Outcome.OK).any():
@@ -29,7 +29,7 @@ def untested(history: History | Transactions) -> str:
         told = " and ".join(f"{plural(n, noun)} {how}" for n, how in counts if n)
         return f"nothing succeeded: {told}; help: check that the store was up"
     if not _observed(history):
-        return f"no {noun} returned a value to check; help: read what was written"
+        return f"no {noun} returned a value to check; help: add reads to the workload"
     return ""
 
 

@@ -100,4 +100,4 @@ def _promised(kind: str, isolation: str) -> str:
 
 def _known(store: str, what: str, wanted: str, there: tuple[str, ...]) -> None:
     if wanted not in there:
-        raise UsageError(f"{store} has no {what} {wanted!r}", f"it has {', '.join(there)}")
+        raise UsageError(f"{store} has no {what} {wanted!r}", f"choose one of {', '.join(there)}")

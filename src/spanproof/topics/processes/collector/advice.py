@@ -36,8 +36,8 @@ _DROPS: Final = {
 }
 DUPLICATES: Final = {
     "dup": "sends data again if the Collector crashes before deleting it from disk",
-    "twice": "delivers data, or metrics made from it, each time it arrives there",
-    "resent": "delivers data that another branch refuses, and again when it is resent",
+    "twice": "delivers data, or metrics made from it, once for every path that leads to it",
+    "resent": "delivers data that another branch refuses, and again when the client retries",
 }
 
 
@@ -53,15 +53,15 @@ def remedy(event: Event, exporters: Iterable[Component]) -> str:
     component, cause = event.component, event.cause
     standard = all(one.known and _has_sending_queue(one) for one in exporters)
     if event.kind == "resent" and standard:
-        return "give every branch a queue with block_on_overflow: true, behind any memory_limiter"
+        return "give every branch a queue with block_on_overflow: true, after any memory_limiter"
     if event.kind != "lost" or cause == "permanent":
         return _DROPS.get(cause, "")
     if component.role == "receiver" and (own := _on_receiver(component, cause)):
         return own
     if cause == "limiter":
         if component.role == "receiver":
-            return "leave room below the limit: this receiver does not get the data again"
-        return f"put the memory limiter before {component.name}, and none behind it"
+            return "keep memory use below the limit: this receiver cannot get the data again"
+        return f"put the memory limiter before {component.name}, not after it"
     if cause == "crash" and (not component.queue or component.holds):
         batch = "remove it, and set sending_queue.batch and sending_queue.storage on the exporters"
         return (batch if standard else "remove it") if component.batch else ""
@@ -72,7 +72,7 @@ def remedy(event: Event, exporters: Iterable[Component]) -> str:
     return "; ".join(
         f"set {setting}{_others(event._replace(blamed=frozenset(group)), 'on', placed=True)}"
         if setting
-        else f"no setting makes {', '.join(one.name for one in sorted(group))} retry for ever"
+        else f"no setting makes {', '.join(one.name for one in sorted(group))} retry indefinitely"
         for setting, group in groups.items()
     )
 

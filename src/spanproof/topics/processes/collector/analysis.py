@@ -1,4 +1,10 @@
-"""What can happen to data in one Collector or two tiers: each answer with a replayed run."""
+"""What can happen to data in one Collector or two tiers: each answer with a replayed run.
+
+The possible events are exact, and come from one pass over the configuration. Each has a run with
+the fewest faults, which is replayed on the process before it is shown. Data is duplicated by a
+`dup`, by two `out` of one exporter, or by an `out` together with a refusal or retry whose cause is
+not `permanent`. For two tiers, the loss paths are compared with those of each tier alone.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,10 @@
 """What each kind of component does with one unit of data, as a term.
 
-Time, content and memory pressure are internal choices. The table in
-docs/collector.md says the same in words, with sources.
+A component is a call that takes one unit, returns ok or an error, and may leave work in a buffer.
+Calls and returns are hidden. Time, content and memory pressure are internal choices, and metrics
+made from a unit count as that unit. A fan-out calls all its consumers in order and returns the
+first error (core `internal/fanoutconsumer`). docs/collector.md describes the behaviours in words, and
+catalogue.toml names the source for each type.
 """
 
 from __future__ import annotations
@@ -80,7 +83,9 @@ class Instance:
         passes = self._does("pass"), onward
         match self.component.behaviour:
             case "limit":
-                return Choice(passes, (self._does("memory is short"), self._fails("limiter")))
+                return Choice(
+                    passes, (self._does("memory is above the limit"), self._fails("limiter"))
+                )
             case "filter":
                 return Choice(passes, self._drops("filtered"))
             case "sample":
@@ -115,7 +120,7 @@ class Instance:
             return unless_transient(self._fails("not_retried"))
         if self.component.retry == "endless":
             return Loop(unless_transient(do(retry, Return(AGAIN))))
-        give_up = do(self._does("max_elapsed_time is over"), self._fails("retry_exhausted"))
+        give_up = do(self._does("max_elapsed_time expires"), self._fails("retry_exhausted"))
         return unless_transient(do(retry, unless_transient(give_up)))
 
     def limits_size(self, call: Term) -> Term:
@@ -142,7 +147,7 @@ class Instance:
         if error.cause == "permanent":
             retry = "endless" if self.component.keeps_rejected else "off"
         if retry == "finite":
-            give_up = self._does("max_elapsed_time is over"), self._shows("lost", error)
+            give_up = self._does("max_elapsed_time expires"), self._shows("lost", error)
             return Choice((self._does("back off"), kept), give_up)
         return kept if retry == "endless" else self._shows("lost", error)
 

@@ -101,7 +101,7 @@ class _Reader:
         most = self._settings.number(self._body, "send_batch_max_size", 0)
         if 0 < most < usual:
             message = f"send_batch_max_size of {self._plain} is below its send_batch_size"
-            self._refuse(self._body, message, f"raise it to {usual:.0f}, or lower the other")
+            self._refuse(self._body, message, f"raise it to {usual:.0f}, or lower send_batch_size")
         return replace(self._plain, batch=Batch(usual, most or math.inf))
 
     def _tail_sampling(self) -> Component:
@@ -148,7 +148,7 @@ class _Reader:
             self._settings.note(
                 self._body,
                 f"{self._plain} is modelled without a queue of its own; newer releases give it one",
-                "on those, set its sending_queue.enabled to true or false",
+                "on those releases, set its sending_queue.enabled to true or false",
                 guess=True,
             )
         return replace(self._plain, routes=levels, queue=self._queue(self._body, self._facts))
@@ -188,7 +188,7 @@ class _Reader:
             hint = settings.suggest(sizer, _SIZERS, f"choose one of {', '.join(_SIZERS)}")
             self._refuse(node.at("sizer"), f"{what} has no sizer {sizer}", hint)
         if (room := settings.number(node, "queue_size", facts.queue_size)) <= 0:
-            self._refuse(size, f"{what} has no room", "set a positive queue_size")
+            self._refuse(size, f"{what} has no capacity", "set a positive queue_size")
         batch = node.at("batch")
         alike = (batch.at("sizer").value or sizer) == sizer != "requests"
         if alike and settings.number(batch, "min_size", 0) > room:

@@ -112,4 +112,6 @@ def _shallow() -> Iterator[None]:
     try:
         yield
     except RecursionError:
-        raise BoundError("a unit meets too many components to compute its fate set") from None
+        raise BoundError(
+            "a unit of data passes too many components to compute its fate set"
+        ) from None

@@ -38,5 +38,5 @@ def process(path: str, bounds: Bounds = DEFAULT, *, capacity: int | None = CAPAC
         raise found[0].place.error(found[0].message, found[0].help)
     for name, reasons in config.unknown_pipelines.items():
         message = f"{reasons[0].place}: pipeline {name} is unknown because of {reasons[0]}"
-        raise BoundError(printable(f"{message}; spanproof collector says why", 400))
+        raise BoundError(printable(f"{message}; run spanproof collector for details", 400))
     return Collector(path, list(Model(config).inlets.values()), capacity)

@@ -105,7 +105,10 @@ def _extensions(config: Configuration) -> Iterator[Mistake]:
             message = f"{uses}, which is not started"
             yield Mistake(f"{purpose}-not-started", name, place, message, hint)
         elif purpose == "storage" and facts and facts.behaviour != purpose:
-            message, hint = f"{uses}, which stores nothing", "use a file_storage extension"
+            message, hint = (
+                f"{uses}, which is not a storage extension",
+                "use a file_storage extension",
+            )
             yield Mistake("invalid-setting", name, place, message, hint)
 
 
@@ -142,7 +145,9 @@ def _unconnected(config: Configuration, name: str, connector: Component) -> Iter
     unfit += [p for p in config.receiving[name] if p.id not in reached]
     pairs = ", ".join(connector.facts.signals).replace(">", " to ")
     for pipeline in unfit:
-        message = f"{connector} cannot join pipeline {pipeline.id} to any on its other side"
+        message = (
+            f"{connector} cannot connect pipeline {pipeline.id} to any pipeline on its other side"
+        )
         hint = f"use it to connect {pairs or 'pipelines of one signal'}"
         yield Mistake("connector-signals", name, pipeline.place, message, hint)
     for signal, targets in fed.items():
@@ -166,5 +171,5 @@ def _cycle(config: Configuration) -> Iterator[Mistake]:
             via = (to.id for to in source.exporters if target in config.fed(to.id, source.signal))
             names += [next(via), target.id]
         message = f"connectors form a cycle: {' → '.join(names)}"
-        hint = f"remove {names[-2]} from the exporters of {names[-3]}, or cut another link"
+        hint = f"remove {names[-2]} from the exporters of {names[-3]}, or break the cycle elsewhere"
         yield Mistake("cycle", "", cycle[0].place, message, hint)

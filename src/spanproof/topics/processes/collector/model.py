@@ -229,7 +229,7 @@ def _end(config: Configuration, role: str, behaviour: str, wanted: str) -> str:
     ]
     if len(found) == 1:
         return found[0]
-    problem = f"no {role} {wanted} can join" if wanted else f"cannot tell which {role} joins"
+    problem = f"no {role} {wanted} can connect" if wanted else f"cannot tell which {role} connects"
     hint = f"use --via EXPORTER[=RECEIVER]; possible {role}s: {', '.join(able) or 'none'}"
     raise UsageError(
         printable(f"{config.place.path}: {problem} the tiers", 400),

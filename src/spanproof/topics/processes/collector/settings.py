@@ -54,7 +54,7 @@ class Settings:
         if text.lower() not in ("", "true", "false"):
             raise node.at(key).place.error(f"{key} must be true or false, not {text}")
         if text and node.at(key).quoted:
-            message = f"{key} is text, and {RELEASE} takes only a boolean"
+            message = f"{key} is a string, but {RELEASE} accepts only a boolean"
             self.doubt_start(node.at(key), message, "remove the quotes")
         return text.lower() == "true" if text else default
 

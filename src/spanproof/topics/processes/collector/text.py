@@ -20,7 +20,7 @@ _HEADINGS: Final = {
     "lost": "lost by a crash or a permanent error",
     "dropped": "dropped on purpose",
     "refused": "refused, so the client still has the data",
-    "retried": "kept by the receiver",
+    "retried": "kept by the receiver for a retry",
     "duplicates": "delivered more than once",
     "caller_waits": "callers wait, shown with buffers of capacity {capacity}",
 }
@@ -64,7 +64,10 @@ def _summary(analysis: Analysis) -> Iterator[str]:
     if analysis.losses_apart is not None:
         differing = ", ".join(sorted(set(analysis.losses_apart) ^ set(analysis.names("lost"))))
         but = f", except {differing}" if differing else ""
-        yield f"two tiers: the loss paths are those of the agent and of the gateway{but}"
+        yield (
+            "two tiers: the ways to lose data are those of the agent plus those of the "
+            f"gateway{but}"
+        )
     if census := analysis.census:
         yield (
             f"{plural(census.states, 'state')} with buffers of capacity {analysis.capacity}: "
@@ -89,18 +92,20 @@ def _losses(analysis: Analysis) -> str:
     if losses := analysis.losses:
         return f"{plural(len(losses), 'way')} {unexcused}"
     if unknown := analysis.model.unknown_pipelines:
-        return f"{plural(len(unknown), 'pipeline')} could not be judged"
+        return f"{plural(len(unknown), 'pipeline')} could not be checked"
     if not analysis.safe:
         return "whether data is lost depends on the size of requests"
     if analysis.verdict is not Verdict.HOLDS:
-        return f"found no way {unexcused}, but see the open points below"
+        return f"found no way {unexcused}, but the check is incomplete (see below)"
     if analysis.names("lost"):
         return "only a crash or a permanent error can lose data"
     return "no accepted data can be lost"
 
 
 def of_comparison(comparison: Comparison, *, runs: bool) -> Iterator[str]:
-    doubt = ", but see the open points below" if comparison.verdict is Verdict.UNKNOWN else ""
+    doubt = (
+        ", but the check is incomplete (see below)" if comparison.verdict is Verdict.UNKNOWN else ""
+    )
     yield f"{comparison.verdict.word}: {_difference(comparison)}{doubt}"
     paths = {side: model.config.place.path for side, model in comparison.models.items()}
     for side, found in comparison.only.items():

@@ -27,7 +27,7 @@ def check_outline(root: Node, settings: Settings) -> None:
     """The keys of the file and of its service."""
     misplaced = {key: root.fields[key] for key in _SERVICE[1:] if key in root.fields}
     for key, value in misplaced.items():
-        message = f"{key} stands at the top level"
+        message = f"{key} is at the top level"
         settings.refuse("unknown-key", key, value, message, "move it under service")
     rest = {key: value for key, value in root.fields.items() if key not in misplaced}
     settings.check_keys(root._replace(value=rest), "the configuration", (*SECTIONS, "service"))
@@ -54,7 +54,7 @@ def _check_reference(found: re.Match[str], node: Node, settings: Settings) -> No
         message = f"{found[0]} is read as a variable, and {RELEASE} refuses its name"
         settings.doubt_start(node, message, f"escape it as ${found[0]}")
     elif rest and name not in _PROVIDERS and (rest.startswith(":-") or name.isupper()):
-        message = f"in {found[0]}, the Collector takes {name} for a scheme"
+        message = f"in {found[0]}, the Collector reads {name} as a URI scheme"
         meant = rest[1:] if name == "ENV" else f"{name}:-{rest[1:].removeprefix('-')}"
         settings.refuse("variable", name, node, message, f"write ${{env:{meant}}}")
 

@@ -120,7 +120,7 @@ def _of_helm(name: str, values: Node) -> Found:
     if alternate := bool(values.at("alternateConfig").fields):
         root = values.at("alternateConfig")
     elif "mode" in values.fields:
-        read = "over the opentelemetry-collector chart's defaults, without its presets"
+        read = "merged over the opentelemetry-collector chart's defaults, without its presets"
         root = _over_defaults(root, documents(_CHART, root.place)[0])
     for fields in (root.at("service").fields, root.at("service", "pipelines").fields):
         for removed in [key for key, body in fields.items() if body.value is None]:

@@ -18,7 +18,7 @@ from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
 from spanproof.history import History, operation
 from spanproof.history.operations import NEVER, NOTHING, Outcome
-from spanproof.topics.stores.decision import Answer, Budget, holds, unknown, violated
+from spanproof.topics.stores.decision import Answer, Budget, entry, holds, unknown, violated
 from spanproof.topics.stores.sessions.accesses import Accesses
 from spanproof.topics.stores.sessions.causal import CIRCLE, causal
 
@@ -82,7 +82,7 @@ def convergence(history: History, a: Accesses | None, budget: Budget) -> Answer:
     evidence: dict[str, Any] = {"settled after": late.settled}
     wrong, rows, anomaly = _told(history, late.diverged), late.diverged, "divergence"
     if not wrong and a is not None and (rows := _replaced(a, late.rows, budget)):
-        wrong, anomaly = "the last reads agree on a value that had been replaced", "lost update"
+        wrong, anomaly = "the last reads agree on a value that had been overwritten", "lost update"
     if wrong and history.settling < 0:
         return unknown(
             LEVEL, RULE, f"{wrong}; help: decide it with --settling TIME",
@@ -109,9 +109,7 @@ def _told(history: History, diverged: tuple[int, ...]) -> str:
                     f"session {one.process} last read {plural(len(only), 'element')} that session "
                     f"{other.process} did not, such as {only[0]}"
                 )
-    return " and ".join(
-        f"session {op.process} last read {op.key or 'it'} = {op.ret}" for op in told
-    )
+    return " and ".join(f"session {op.process} last read {entry(op.key, op.ret)}" for op in told)
 
 
 def _replaced(a: Accesses, final: Int64, budget: Budget) -> tuple[int, ...]:

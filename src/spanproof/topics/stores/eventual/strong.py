@@ -16,7 +16,7 @@ import numpy as np
 
 from spanproof.history import History, operation
 from spanproof.history.operations import NOTHING, Outcome
-from spanproof.topics.stores.decision import Answer, holds, unknown, violated
+from spanproof.topics.stores.decision import Answer, entry, holds, unknown, violated
 
 LEVEL: Final = "strong-eventual"
 RULE: Final = "updates received"
@@ -42,16 +42,16 @@ def strongly(history: History) -> Answer:
             one, other = operation(history, first), operation(history, row)
             return violated(
                 LEVEL, RULE,
-                f"sessions {one.process} and {other.process} had received the same "
-                f"{len(updates)} updates of {one.key or 'it'}, and read {one.ret} and {other.ret}",
+                f"sessions {one.process} and {other.process} had received the same {len(updates)} "
+                    f"updates of {one.key or 'the object'}, but read {one.ret} and {other.ret}",
                 (first, row), anomaly="divergence",
             )  # fmt: skip
         if first == row and made and not made(history, row, updates, heard):
             op = operation(history, row)
             return violated(
                 LEVEL, RULE,
-                f"session {op.process} read {op.key or 'it'} = {op.ret}, which is not what the "
-                f"{len(updates)} updates that it had received make of it",
+                f"session {op.process} read {entry(op.key, op.ret)}, which is not the result of "
+                    f"the {len(updates)} updates that it had received",
                 (row, *sorted(updates)), anomaly="lost update",
             )  # fmt: skip
     return holds(LEVEL, RULE, evidence={"reads": int(reads.sum()), "recomputed": made is not None})

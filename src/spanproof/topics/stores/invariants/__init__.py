@@ -49,7 +49,9 @@ def answers(
             yield _by_key(promise, history) if apart else promise(history)
         elif level in levels:
             kind = " or a ".join(promises)
-            yield unknown(level, "none", f"this is promised of a {kind}, not of a {history.object}")
+            yield unknown(
+                level, "none", f"this level applies to a {kind}, not to a {history.object}"
+            )
 
 
 def _by_key(promise: Callable[[History], Answer], history: History) -> Answer:

@@ -25,7 +25,7 @@ def total_constant(history: History) -> Answer:
     level, shown, unread = "total-constant", [], []
     first = value_of(history.values, history.initial)
     total = first if _is_number(first) else None if first is None else _total(first)
-    basis = "there was {} at first"
+    basis = "the initial total was {}"
     known: tuple[int, ...] = ()
     for row, balances in answered(history):
         found = _total(balances)
@@ -40,7 +40,7 @@ def total_constant(history: History) -> Answer:
     if not wrong:
         return _holds_unless(unread, history, level, evidence)
     row, found = wrong[0]
-    reason = f"{who(history, row)} read {found} in all, and {basis.format(total)}"
+    reason = f"{who(history, row)} read a total of {found}, but {basis.format(total)}"
     return violated(level, BALANCES, reason, (row, *known), evidence=evidence)
 
 
@@ -65,7 +65,7 @@ def _holds_unless(
 ) -> Answer:
     """Reads that cannot be added up leave open what no other read violates."""
     if unread:
-        reason = f"{who(history, unread[0])} read balances that are no numbers"
+        reason = f"{who(history, unread[0])} read balances that are not numbers"
         return unknown(level, BALANCES, reason)
     return holds(level, BALANCES, evidence=evidence)
 

@@ -30,7 +30,9 @@ def delivered(history: History) -> Answer:
     sends = rows_of(history, "broadcast", Outcome.OK, Outcome.INFO).tolist()
     sent = {asked(history, row): row for row in reversed(sends)}
     known = _known(history, sent, shown)
-    doubts = [f"{who(history, row)} got no list of messages" for row in reads if row not in shown]
+    doubts = [
+        f"{who(history, row)} did not get a list of messages" for row in reads if row not in shown
+    ]
     last = finals or _last_reads(history, shown, sends)
     lacked = [
         (read, row, message)
@@ -43,17 +45,19 @@ def delivered(history: History) -> Answer:
     if lacked:
         read, row, message = lacked[0]
         had = "read" if row in shown else "broadcast"
-        reason = f"{who(history, read)} read no {message}, which {who(history, row)} had {had}"
+        reason = f"{who(history, read)} did not read {message}, which {who(history, row)} had {had}"
         if finals or (read == last[0] and history.complete):
             rows = (read, row)
             return violated(LEVEL, ELEMENTS, reason, rows, anomaly="lost", evidence=evidence)
-        doubts.append(f"{reason}, but that may not be a final read; help: mark those :final? true")
+        doubts.append(
+            f"{reason}, but that may not be a final read; help: mark final reads with :final? true"
+        )
     for message, row in known.items():
         if message not in sent:
             reason = f"{who(history, row)} read {message}, which no client had broadcast"
             if history.complete:
                 return violated(LEVEL, ELEMENTS, reason, (row,), anomaly="unexpected")
-            doubts.append(f"{reason} as far as recorded")
+            doubts.append(f"{reason} in this history")
     end = max((int(history.invoke[row]) for row in last), default=-NEVER)
     if not last or any(end <= returned(history, row) < NEVER for row in sends):
         doubts.append("no read follows the last broadcast; help: read every node at the end")

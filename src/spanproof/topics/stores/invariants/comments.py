@@ -43,7 +43,7 @@ def strict_serializable(history: History) -> Answer:
     writes: dict[object, int] = {}
     for row in rows_of(history, "write", Outcome.OK, Outcome.INFO).tolist():
         if asked(history, row) in writes:
-            reason = f"{asked(history, row)} was written twice; write every comment once"
+            reason = f"{asked(history, row)} was written twice; help: write every comment once"
             return unknown(LEVEL, INCLUSION, reason)
         writes[asked(history, row)] = row
     reads = [
@@ -63,7 +63,7 @@ def strict_serializable(history: History) -> Answer:
         row, x = min(strange, key=lambda pair: (pair[0], repr(pair[1])))
         reason = f"{who(history, row)} read {x}, which no client wrote"
         if not history.complete:
-            return unknown(LEVEL, INCLUSION, f"{reason} as far as recorded")
+            return unknown(LEVEL, INCLUSION, f"{reason} in this history")
         return violated(LEVEL, INCLUSION, reason, (row,), anomaly="thin air")
     return holds(LEVEL, INCLUSION, np.array([at.row for at in order], np.int64))
 
@@ -103,7 +103,8 @@ def _too_late(history: History, order: Iterable[_Step]) -> tuple[int, int] | Non
 def _fork(history: History, one: _Read, other: _Read) -> Answer:
     a, b = (min(x.shown - y.shown, key=repr) for x, y in ((one, other), (other, one)))
     reason = (
-        f"{who(history, one.row)} read {a} without {b}, {who(history, other.row)} {b} without {a}"
+        f"{who(history, one.row)} read {a} without {b}, and {who(history, other.row)} read {b} "
+        f"without {a}"
     )
     return violated(LEVEL, INCLUSION, reason, (one.row, other.row), anomaly="long fork")
 
@@ -116,13 +117,15 @@ def _told(
     a, b = asked(history, early), asked(history, late)
     if early in shown and late in shown:
         x = min(shown[early] - shown[late], key=repr)
-        reason = f"{who(history, late)} read no {x}, which {who(history, early)} had read before"
+        reason = (
+            f"{who(history, late)} did not read {x}, which {who(history, early)} had read before"
+        )
     elif early in shown:
         reason = f"{who(history, early)} read {b} before it was written"
     elif late in shown:
-        reason = f"{who(history, late)} read no {a}, which had been written before"
+        reason = f"{who(history, late)} did not read {a}, which had been written before"
     else:
         read = next(row for row, held in shown.items() if b in held and a not in held)
-        reason = f"{who(history, read)} read {b} and no {a}, which was written before {b}"
+        reason = f"{who(history, read)} read {b} but not {a}, which was written before {b}"
         return reason, (read, early, late)
     return reason, (late, early)

@@ -13,6 +13,7 @@ from collections.abc import Iterable
 from itertools import accumulate
 from typing import Final, NamedTuple
 
+from spanproof.findings.durations import plural
 from spanproof.history import NEVER, History, Outcome
 from spanproof.history.building import value_of
 from spanproof.topics.stores.decision import Answer, holds, unknown, violated
@@ -49,7 +50,9 @@ def bounds(history: History) -> Answer:
     for row in rows_of(history, "add", Outcome.OK, Outcome.INFO).tolist():
         amount = asked(history, row)
         if not isinstance(amount, int):
-            return unknown(level, SUMS, f"{who(history, row)} added {amount}, which is no integer")
+            return unknown(
+                level, SUMS, f"{who(history, row)} added {amount}, which is not an integer"
+            )
         additions[int(history.key[row])].append((row, amount))
     first = value_of(history.values, history.initial) or 0
     limits = {key: _limits(history, rows) for key, rows in additions.items()}
@@ -60,9 +63,14 @@ def bounds(history: History) -> Answer:
         least, most = limits[key].at(history, row) if key in limits else (0, 0)
         least, most = first + least, first + most
         if not isinstance(value, int):
-            return unknown(level, SUMS, f"{who(history, row)} read {value}, which is no integer")
+            return unknown(
+                level, SUMS, f"{who(history, row)} read {value}, which is not an integer"
+            )
         if not least <= value <= most:
-            reason = f"{who(history, row)} read {value}, and it was {least} to {most} by then"
+            reason = (
+                f"{who(history, row)} read {value}, but the counter was between {least} and "
+                f"{most} at that time"
+            )
             sign = 1 if value < least else -1
             rows = _enough(history, row, sign, value - first, additions[int(history.key[row])])
             return violated(level, SUMS, reason, rows, evidence={"least": least, "most": most})
@@ -75,7 +83,9 @@ def final_sum(history: History) -> Answer:
     level, additions = "final-sum", defaultdict[int, list[Addition]](list)
     for row in rows_of(history, "add", Outcome.OK, Outcome.INFO).tolist():
         if not isinstance(amount := asked(history, row), int):
-            return unknown(level, SUMS, f"{who(history, row)} added {amount}, which is no integer")
+            return unknown(
+                level, SUMS, f"{who(history, row)} added {amount}, which is not an integer"
+            )
         additions[int(history.key[row])].append((row, amount))
     last = {int(history.key[row]): (row, value) for row, value in answered(history)}
     lacking = "" if last and additions.keys() <= last.keys() else _NO_LAST_READ
@@ -90,14 +100,22 @@ def final_sum(history: History) -> Answer:
         if history.invoke[read] <= end:
             lacking = _NO_LAST_READ
         elif not isinstance(value, int):
-            lacking = f"{who(history, read)} read {value}, which is no integer"
+            lacking = f"{who(history, read)} read {value}, which is not an integer"
         elif (possible := _is_sum_of_some(value - sure, open_)) is None:
-            lacking = "the additions of unknown outcome have too many sums to try"
+            lacking = "the additions of unknown outcome have too many possible sums to check"
         elif not possible and not history.complete:
-            lacking = f"{who(history, read)} read {value}, which the recorded additions do not make"
+            lacking = (
+                f"{who(history, read)} read {value}, which is not a sum of the recorded additions"
+            )
         elif not possible:
-            others = f", with or without {len(open_):,} of unknown outcome" if open_ else ""
-            reason = f"{who(history, read)} read {value} in the end; the additions make {sure}"
+            others = (
+                f", with or without {plural(len(open_), 'addition')} of unknown outcome"
+                if open_
+                else ""
+            )
+            reason = (
+                f"{who(history, read)} read {value} at the end, but the counter should be {sure}"
+            )
             rows = (read, *(row for row, amount in additions[key] if amount))
             return violated(level, SUMS, reason + others, rows, evidence={"acknowledged": sure})
     return unknown(level, SUMS, lacking) if lacking else holds(level, SUMS)

@@ -50,13 +50,13 @@ def no_lost_no_unexpected(history: History) -> Answer:
     evidence = {"reads": len(shown), "lost": len(lost), "unexpected": len(unexpected)}
     if lost:
         read, row, x = lost[0]
-        reason = f"{who(history, read)} read no {x}, which {who(history, row)} had added"
+        reason = f"{who(history, read)} did not read {x}, which {who(history, row)} had added"
         return violated(level, ELEMENTS, reason, (read, row), anomaly="lost", evidence=evidence)
     if unexpected:
         read, x = min(unexpected, key=lambda pair: (pair[0], repr(pair[1])))
         reason = f"{who(history, read)} read a set with {x}, which no client had added"
         if not history.complete:
-            return unknown(level, ELEMENTS, f"{reason} as far as recorded")
+            return unknown(level, ELEMENTS, f"{reason} in this history")
         return violated(level, ELEMENTS, reason, (read,), anomaly="unexpected", evidence=evidence)
     if unread := {key for key, _x in added} - shown.keys():
         name = history.keys[min(unread)].as_py()

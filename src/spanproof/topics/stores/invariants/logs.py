@@ -38,13 +38,15 @@ def ordered_offsets(history: History) -> Answer:
     try:
         found = next(log.anomalies(), None)
     except (TypeError, ValueError):
-        return unknown(LEVEL, OFFSETS, f"operation {log.row} is not written as one of a log")
+        return unknown(
+            LEVEL, OFFSETS, f"operation {log.row} does not have the form of a log operation"
+        )
     if found:
         return violated(LEVEL, OFFSETS, found[1], found[2], anomaly=found[0])
     if log.doubts:
         return unknown(LEVEL, OFFSETS, log.doubts[0])
     if not log.polled:
-        return unknown(LEVEL, OFFSETS, "no poll got a message")
+        return unknown(LEVEL, OFFSETS, "no poll returned a message")
     counts = {"messages": len(log.at), "never polled": len(log.at.keys() - log.polled)}
     return holds(LEVEL, OFFSETS, evidence=counts)
 
@@ -71,13 +73,21 @@ class _Log:
                 yield name, f"{who(self._history, rows[0])} {did}", tuple(dict.fromkeys(rows))
 
     def _place(self, row: int, key: Any, offset: int, message: Any) -> Iterator[Anomaly]:
-        claim = f"got the answer that {message!r} is at offset {offset:d} of {key!r}"
+        claim = f"saw {message!r} at offset {offset:d} of {key!r}"
         other, its_row = self.at.setdefault((key, offset), (message, row))
         if other != message:
-            yield "inconsistent offsets", f"{claim}, where {other!r} is", (row, its_row)
+            yield (
+                "inconsistent offsets",
+                f"{claim}, but that offset also holds {other!r}",
+                (row, its_row),
+            )
         elsewhere, its_row = self._offset_of.setdefault((key, message), (offset, row))
         if elsewhere != offset:
-            yield "duplicate", f"{claim}; it is at {elsewhere} too", (row, its_row)
+            yield (
+                "duplicate",
+                f"{claim}, but that message is also at offset {elsewhere}",
+                (row, its_row),
+            )
 
     def _sends(self) -> Iterator[Anomaly]:
         last: dict[tuple[int, Any], tuple[int, int]] = {}
@@ -125,12 +135,16 @@ class _Log:
                     if offset < wanted:
                         found = (
                             "nonmonotonic poll",
-                            f"{claim}, where {wanted} or more was due",
+                            f"{claim}, but the next offset should be at least {wanted}",
                             (row,),
                         )
                     elif (due := known[key][bisect_left(known[key], wanted)]) < offset:
                         name = "skip" if (key, due) in self.polled else "lost write"
-                        found = name, f"{claim} without {due}", (row, self.at[key, due][1])
+                        found = (
+                            name,
+                            f"{claim} and skipped offset {due}",
+                            (row, self.at[key, due][1]),
+                        )
                     if found:
                         yield from [found] if sure else self._if_whole(*found[:2], *found[2])
                     wanted, sure = offset + 1, True
@@ -173,9 +187,11 @@ class _Log:
         for (key, offset), (_message, send) in self.at.items():
             most, row = highest.get(key, (offset, send))
             if offset < most and (key, offset) not in self.polled:
-                claim = f"polled offset {most} of {key!r}, and no client polled {offset}"
+                claim = f"polled offset {most} of {key!r}, but no client polled offset {offset}"
                 if since <= history.returned[row]:
-                    self.doubts.append(f"{who(history, row)} {claim}, unless one without an answer")
+                    self.doubts.append(
+                        f"{who(history, row)} {claim}, unless a poll of unknown outcome did"
+                    )
                 else:
                     yield from self._if_whole("lost write", claim, row, send)
 
@@ -194,7 +210,10 @@ class _Log:
         for row, _keys, offsets in self._calls("committed"):
             for key, offset in offsets:
                 if offset > most.get(key, -1) + 1:
-                    claim = f"saw {key!r} committed up to {offset}; no client got that far"
+                    claim = (
+                        f"saw {key!r} committed up to {offset}, but no client had reached that "
+                        "offset"
+                    )
                     yield from self._if_whole("lost write", claim, row)
 
     def _too_early(self) -> Iterator[Anomaly]:
@@ -216,7 +235,11 @@ class _Log:
                 if history.returned[row] < history.invoke[send]:
                     yield "future read", f"{claim} before it was sent", (row, send)
                 if transaction(row) == transaction(send):
-                    yield "precommitted read", f"{claim}, sent in that transaction", (row, send)
+                    yield (
+                        "precommitted read",
+                        f"{claim}, which the same transaction had sent",
+                        (row, send),
+                    )
                 reads[transaction(row)].setdefault(transaction(send), (row, send))
         try:
             TopologicalSorter(reads).prepare()
@@ -224,4 +247,11 @@ class _Log:
             rows = [
                 row for sender, poller in pairwise(error.args[1]) for row in reads[poller][sender]
             ]
-            yield "G1c", "polled from a transaction that depends on its own", tuple(rows)
+            yield (
+                "G1c",
+                (
+                    "polled a message from a transaction that in turn depends on the polling "
+                    "transaction"
+                ),
+                tuple(rows),
+            )

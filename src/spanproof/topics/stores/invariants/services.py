@@ -10,7 +10,7 @@ from spanproof.topics.stores.decision import Answer, holds, unknown, violated
 from spanproof.topics.stores.invariants.operations import asked, rows_of, who
 
 ANSWERS: Final = "answers compared"
-_SILENT: Final = "nothing was answered"
+_SILENT: Final = "no operation returned an answer"
 
 
 def _answered(history: History, function: str) -> list[int]:
@@ -36,7 +36,9 @@ def unique(history: History) -> Answer:
         code = int(history.ret[row])
         if (other := first.setdefault((int(history.key[row]), code), row)) != row:
             given = value_of(history.values, code)
-            reason = f"{who(history, row)} got the id {given!r}, as {who(history, other)} had"
+            reason = (
+                f"{who(history, row)} got the id {given!r}, which {who(history, other)} also got"
+            )
             return violated(level, ANSWERS, reason, (row, other), anomaly="duplicate")
     if not first:
         return unknown(level, ANSWERS, _SILENT)

@@ -46,7 +46,7 @@ def linearizable(history: History, budget: Budget) -> Answer:
     if answer.verdict is not Verdict.HOLDS:
         return answer
     first = int(np.argmax(hidden))
-    why = f"{hidden.sum():,} arguments are not known, such as that of {said(history, first)}"
+    why = f"{hidden.sum():,} arguments are unknown, such as the argument of {said(history, first)}"
     return unknown(LEVEL, answer.algorithm, f"{why}; help: record them", rows=(first,))
 
 
@@ -61,7 +61,11 @@ def _recorded(history: History, budget: Budget) -> Answer:
         return answer
     if not excused and (rest is history or answer.verdict is not Verdict.HOLDS):
         return answer
-    why = answer.reason if excused else "some answers show what no operation of this history wrote"
+    why = (
+        answer.reason
+        if excused
+        else "some answers contain values that no operation in this history wrote"
+    )
     return unknown(LEVEL, answer.algorithm, why + EXCUSE, rows=answer.rows)
 
 
@@ -131,9 +135,9 @@ def _stopped(history: History, rows: Int64, found: Found) -> Answer:
     return unknown(
         LEVEL,
         "search",
-        f"out of {found.lacking} after {found.steps:,} steps: what returned before "
-        f"{said(history, stuck)} is explained, {plural(found.reached.size, 'operation')}; "
-        f"{int(alike.sum()):,} were open then; help: raise consistency --budget, or run fewer "
-        "operations at once",
+        f"the search ran out of {found.lacking} after {found.steps:,} steps: it ordered "
+        f"{plural(found.reached.size, 'operation')} and stopped at {said(history, stuck)}, with "
+        f"{int(alike.sum()):,} in progress; help: raise consistency --budget, or run fewer "
+        "concurrent operations",
         rows=tuple(rows[found.reached].tolist()),
     )

@@ -129,7 +129,7 @@ def _key(key: Callable[[str, Any], Hashable], column: Column) -> Hashable:
         return frozen(key(column.f, column.arg))
     except Exception as error:
         raise UsageError(
-            f"the object has no key for {column.f} of {column.arg!r}: "
+            f"the Spec's key function failed on {column.f} with the argument {column.arg!r}: "
             f"{type(error).__name__}: {error}",
-            "a key is taken from a function's name and its argument",
+            "key(function, argument) must return a hashable value",
         ) from error

@@ -46,7 +46,9 @@ class Spec:
         try:
             hash(self.init)
         except TypeError as error:
-            raise UsageError(f"the first state: {error}", "take a tuple or a frozenset") from None
+            raise UsageError(
+                f"invalid initial state: {error}", "use a tuple or a frozenset"
+            ) from None
 
 
 def spec_of(name: str) -> Spec:
@@ -57,13 +59,14 @@ def spec_of(name: str) -> Spec:
     module, colon, attribute = name.partition(":")
     if not colon or not module or not attribute:
         raise UsageError(
-            f"{name!r} is not a known object", "write module:attribute, or a name it knows"
+            f"{name!r} is not a known object",
+            "write module:attribute, or the name of a built-in object",
         )
     try:
         found: Any = import_module(module)
     except ImportError as error:
         raise UsageError(
-            f"{name}: {error}", "is its folder on the path? PYTHONPATH=. finds this one"
+            f"{name}: {error}", "add the module's folder to the path, for example with PYTHONPATH=."
         ) from error
     except UsageError:
         raise
@@ -71,8 +74,10 @@ def spec_of(name: str) -> Spec:
         raise UsageError(f"{name}: {type(error).__name__}: {error}", "fix the module") from error
     for part in attribute.split("."):
         if not hasattr(found, part):
-            raise UsageError(f"{name}: {module} has no {attribute!r}", "name a Spec of the module")
+            raise UsageError(
+                f"{name}: {module} has no {attribute!r}", "name a Spec that the module defines"
+            )
         found = getattr(found, part)
     if not isinstance(found, Spec):
-        raise UsageError(f"{name} is a {type(found).__name__}", "it has to be a spanproof.Spec")
+        raise UsageError(f"{name} is a {type(found).__name__}", "it must be a spanproof.Spec")
     return found

@@ -97,9 +97,10 @@ class Steps(Table):
             hash(tuple(after for _told, after in answers))
         except Exception as error:
             raise UsageError(
-                f"the object has no answer to {f} of {arg!r} in state {state!r}: "
-                f"{type(error).__name__}: {error}",
-                "a step returns pairs of an answer and the next state, which hashes, or none",
+                f"the Spec's step function failed on {f} with the argument {arg!r} in state "
+                f"{state!r}: {type(error).__name__}: {error}",
+                "step must return a list of (answer, next state) pairs, and states must be "
+                "hashable",
             ) from error
         return answers
 

@@ -158,9 +158,7 @@ def _rest(plot: _Plot, band: Band, top: float, bottom: float) -> Iterator[str]:
         told = f"…{n:,}"
         half = cell_len(told) * CHARACTER_PX / 2
         if x - half >= taken:
-            title = (
-                f"{plural(n, 'operation')} that {'is' if n == 1 else 'are'} not drawn began here"
-            )
+            title = f"{plural(n, 'operation')} began here (not drawn)"
             mark = line(x, top, x, bottom, "cs-rest")
             yield titled(
                 title, mark, middle(max(x, plot.left + half - 12), top - 8, told, "st-dim")

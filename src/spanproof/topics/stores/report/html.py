@@ -105,7 +105,7 @@ def _evidence(judged: Judged, level: str, around: int) -> dict[str, Any]:
 
     lines = written(evidence_of(judged, level)).rstrip().split("\n")[:_RAW_LINES]
     raw = "\n".join(printable(line, 10_000) for line in lines)
-    return _level(judged, level) | _pictures(marks, f"evidence of {level}") | {"raw": raw}
+    return _level(judged, level) | _pictures(marks, f"evidence for {level}") | {"raw": raw}
 
 
 def _pictures(marks: _Marks, title: str) -> dict[str, Any]:

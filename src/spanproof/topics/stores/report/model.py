@@ -148,7 +148,7 @@ def apart(judged: Judged) -> list[str]:
     levels = [x for x in first(judged, judged.asked, Verdict.HOLDS) if x in ordered or AND in x]
     if len(levels) < 2 or judged.verdict is not Verdict.HOLDS:
         return []
-    return [f"{' and '.join(levels)} are judged apart: each holds by an order of its own"]
+    return [f"{' and '.join(levels)} were checked separately: each may hold with a different order"]
 
 
 def first(judged: Judged, among: Iterable[str], verdict: Verdict) -> list[str]:

@@ -154,8 +154,7 @@ def _levels(
     )
     same = [x for x in judged.answers if x not in levels and x in implied(judged, levels[0])]
     if same and verdict is not Verdict.UNKNOWN:
-        told = f"not {listed(same, 'or')}" if off else listed(same)
-        yield Text(f"  and so {told}", "dim")
+        yield Text(f"  also {verdict.value}: {listed(same)}", "dim")
     if answer.reason:
         yield Text(f"  {reason(judged, levels[0])}")
     if full:

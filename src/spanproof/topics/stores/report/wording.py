@@ -72,11 +72,11 @@ def extent(history: History | Transactions) -> str:
     if isinstance(history, Transactions):
         told = plural(len(history), "transaction")
         if len(history.sessions):
-            told += f" of {plural(len(history.sessions), 'session')}"
+            told += f" in {plural(len(history.sessions), 'session')}"
         return f"{told}, {plural(len(history.keys), 'key')}"
     told = plural(len(history), "operation")
     if len(history.processes):
-        told += f" of {plural(len(history.processes), 'process')}"
+        told += f" by {plural(len(history.processes), 'process')}"
     kind = printable(history.object)
     if len(history.keys) > 1:
         return f"{told}, {plural(len(history.keys), 'key')} ({kind})"

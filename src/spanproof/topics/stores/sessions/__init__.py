@@ -51,13 +51,18 @@ JUDGES: Final[dict[str, Judge]] = {
 REPLAYED: Final = {
     "sequential": "in `order`, each read sees the last write of its key",
     "cache": "in the view of each key, each read sees the last write",
-    "ccv": "each read sees the last write of its key, in `order`, among its own causes",
-    "cc": "`order` respects causes, and no cause of a read replaced what it saw",
+    "ccv": (
+        "each read sees the last write of its key, in `order`, among the writes that causally "
+        "precede it"
+    ),
+    "cc": "`order` respects causality, and no write that precedes a read overwrote what it saw",
 }
 VIEWED: Final = "in the view of each session, its reads see the last write of their keys"
 ATOMIC: Final = frozenset({"sequential", "cache"})  # they judge a compare-and-set as one moment
-CAS: Final = "compare-and-set, which reads and writes at one moment; help: check another level"
-TOUCHING: Final = "operations of a session that meet at one timestamp; help: use a finer clock"
+CAS: Final = (
+    "a compare-and-set, which this level does not treat as atomic; help: check another level"
+)
+TOUCHING: Final = "operations of one session that share a timestamp; help: use a finer clock"
 UNSEEN: Final = "values with no write in this file; help: record every operation"
 
 
@@ -120,7 +125,7 @@ def decided(
         answer = explained(history, level, read, shown, ask)
         if not touching(history, answer.rows):
             return answer
-        reason = f"{answer.reason}. But {TOUCHING}"
+        reason = f"{answer.reason}, but that depends on {TOUCHING}"
         return unknown(level, shown.algorithm, reason, rows=answer.rows)
     if shown.verdict is Verdict.UNKNOWN:
         return unknown(level, shown.algorithm, shown.lacking)
@@ -129,7 +134,9 @@ def decided(
         doubts.append(CAS)
     if doubts:
         return unknown(
-            level, shown.algorithm, f"no violation found, but it depends on {'; '.join(doubts)}"
+            level,
+            shown.algorithm,
+            f"no violation found, but the result depends on {'; '.join(doubts)}",
         )
     evidence = {"replay": REPLAYED.get(level, VIEWED), **shown.evidence}
     return holds(level, shown.algorithm, shown.order, views=shown.views, evidence=evidence)

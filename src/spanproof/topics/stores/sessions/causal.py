@@ -43,9 +43,8 @@ def _causal(a: Accesses, budget: Budget, *, converge: bool) -> Shown:
     if n_bytes > budget.bytes:
         return lacking(
             CLOCKS,
-            f"clocks of {a.columns:,} sessions need {n_bytes / 1e6:,.0f} MB; help: raise "
-            "consistency --budget, "
-            "or use fewer sessions",
+            f"the vector clocks of {a.columns:,} sessions need {n_bytes / 1e6:,.0f} MB; help: "
+            "raise consistency --budget, or use fewer sessions",
         )
     start, to, reader = _overwritten(a, order, kept, len(a) if converge else 0)
     if reader.size == 0 and start.size:

@@ -55,10 +55,8 @@ class Unordered(NamedTuple):
     rows: tuple[int, ...]
 
 
-CAS_FAILED: Final = (
-    "a compare-and-set that found another value, which only shows what was not there"
-)
-APPENDED: Final = "keys to which something was appended"
+CAS_FAILED: Final = "a failed compare-and-set, which does not show the value that it found"
+APPENDED: Final = "keys that were appended to"
 
 
 def told(history: History) -> ReadsWrites | Unordered:
@@ -117,7 +115,8 @@ def _overlapping(history: History, told: ReadsWrites) -> Unordered | None:
     at = int(clash.argmax())
     name = history.processes[int(told.session[before[at]])].as_py()
     return Unordered(
-        f"operations of session {name} overlap, so that they have no order: is it one client?",
+        f"operations of session {name} overlap, so they have no order; help: give each client its "
+        "own session",
         (int(told.row[before[at]]), int(told.row[next_[at]])),
     )
 

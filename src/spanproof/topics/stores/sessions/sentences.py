@@ -12,7 +12,7 @@ from spanproof.findings import Verdict
 from spanproof.history import History, operation
 from spanproof.history.operations import NOTHING, Outcome
 from spanproof.topics.stores.cores import minimal
-from spanproof.topics.stores.decision import Answer, violated
+from spanproof.topics.stores.decision import Answer, entry, violated
 from spanproof.topics.stores.sessions.causal import CIRCLE
 from spanproof.topics.stores.sessions.reads_writes import ReadsWrites, with_sources
 from spanproof.topics.stores.sessions.result import Shown
@@ -26,11 +26,11 @@ TOLD: Final = 12  # operations that a sentence can hold
 PATTERNS: Final = {
     "read-your-writes": (
         "own write missed",
-        "a session must see what it wrote itself, or what came after it",
+        "a session must read its own write or a later one",
     ),
     "monotonic-reads": (
         "non-monotonic read",
-        "a session that has seen a value replaced may not see it again",
+        "a session must not read a value that it has already seen overwritten",
     ),
     "monotonic-writes": (
         "writes out of order",
@@ -40,16 +40,22 @@ PATTERNS: Final = {
         "reply before question",
         "a client that sees a write must see what the writer had read before",
     ),
-    "cc": ("", "the read misses a write that its own causes include"),
+    "cc": ("", "the read misses a write that causally precedes it"),
     "pram": ("writes out of order", "no order of all writes explains what this session read"),
-    "cache": ("conflicting orders", "the writes of one key would need two orders at once"),
+    "cache": (
+        "conflicting orders",
+        "the reads require contradictory orders of the writes to one key",
+    ),
     "ccv": ("CyclicCF", "no single order of the writes explains what the sessions read"),
-    "cm": ("CyclicHB", "no order of the writes that respects causes explains this session's reads"),
+    "cm": (
+        "CyclicHB",
+        "no order of the writes that respects causality explains this session's reads",
+    ),
     "sequential": ("no common order", "no single order of these operations explains all answers"),
 }
 JOINT: Final = (
     "guarantees in conflict",
-    "each guarantee alone allows that, but no order of the writes keeps them together",
+    "each guarantee alone allows that, but no order of the writes satisfies all of them",
 )
 
 
@@ -88,7 +94,7 @@ def out_of_thin_air(history: History, told: ReadsWrites, read: int) -> Answer:
     failed &= history.ret == NOTHING
     rows = (row, *failed.nonzero()[0][:1].tolist())
     if len(rows) > 1:
-        why, name = "that write certainly failed, and no other has the value", "aborted read"
+        why, name = "that write failed, and no other operation wrote the value", "aborted read"
     else:
         why, name = "no client wrote that value", "ThinAirRead"
     return violated("", "values", f"{_story(history, rows)}: {why}", rows, anomaly=name)
@@ -97,7 +103,7 @@ def out_of_thin_air(history: History, told: ReadsWrites, read: int) -> Answer:
 def _pattern(level: str, least: ReadsWrites, ask: Ask) -> tuple[str, str]:
     """The weakest promise that these operations break, and what it would have asked of them."""
     if ask("cc", least).algorithm == CIRCLE:
-        return "CyclicCO", "each of these would have to come before itself"
+        return "CyclicCO", "each of these operations would have to come before itself"
     for weaker, (name, why) in PATTERNS.items():
         if level not in PATTERNS and weaker not in GUARANTEES:
             return JOINT
@@ -128,15 +134,15 @@ def _told(history: History, row: int) -> tuple[str, str]:
     key, value = op.key, op.arg
     if history.object == "kv":
         key, value = op.arg if isinstance(op.arg, list) else (op.arg, None)
-    name = "it" if key is None else key
+    name = "the value" if key is None else key
     who = f"session {op.process}"
     if op.f in {"read", "get"}:
-        return who, f"read {name} = {_value(op.ret)}"
+        return who, f"read {entry(key, _value(op.ret))}"
     if op.f == "cas":
         return who, f"changed {name} from {_value(op.arg[0])} to {_value(op.arg[1])}"
     if op.f == "delete":
         return who, f"deleted {name}"
-    return who, f"wrote {name} = {_value(value)}"
+    return who, f"wrote {entry(key, _value(value))}"
 
 
 def _value(value: Any) -> str:

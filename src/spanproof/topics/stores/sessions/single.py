@@ -86,7 +86,7 @@ class _Search:
         if n_bytes > self._budget.bytes:
             return lacking(
                 SATURATION,
-                f"{n_bytes / 1e6:,.0f} MB would be needed; help: raise consistency --budget",
+                f"the search needs {n_bytes / 1e6:,.0f} MB; help: raise consistency --budget",
             )
         known = self._follow(NO_EDGES, NO_EDGES)
         if known is not None and self.explains(known):

@@ -82,7 +82,7 @@ def answers(
             continue
         timed = history.begin.size or len(history) < 2  # one has nobody to come after
         if level in RULES and RULES[level].timed and not timed:
-            reason = "the transactions have no times; help: record begin and commit"
+            reason = "the transactions have no times; help: record their begin and commit times"
             found[level] = unknown(level, "none", reason)
             continue
         decide = partial(_decide, level, budget=budget)

@@ -81,7 +81,10 @@ class Following:
         )  # fmt: skip
         needed = 4 * self.events.size * self.n_chains
         if 0 < self.budget.bytes < needed:
-            raise ExhaustedError(f"it takes {needed:,} bytes to compare {self.n_chains:,} sessions")
+            raise ExhaustedError(
+                f"comparing {self.n_chains:,} sessions needs {needed:,} bytes; help: raise "
+                "consistency --budget bytes=N"
+            )
         writers, chain = observed.writers(), self.chain
         by_key = np.lexsort((self.place[writers], chain[writers], observed.write_key))
         member, key = writers[by_key], observed.write_key[by_key]
@@ -150,7 +153,8 @@ def follow(state: Following, until: float) -> Clash | None:
         steps += edges * (1 + state.n_chains // 128)  # a step: some 128 comparisons
         if 0 < state.budget.steps < steps or time.monotonic() > until:
             raise ExhaustedError(
-                "what follows from the reads is not known; help: raise consistency --budget steps=N"
+                "the steps ran out while inferring dependencies from the reads; help: raise "
+                "consistency --budget steps=N"
             )
         if not state.look():
             return Clash(state.clash(), SATURATION)

@@ -129,7 +129,8 @@ def grown(fill: Callable[..., int], budget: Budget, room: int, columns: int = 3)
     while True:
         if 0 < budget.bytes < 4 * columns * room:
             raise ExhaustedError(
-                f"{room:,} pairs of events matter; help: raise consistency --budget bytes=N"
+                f"{room:,} dependencies do not fit in the budget; help: raise consistency "
+                "--budget bytes=N"
             )
         filled = [np.empty(room, np.int32) for _ in range(columns)]
         count = fill(*filled)

@@ -77,8 +77,8 @@ def questions_of(state: Following) -> Questions:
             low, count = reads.of(a * np.int64(n_keys) + key)
             if 0 < state.budget.bytes < BYTES * count.sum():
                 raise ExhaustedError(
-                    "too many reads depend on writers' order; help: raise consistency --budget "
-                    "bytes=N"
+                    "too many reads depend on the order of their writers; help: raise "
+                    "consistency --budget bytes=N"
                 )
             pair = np.repeat(np.arange(a.size), count)
             reader = reads.reader[_ranges(low, count)]

@@ -73,7 +73,7 @@ def decide_any(
     return Case(
         observed,
         Spent(
-            f"{len(reads)} reads have several possible writers, such as that of {key} = "
+            f"{len(reads)} reads have several possible writers, such as the read of {key} = "
             f"{history.values[value] if value >= 0 else 'nil'}; help: write each value once"
         ),
     )

@@ -29,28 +29,43 @@ class Anomaly(NamedTuple):
 
 # What a few transactions show, by the weakest level that they break.
 ANOMALIES: Final = {
-    "pl-2": Anomaly("circular information flow", "each comes before the next, in a cycle"),
-    "read-committed": Anomaly("fractured read", "what had been seen was missing later on"),
-    "read-atomic": Anomaly("fractured read", "only part of a transaction is seen"),
-    "cc": Anomaly("causality violation", "an effect is seen without its cause"),
-    "psi": Anomaly("G-single", "one sees another and misses what that one had seen"),
-    "prefix": Anomaly("long fork", "commits are seen in two orders"),
-    "snapshot-isolation": Anomaly("G-nonadjacent", "no snapshots of one order of commits show it"),
-    "serializable": Anomaly("write skew", "each misses what another wrote, in a cycle"),
-    "strong-snapshot-isolation": Anomaly("stale read", "what had been committed before is missing"),
-    "strict-serializable": Anomaly("G2-item-realtime", "no order that fits real time allows it"),
+    "pl-2": Anomaly("circular information flow", "their dependencies form a cycle"),
+    "read-committed": Anomaly(
+        "fractured read", "a transaction saw another's write, but later read an older state"
+    ),
+    "read-atomic": Anomaly("fractured read", "only some of a transaction's writes were seen"),
+    "cc": Anomaly(
+        "causality violation", "a write was seen without a write that causally precedes it"
+    ),
+    "psi": Anomaly(
+        "G-single",
+        ("a transaction depends on another, but missed a write that the other had seen or made"),
+    ),
+    "prefix": Anomaly("long fork", "the commits were seen in two different orders"),
+    "snapshot-isolation": Anomaly(
+        "G-nonadjacent", "no commit order gives each transaction the snapshot that it read"
+    ),
+    "serializable": Anomaly("write skew", "each transaction missed a write of another"),
+    "strong-snapshot-isolation": Anomaly(
+        "stale read", "a transaction missed a write that committed before it began"
+    ),
+    "strict-serializable": Anomaly(
+        "G2-item-realtime", "no order that fits real time explains these reads"
+    ),
 }
-LOST_UPDATE: Final = Anomaly("lost update", "two replace the same value")
-NON_REPEATABLE: Final = Anomaly("non-repeatable read", "one key has two values for one transaction")
-OWN_MISSED: Final = Anomaly("own write missed", "the session does not see what it did")
-TOO_EARLY: Final = Anomaly("G1c-realtime", "it was read before its writer began")
+LOST_UPDATE: Final = Anomaly("lost update", "two transactions overwrote the same value")
+NON_REPEATABLE: Final = Anomaly(
+    "non-repeatable read", "one transaction read two different values of one key"
+)
+OWN_MISSED: Final = Anomaly("own write missed", "the session did not see its own write")
+TOO_EARLY: Final = Anomaly("G1c-realtime", "a value was read before its writer began")
 
 # What a single read shows, in the order in which it is told; {who} {did} is the other operation.
 FLAWS: Final = {
     fates.OWN_MISSED: Anomaly("internal", "although it {did} before"),
     fates.FUTURE: Anomaly("future read", "which it wrote only later"),
-    fates.ABORTED: Anomaly("aborted read", "which {who} wrote, and that failed"),
-    fates.INTERMEDIATE: Anomaly("intermediate read", "which {who} replaced before it committed"),
+    fates.ABORTED: Anomaly("aborted read", "which {who} wrote before it aborted"),
+    fates.INTERMEDIATE: Anomaly("intermediate read", "which {who} overwrote before it committed"),
     fates.NOBODY: Anomaly("thin-air read", "which no transaction wrote"),
 }
 
@@ -117,7 +132,7 @@ class Core:
         return [i for i in ops if i in reads or i in writes]
 
     def _did(self, row: int) -> str:
-        did = _done(self._history, self._of(row)) or "came between"
+        did = _done(self._history, self._of(row)) or "ran in between"
         if not self._timed:
             return did
         begin, commit = int(self._history.begin[row]), int(self._history.commit[row])

@@ -96,11 +96,12 @@ class Search:
                 return Ordered(right, width, SEARCH)
             if self._tally[USED] + 4 * size > self._arena.size:
                 return Spent(
-                    f"the order of {n:,} pairs of writers is open; help: raise consistency "
-                    "--budget bytes=N"
+                    f"the order of {n:,} pairs of writers is still undecided; help: raise "
+                    "consistency --budget bytes=N"
                 )
         return Spent(
-            f"the order of {n:,} pairs of writers is open; help: raise consistency --budget steps=N"
+            f"the order of {n:,} pairs of writers is still undecided; help: raise consistency "
+            "--budget steps=N"
         )
 
     def _learn(self, value: Int32) -> Int32 | None:

@@ -163,7 +163,9 @@ class _Judge:
         if not self._versions.total:
             found = self._elsewhere.answer(level)
             if found.verdict is Verdict.HOLDS and self._dependencies.decided:
-                reason = "it holds, but possibly not with the assumed order of versions"
+                reason = (
+                    "the level holds with some version order, but possibly not with the assumed one"
+                )
                 return unknown(level, found.algorithm, reason)
             return found
         reason = untold_versions(self._versions)
@@ -216,7 +218,11 @@ def untold_order(versions: Versions, kinds: int) -> str:
     rows = np.flatnonzero(versions.counted)
     if kinds & RT:
         timed = history.begin.size or len(history) < 2
-        return "" if timed else "no transaction has a time; record begin and commit"
+        return (
+            ""
+            if timed
+            else "the transactions have no times; help: record their begin and commit times"
+        )
     if not kinds & SO:
         return ""
     if rows.size > 1 and (history.session[rows] < 0).any():
@@ -232,7 +238,7 @@ def untold_order(versions: Versions, kinds: int) -> str:
             at = int(np.argmax(meet))
             return (
                 f"T{after[at]} began before T{before[at]} of the same session had returned: "
-                "these are several sessions under one name"
+                "several clients share one session name"
             )
     return ""
 
@@ -241,12 +247,12 @@ def untold_versions(versions: Versions) -> str:
     """Why nobody can tell which write was read; "" if somebody can."""
     tell = Teller(versions)
     if fault := versions.faults.get("ambiguous"):
-        again = "which is also what it holds at first"
+        again = "which is also the initial value"
         if fault.other != fault.accused:
-            again = f"and so had T{tell.owner(fault.other)}"
-        return f"{tell.who(fault.accused)}, {again}; write every value once to a key"
+            again = f"and so did T{tell.owner(fault.other)}"
+        return f"{tell.who(fault.accused)}, {again}; help: write each value to a key only once"
     if fault := versions.faults.get("thin air"):
-        return f"{tell.thin_air(fault)} as far as recorded; record every transaction"
+        return f"{tell.thin_air(fault)} in this history; help: record every transaction"
     return ""
 
 

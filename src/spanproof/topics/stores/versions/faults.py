@@ -31,37 +31,44 @@ def shown_by(versions: Versions, name: str) -> tuple[int, ...]:
 
 
 def _duplicate(tell: Teller, fault: Fault) -> str:
-    return f"{tell.who(fault.accused)}, where {tell.value(fault.other)} stands twice"
+    return f"{tell.who(fault.accused)}, which contains {tell.value(fault.other)} twice"
 
 
 def _incompatible(tell: Teller, fault: Fault) -> str:
-    return f"{tell.who(fault.accused)} and {tell.who(fault.other)}: neither list begins the other"
+    return (
+        f"{tell.who(fault.accused)} and {tell.who(fault.other)}: neither list is a prefix of the "
+        "other"
+    )
 
 
 def _torn(tell: Teller, fault: Fault) -> str:
     written, writer = tell.value(fault.other), tell.owner(fault.other)
-    return f"{tell.who(fault.accused)}: {written} without what T{writer} had appended before it"
+    return (
+        f"{tell.who(fault.accused)}, which has {written} but not the element that T{writer} "
+        "appended just before it"
+    )
 
 
 def _aborted(tell: Teller, fault: Fault) -> str:
-    return f"{tell.who(fault.accused)}, but {tell.who(fault.other)} and failed"
+    return f"{tell.who(fault.accused)}, but {tell.who(fault.other)} and aborted"
 
 
 def _dirty(tell: Teller, fault: Fault) -> str:
     value, writer = tell.value(fault.other), tell.name(tell.owner(fault.other))
     return (
-        f"{tell.who(fault.accused)}, where more follows {value}, but {writer}, its writer, failed"
+        f"{tell.who(fault.accused)}, in which other elements follow {value}, although its writer "
+        f"{writer} aborted"
     )
 
 
 def _internal(tell: Teller, fault: Fault) -> str:
     when = "had" if fault.other < fault.accused else "only later"
-    return f"{tell.who(fault.accused)}, but itself {when} {tell.did(fault.other)}"
+    return f"{tell.who(fault.accused)}, but it {when} {tell.did(fault.other)}"
 
 
 def _intermediate(tell: Teller, fault: Fault) -> str:
     key = tell.key(fault.other)
-    return f"{tell.who(fault.accused)}, but {tell.who(fault.other)} and then wrote {key} once more"
+    return f"{tell.who(fault.accused)}, but {tell.who(fault.other)} and then wrote {key} again"
 
 
 def _unrepeatable(tell: Teller, fault: Fault) -> str:
@@ -70,7 +77,7 @@ def _unrepeatable(tell: Teller, fault: Fault) -> str:
 
 def _lost(tell: Teller, fault: Fault) -> str:
     a, b = tell.who(fault.other), tell.who(fault.accused)
-    return f"{a}, {b}, and both had read the same {tell.key(fault.accused)} before"
+    return f"{a} and {b}, after both had read the same version of {tell.key(fault.accused)}"
 
 
 _EVERY: Final = ("read-uncommitted",)

@@ -73,7 +73,7 @@ class Teller:
         value = self.value(fault.accused)
         if self.is_list(fault.accused):
             value = _word(value_of(self._history.values, int(self._history.items[fault.other])))
-        return f"{self.who(fault.accused)}, and no transaction wrote {value}"
+        return f"{self.who(fault.accused)}, but no transaction wrote {value}"
 
     def step(self, step: Step) -> str:
         """Why one transaction comes before another."""
@@ -85,23 +85,25 @@ class Teller:
         if step.kind == WR:
             return f"{a} {self.did(step.shown)}, which {b} read"
         known = self._witness(step) if step.kind == WW else -1
-        why = f", as T{self.owner(known)} read {self.value(known)}" if known >= 0 else ""
+        why = f", since T{self.owner(known)} read {self.value(known)}" if known >= 0 else ""
         return f"{a} {self.did(step.shown)}, and {b} {self.did(step.by)} after that{why}"
 
     def cycles(self, cycles: list[Cycle]) -> str:
         """Why a graph has no order; with several cycles, whichever way unread appends stand."""
         if len(cycles) == 1:
             return self._cycle(cycles[0])
-        told = " – or else ".join(map(self._cycle, cycles[:_CASES]))
-        more = f", and {len(cycles) - _CASES} cases more" * (len(cycles) > _CASES)
+        told = ". Or ".join(map(self._cycle, cycles[:_CASES]))
+        more = f", and {len(cycles) - _CASES} more cases" * (len(cycles) > _CASES)
         return f"no read shows which append came first. Either {told}{more}"
 
     def _cycle(self, cycle: Cycle) -> str:
         end = (
-            "each before the other" if len(cycle.steps) == 2 else "each before the next, in a cycle"
+            "each must come before the other"
+            if len(cycle.steps) == 2
+            else "these dependencies form a cycle"
         )
         told = [self.step(step) for step in cycle.steps[:_STEPS]]
-        told += [f"{len(cycle.steps) - _STEPS} steps more"] * (len(cycle.steps) > _STEPS)
+        told += [f"{len(cycle.steps) - _STEPS} more steps"] * (len(cycle.steps) > _STEPS)
         return f"{'; '.join(told)}: {end}"
 
     def rows(self, cycles: list[Cycle]) -> tuple[int, ...]:

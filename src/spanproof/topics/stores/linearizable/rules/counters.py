@@ -39,7 +39,9 @@ def counter(history: History) -> Ruled:
     shown, rest = np.divmod(risen, step[line.key[reads]])
     if (wrong := (rest != 0) | (shown < 0)).any() and history.complete:
         row = int(line.row[reads[np.argmax(wrong)]])
-        return violated(left, [row], f"{said(history, row)}: no additions lead to that", RULE)
+        return violated(
+            left, [row], f"{said(history, row)}: no sum of the additions gives that value", RULE
+        )
     many = wrong | (shown > n_adds[line.key[reads]])
     if many.any():
         return _too_few(history, left, line, reads, shown, adds, int(np.argmax(many)))
@@ -86,7 +88,7 @@ def _steps(history: History, alive: Mask, left: Mask) -> Int64 | None:
 
 def _fallen(history: History, left: Mask, core: list[int]) -> Ruled:
     names = [said(history, row) for row in core[:2]]
-    reason = f"{names[1]} had returned when {names[0]} began: the counter went back"
+    reason = f"{names[1]} had returned when {names[0]} began: the counter went backwards"
     return violated(left, core[:2], reason, RULE)
 
 
@@ -108,7 +110,7 @@ def _too_few(
         since = int(line.low[before])
     adds = adds[line.high[adds] > since]
     after = f" after {said(history, core[1])}" if since >= 0 else ""
-    reason = f"{said(history, core[0])}: only {adds.size} additions can have come{after}"
+    reason = f"{said(history, core[0])}: only {adds.size} additions can have taken effect{after}"
     return violated(left, core + line.row[adds].tolist(), reason, RULE)
 
 
@@ -128,7 +130,9 @@ def _missed(
     early = reads[line.high[reads] == bound[2 * slot + 1]] if slot > first else reads[:0]
     between = filled[slot + 1 : stuck + 1]
     after = f" after {said(history, int(line.row[early[0]]))}" if early.size else ""
-    reason = f"{said(history, core[0])}: {between.size} additions had come and returned{after}"
+    reason = (
+        f"{said(history, core[0])}: {between.size} additions had already begun and returned{after}"
+    )
     return violated(
         left, [*core, *line.row[early].tolist(), *line.row[adds[between]].tolist()], reason, RULE
     )

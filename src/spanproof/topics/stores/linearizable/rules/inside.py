@@ -73,7 +73,7 @@ def inside_of(history: History, line: Line, what: Bytes, code: Int32) -> Inside 
     twice = observers(what, item, line.high, seen.reshape(-1))
     if twice >= 0:
         told = twice, seen[item[twice], 1], seen[item[twice], 0]
-        return _accused(history, line, told, "took what {1} had taken")
+        return _accused(history, line, told, "removed the same value as {1}")
     added, taken, first, last = seen.T
     sure = history.outcome[line.row[added]] == Outcome.OK
     used = np.flatnonzero((first >= 0) | ((added >= 0) & sure))
@@ -82,11 +82,11 @@ def inside_of(history: History, line: Line, what: Bytes, code: Int32) -> Inside 
         return _accused(history, line, (first[bad].min(),), "found a value that was never added")
     if (bad := (first >= 0) & (line.high[first] < line.low[added])).any():
         k = int(np.flatnonzero(bad)[0])
-        return _accused(history, line, (first[k], added[k]), "had returned when {1} began")
+        return _accused(history, line, (first[k], added[k]), "returned before {1} began")
     if (bad := (taken >= 0) & (line.high[taken] < line.low[last])).any():
         k = int(np.flatnonzero(bad)[0])
         told = last[k], taken[k], added[k]
-        return _accused(history, line, told, "began when {1} had returned")
+        return _accused(history, line, told, "began after {1} had returned")
     since = np.where(first < 0, line.high[added], np.minimum(line.high[added], line.high[first]))
     until = np.maximum(line.low[last], line.low[added])
     until = np.where(taken < 0, line.end[line.key[added]], until)

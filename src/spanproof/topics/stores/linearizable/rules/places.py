@@ -99,8 +99,8 @@ def stack(history: History) -> Int64 | Accused:
     values = ", ".join(str(value_of(history.values, code)) for code in codes.tolist())
     more = ", …" if nested.size > NAMED else ""
     reason = (
-        f"the values {values}{more} were not taken last in, first out: whichever of them lay below "
-        "the others, it was added too late or taken too early"
+        f"the values {values}{more} were not removed in last-in, first-out order: each of them "
+        "was pushed too late or popped too early to be at the bottom"
     )
     return Accused(inside.about(nested), reason)
 
@@ -156,8 +156,11 @@ def _covered(history: History, inside: Inside, stuck: int, rank: Int32) -> Accus
     else:
         found.append(best)
     row = int(inside.line.row[stuck])
-    better = "a smaller value" if own >= 0 else "something"
-    return Accused(inside.about(found, stuck), f"{said(history, row)}: {better} was always inside")
+    better = "a smaller value" if own >= 0 else "a value"
+    return Accused(
+        inside.about(found, stuck),
+        f"{said(history, row)}: the object contained {better} the whole time",
+    )
 
 
 def _unordered(history: History, inside: Inside, one: int, two: int) -> Accused:
@@ -175,9 +178,10 @@ def _before(history: History, inside: Inside, one: int, two: int) -> str:
         late = added[1]
     else:
         early, late = first[0], last[1] if taken[1] >= 0 else -1
-    text = f"{said(history, int(line.row[early]))} had returned "
+    text = f"{said(history, int(line.row[early]))} returned "
     if late < 0:
         return (
-            f"{text}while no operation took what {said(history, int(line.row[added[1]]))} brought"
+            f"{text}although no operation removed the value of "
+            f"{said(history, int(line.row[added[1]]))}"
         )
-    return f"{text}when {said(history, int(line.row[late]))} began"
+    return f"{text}before {said(history, int(line.row[late]))} began"

@@ -64,7 +64,10 @@ def registers(history: History) -> Ruled:
     placed = with_failures(line, seen.sees, seen.makes, seen.n_items, seen.extra, found)
     for i in placed.missing[:ACCUSED].tolist():
         if core := _always_there(seen, i):
-            reason = f"{said(history, int(line.row[i]))}: that value was there the whole time"
+            reason = (
+                f"{said(history, int(line.row[i]))}: the register held the expected value the "
+                "whole time"
+            )
             return _violated(history, left, seen, core, reason)
     left[line.key[placed.missing]] = True
     return _held(line, left, placed.order)
@@ -152,14 +155,17 @@ def _demands(seen: Seen, order: Int32, begin: Int32) -> Int32:
 
 def _twice(history: History, left: Mask, seen: Seen, second: int, first: int) -> Ruled:
     one, two = (said(history, int(seen.line.row[i])) for i in (first, second))
-    reason = f"{one} and {two} both replaced one value, which was written only once"
+    reason = f"{one} and {two} both replaced the same value, which was written only once"
     return _violated(history, left, seen, [second, first, *_causes(seen, second)[1:]], reason)
 
 
 def _nowhere(history: History, left: Mask, seen: Seen, i: int) -> Ruled:
     causes = _causes(seen, i)
     if seen.sees[causes[-1]] in seen.makes[causes]:
-        reason = f"{said(history, int(seen.line.row[i]))} found what only followed from it"
+        reason = (
+            f"{said(history, int(seen.line.row[i]))} found a value that can only have been "
+            "written after it"
+        )
         return _violated(history, left, seen, causes, reason)
     reason = f"{said(history, int(seen.line.row[causes[-1]]))}: no client had written that value"
     return _violated(history, left, seen, causes[-1:], reason)
@@ -198,11 +204,13 @@ def _conflict(
             if seen.line.row[order[begin[chain]]] < 0:  # what was there at first came first
                 told = [*pair, pair[1], int(begin[chain])]
     names = [said(history, int(seen.line.row[order[place]])) for place in told]
-    reason = f"{names[1]} had returned when {names[0]} began, "
+    reason = f"{names[1]} returned before {names[0]} began, "
     if two < 0:
-        reason += "which must have taken effect before it"
+        reason += "but must have taken effect after it"
     else:
-        reason += f"and {names[3]} when {names[2]} began: neither value can be the older one"
+        reason += (
+            f"and {names[3]} returned before {names[2]} began: neither value can be the older one"
+        )
     links = _links(seen.makes[order], begin, told)
     return _violated(history, left, seen, order[[*told, *links]].tolist(), reason)
 

@@ -43,7 +43,7 @@ def violated(left: Mask, core: Iterable[int], reason: str, algorithm: str) -> Ru
 def said(history: History, row: int) -> str:
     """An operation in a sentence: "read() = 3 of process 2"."""
     if row < 0:
-        return "the beginning"
+        return "the initial write"
     op = operation(history, row)
     arg = op.arg if isinstance(op.arg, list | tuple) else [] if op.arg is None else [op.arg]
     known = OBJECTS.get(history.object)
@@ -52,7 +52,7 @@ def said(history: History, row: int) -> str:
     answered = op.outcome == Outcome.OK.name.lower() and told and not silent
     text = f"{op.f}({', '.join(map(_word, arg))})" + (f" = {_word(op.ret)}" if answered else "")
     on = f" on {_word(op.key)}" if op.key is not None else ""
-    return f"{text}{on}" + (f" of process {_word(op.process)}" if op.process is not None else "")
+    return f"{text}{on}" + (f" by process {_word(op.process)}" if op.process is not None else "")
 
 
 def _word(value: object) -> str:

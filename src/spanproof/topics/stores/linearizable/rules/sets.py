@@ -89,9 +89,11 @@ def _placed(history: History, inside: Inside) -> Int64 | Accused:
         added, first, last = (told[k] for k in (1, 3, 4))
         early_one = added if line.high[added] == inside.since[item[i]] else first
         names = [said(history, int(line.row[k])) for k in (i, early_one, last)]
-        until = f" and {names[2]} began later" if told[2] >= 0 else ", and nothing removed it"
+        until = (
+            f" and {names[2]} began later" if told[2] >= 0 else ", and nothing removed the element"
+        )
         core = line.row[[k for k in told if k >= 0]]
-        return Accused(core, f"{names[0]} began when {names[1]} had returned{until}", least=True)
+        return Accused(core, f"{names[0]} began after {names[1]} had returned{until}", least=True)
     at = np.where(what == MISS, at, np.where(what == TAKE, goes, np.clip(line.low, comes, goes)))
     at = np.where(what == ADD, comes, at).astype(np.int64)
     role = np.array([1, 3, 2, 0])[what] + np.where((what == MISS) & ~early, 4, 0)

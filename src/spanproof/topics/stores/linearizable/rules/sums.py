@@ -44,18 +44,33 @@ def sums(history: History) -> Ruled:
     if (twice := found < due).any():
         i = int(np.argmax(twice))
         if first[i]:
-            return violated(left, [row[i]], f"{said(history, row[i])}: less than at first", RULE)
-        reason = f"{said(history, row[i - 1])} left more than {said(history, row[i])} found"
+            return violated(
+                left,
+                [row[i]],
+                f"{said(history, row[i])}: that is less than the initial value",
+                RULE,
+            )
+        reason = (
+            f"{said(history, row[i - 1])} left the counter higher than {said(history, row[i])} "
+            "found it"
+        )
         return violated(left, [row[i], row[i - 1]], reason, RULE)
     low, high = line.low[order], line.high[order]
     if (late := np.maximum.accumulate(low) > high).any():
         i = int(np.argmax(late))
         j = int(np.flatnonzero(low[:i] > high[i])[-1])
-        reason = f"{said(history, row[i])} had returned when {said(history, row[j])} began"
-        return violated(left, [row[j], row[i]], f"{reason}, which must come first", RULE)
+        reason = f"{said(history, row[i])} returned before {said(history, row[j])} began"
+        return violated(
+            left, [row[j], row[i]], f"{reason}, but must have taken effect after it", RULE
+        )
     gap = found > due
     if (sure_gap := gap & ~open_[key]).any():
         i = int(np.argmax(sure_gap))
-        return violated(left, [row[i]], f"{said(history, row[i])}: no sum leads to that", RULE)
+        return violated(
+            left,
+            [row[i]],
+            f"{said(history, row[i])}: no sum of the additions gives that value",
+            RULE,
+        )
     left[key[gap]] = True
     return Ruled(left, row[~left[key]], (), "", RULE)
