@@ -1,5 +1,5 @@
 #!/bin/sh
-# Start a Redis server and a replica of it on this machine, judge what clients are told by each,
+# Start a Redis server and a replica of it on this machine, test each of them, and
 # stop them. Needs Debian's package redis-server and pip install 'spanproof[stores]'.
 #
 #   examples/stores/redis.sh [options of spanproof workload]

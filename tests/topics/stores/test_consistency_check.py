@@ -61,9 +61,7 @@ def test_a_promise_that_nobody_can_check_is_unknown() -> None:
     half = judged(
         traced([blind, write(2, 3, key="y")]), mappings=[replace(REGISTER, level="linearizable")]
     )
-    assert half.lacking.startswith(
-        "test: cannot decide whether the history is linearizable: 1 operation"
-    )
+    assert half.lacking.startswith("test: cannot decide whether linearizable holds: 1 operation")
 
 
 def test_a_trace_cannot_name_a_module_to_import() -> None:

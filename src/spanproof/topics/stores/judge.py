@@ -25,7 +25,7 @@ from spanproof.topics.stores.assumptions import assumptions
 from spanproof.topics.stores.codes import CODES
 from spanproof.topics.stores.decision import Answer, Assumption, Budget
 from spanproof.topics.stores.lattice import strongest
-from spanproof.topics.stores.levels import levels_of, no_level
+from spanproof.topics.stores.levels import are_adjectives, levels_of, no_level
 from spanproof.topics.stores.missing import NO_REPEATS, rests_on_no_repeats
 from spanproof.topics.stores.recorded import Timing, decide_recorded
 from spanproof.topics.stores.report.model import Judged, apart
@@ -123,7 +123,7 @@ def _undecided(recorded: Recorded, answers: dict[str, Answer]) -> Iterator[str]:
     history, promised = recorded.history, _promised(recorded)
     yield from (no_level(x, history.object) for x in _named(recorded) if x not in answers)
     undecided = [a for a in answers.values() if promised and a.verdict is Verdict.UNKNOWN]
-    yield from (f"cannot decide whether the history is {a.level}: {a.reason}" for a in undecided)
+    yield from (f"cannot decide whether {a.level} holds: {a.reason}" for a in undecided)
     matters = promised or not (history.outcome == Outcome.OK).any()
     if matters and not undecided and (why := untested(history)):
         yield why
@@ -219,10 +219,11 @@ def _finding(recorded: Recorded, answer: Answer, code: str, *, promised: bool) -
     history = recorded.history
     name = f"{answer.anomaly}: " if answer.anomaly else ""
     unless = f", unless {_in_check(answer.unless)}" if answer.unless else ""
+    verb = "is not" if are_adjectives([answer.level]) else "violates"
     return Finding(
         code=code,
         severity=CODES[code].severity if promised else Severity.WARNING,
-        message=f"{recorded.title} is not {answer.level}: {name}{answer.reason}{unless}",
+        message=f"{recorded.title} {verb} {answer.level}: {name}{answer.reason}{unless}",
         rows=_spans(history, answer.rows),
         evidence={
             "history": recorded.name,

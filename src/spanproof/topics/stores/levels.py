@@ -147,3 +147,8 @@ def _answers(
     module, _colon, function = judge.at.partition(":")
     answers: Answers = getattr(import_module(f"{__package__}.{module}"), function)
     return answers(history, levels, budget)
+
+
+def are_adjectives(levels: Iterable[str]) -> bool:
+    """Whether text can say "is not linearizable" of these, rather than "violates prefix"."""
+    return all(level.endswith(("izable", "sequential", "eventual")) for level in levels)

@@ -35,7 +35,9 @@ from spanproof.history.operations import Assumed
 from spanproof.topics.stores.decision import EXCUSE, Answer, Assumption, unknown
 from spanproof.topics.stores.first_values import Judge
 
-NO_REPEATS: Final = Assumption("no-repeats", "no missing operation explains this", "--incomplete")
+NO_REPEATS: Final = Assumption(
+    "no-repeats", "no missing operation explains the violation", "--incomplete"
+)
 _REGISTERS: Final = ("register", "cas-register", "kv")
 _SEQUENCES: Final = ("queue", "stack", "priority-queue", "deque")
 _UNIQUE: Final = ("list-append", "rw-register", "long-fork", "comments", "log", "broadcast")

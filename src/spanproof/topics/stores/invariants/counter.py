@@ -67,10 +67,8 @@ def bounds(history: History) -> Answer:
                 level, SUMS, f"{who(history, row)} read {value}, which is not an integer"
             )
         if not least <= value <= most:
-            reason = (
-                f"{who(history, row)} read {value}, but the counter was between {least} and "
-                f"{most} at that time"
-            )
+            held = least if least == most else f"between {least} and {most}"
+            reason = f"{who(history, row)} read {value}, but the counter was {held} at that time"
             sign = 1 if value < least else -1
             rows = _enough(history, row, sign, value - first, additions[int(history.key[row])])
             return violated(level, SUMS, reason, rows, evidence={"least": least, "most": most})

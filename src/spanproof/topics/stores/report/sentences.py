@@ -12,6 +12,7 @@ from typing import Final
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
+from spanproof.topics.stores.levels import are_adjectives
 from spanproof.topics.stores.report.model import Judged, first, highest
 
 SIGNS: Final = {Verdict.HOLDS: "✓", Verdict.VIOLATED: "✗", Verdict.UNKNOWN: "?"}
@@ -35,12 +36,24 @@ def headline(judged: Judged) -> str:
             if answer.verdict is Verdict.VIOLATED
         }
         unless = printable(provisos.pop(), _SENTENCE_MAX) if len(provisos) == 1 else ""
-        told.append(f"not {listed(of[Verdict.VIOLATED], 'or')}{unless}")
+        broken = of[Verdict.VIOLATED]
+        text = (
+            f"not {listed(broken, 'or')}"
+            if are_adjectives(broken)
+            else f"violates {listed(broken)}"
+        )
+        told.append(text + unless)
     if of[Verdict.UNKNOWN]:
-        told.append(f"unknown whether {listed(of[Verdict.UNKNOWN])}")
+        told.append(f"unknown whether {_holding(of[Verdict.UNKNOWN])}")
     if held := highest(judged):
-        told.append(f"but {listed(held)}")
+        told.append(f"but {_holding(held)}")
     return ", ".join(told)
+
+
+def _holding(levels: Sequence[str]) -> str:
+    """Levels as a claim: "sequential", "prefix holds", "cm and ccv hold"."""
+    verb = "" if are_adjectives(levels) else " holds" if len(levels) == 1 else " hold"
+    return listed(levels) + verb
 
 
 def summary(histories: Sequence[Judged]) -> str:

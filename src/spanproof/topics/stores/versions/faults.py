@@ -67,7 +67,7 @@ def _internal(tell: Teller, fault: Fault) -> str:
 
 
 def _intermediate(tell: Teller, fault: Fault) -> str:
-    key = tell.key(fault.other)
+    key = tell.key_in_text(fault.other)
     return f"{tell.who(fault.accused)}, but {tell.who(fault.other)} and then wrote {key} again"
 
 
@@ -77,7 +77,7 @@ def _unrepeatable(tell: Teller, fault: Fault) -> str:
 
 def _lost(tell: Teller, fault: Fault) -> str:
     a, b = tell.who(fault.other), tell.who(fault.accused)
-    return f"{a} and {b}, after both had read the same version of {tell.key(fault.accused)}"
+    return f"{a} and {b}, after both had read the same version of {tell.key_in_text(fault.accused)}"
 
 
 _EVERY: Final = ("read-uncommitted",)

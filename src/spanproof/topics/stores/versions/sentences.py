@@ -45,6 +45,11 @@ class Teller:
         """Which key it is about."""
         return _word(self._history.keys[int(self._history.key[operation])])
 
+    def key_in_text(self, operation: int) -> str:
+        """The same for a sentence, in which a bare number would look like a value."""
+        key = self.key(operation)
+        return f"key {key}" if key.isdecimal() else key
+
     def value(self, operation: int) -> str:
         """What it read or wrote."""
         h, code = self._history, int(self._history.value[operation])
@@ -64,7 +69,7 @@ class Teller:
 
     def did(self, operation: int) -> str:
         """read x = [1 2]; appended 3 to x; wrote 3 to x."""
-        key, value = self.key(operation), self.value(operation)
+        key, value = self.key_in_text(operation), self.value(operation)
         verb = ("read", "wrote", "appended", "read")[int(self._history.f[operation])]
         return f"{verb} {key} = {value}" if verb == "read" else f"{verb} {value} to {key}"
 
