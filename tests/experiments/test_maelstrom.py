@@ -53,7 +53,7 @@ def test_nodes_that_share_nothing_fail_and_the_history_says_so_again(
     tmp_path, monkeypatch, workload
 ):
     status, said = hosted(tmp_path, workload, f"{NODE} --alone")
-    assert (status, said["reason"][:4]) == (1, "not "), said
+    assert (status, said["reason"].split()[0]) in {(1, "not"), (1, "violates")}, said
     monkeypatch.chdir(tmp_path)
     assert spanproof_main(said["command"].split()[1:]) == 1
 
@@ -106,7 +106,7 @@ for line in sys.stdin:
 @pytest.mark.parametrize(
     ("flaw", "status", "reason"),
     [
-        ("r['echo'] += '!'", 1, "not same-answer"),
+        ("r['echo'] += '!'", 1, "violates same-answer"),
         ("print('got it')", 1, "printed 'got it', which is not a message"),
         ("sys.exit('out of tea')", 1, "ended with status 1: out of tea"),
         ("del r['echo']", 1, "it has no 'echo'"),

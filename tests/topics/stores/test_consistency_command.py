@@ -196,7 +196,7 @@ def test_the_ending_of_the_file_says_in_which_form(capsys, tmp_path, form):
     path = tmp_path / f"answer.{form}"
     status, out, err = told(capsys, UPDATE, "-o", str(path))
     assert (status, out) == (1, "")
-    assert err == f"failed: not strict-serializable, but prefix; wrote {path}\n"
+    assert err == f"failed: not strict-serializable, but prefix holds; wrote {path}\n"
     begins = {"svg": "<svg ", "html": "<!doctype", "json": "{\n", "ndjson": '{"id"', "txt": "fail"}
     assert path.read_text("utf-8").startswith(begins[form])
 

@@ -290,7 +290,7 @@ def test_a_mapping_promises_several_levels_together(tmp_path):
     spans = traced([write(0, 10, also=same), write(20, 30, 2, also=same), reads(40, 50, also=same)])
     told = checked(spans, [replace(REGISTER, level=mapping.level)])
     assert told.counts == {"consistency.session": 1}
-    assert "is not read-your-writes+monotonic-writes" in told.findings[0].message
+    assert "violates read-your-writes+monotonic-writes" in told.findings[0].message
 
 
 # -- the mark, and keys
