@@ -26,7 +26,7 @@ def alone(n: int) -> Processor:
 
 BROADCAST = Program(
     name="broadcast",
-    does="everybody learns the first number, in ⌈log₂ n⌉ steps",
+    does="copies the first number to every cell, in ⌈log₂ n⌉ steps",
     needs=Model.EREW,
     n_processors=lambda n: n,
     processor=listening,

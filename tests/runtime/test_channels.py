@@ -192,7 +192,7 @@ def test_a_select_of_a_closed_channel_says_which():
         with pytest.raises(ClosedError) as told:
             await select(open_.receiving(), closed.receiving())
         assert told.value.index == 1
-        with pytest.raises(UsageError, match="nothing"):
+        with pytest.raises(UsageError, match="empty select"):
             await select()
         end = quiet(1).sending(1)
         assert await select(end) == (0, None)

@@ -24,7 +24,7 @@ PROGRAMS = ROOT / "tests/data/hanging"
 FAILED, UNKNOWN = Verdict.VIOLATED, Verdict.UNKNOWN
 CASES = {  # verdict, kind, and what the text says
     "lock_over_socket": (UNKNOWN, "lock_held", r"on a socket in recv\S+ at \S+:13"),
-    "polled_join": (UNKNOWN, "process", r"converter#2 waits for the end of child process python"),
+    "polled_join": (UNKNOWN, "process", r"converter#2 waits for child process python"),
     "empty_pool": (UNKNOWN, "pool_empty", r"ann#2 and bob#3 hold a permit, taken at \S+:10"),
     "waits_for_a_signal": (UNKNOWN, "no_signal", r"waits for event \S+ at \S+:8"),
     "with_time_outs": (UNKNOWN, r"lock_\w*cycle", r"waits .* with a time-out"),
@@ -33,12 +33,12 @@ CASES = {  # verdict, kind, and what the text says
     "blocked_loop": (FAILED, "blocked_loop", r"second#4 blocks its event loop.* first#3 took"),
     "own_loop": (FAILED, "blocked_loop", r"reports_0#3 waits for the result of coroutine lookup"),
     "unwoken": (FAILED, "unwoken_loop", r"feeder#3 ended the wait at \S+:13"),
-    "early_notify": (FAILED, "lost_wakeup", r"announcer#2 notified at \S+:10, before anybody"),
+    "early_notify": (FAILED, "lost_wakeup", r"announcer#2 notified at \S+:10, before the wait"),
     "second_connection": (FAILED, "pool_cycle", r"MainThread#1 and other#2 got past that wait"),
     "held_at_fork": (FAILED, "forked_lock", r"rotator#2 held when the process forked .*:11"),
-    "beside_work": (UNKNOWN, "no_signal", r"nobody has set beside_work"),
+    "beside_work": (UNKNOWN, "no_signal", r"beside_work\S+ was never set"),
     "forgets_task_done": (FAILED, "task_done", r"at \S+:17 in <module>, but the queue is empty"),
-    "crossed_sends": (FAILED, "no_signal", r"left#3 waits at a channel at \S+:9 in exchange"),
+    "crossed_sends": (FAILED, "no_signal", r"left#3 waits on a channel at \S+:9 in exchange"),
     "job_in_a_thread": (FAILED, "no_signal", r"result of wait_for_approval\(\) from asyncio_0#3"),
 }  # fmt: skip
 
@@ -89,7 +89,7 @@ def test_it_needs_no_option_and_outlasts_sigterm(tmp_path: Path) -> None:
         process.terminate()
         assert process.wait(SECONDS_MAX) == -15
     assert not (tmp_path / "err").read_text()
-    assert "until SIGTERM" in spanproof.check(tmp_path / "x.jsonl").text()
+    assert "before SIGTERM" in spanproof.check(tmp_path / "x.jsonl").text()
     assured = Folder(tmp_path).run("spanproof check --recording complete x.jsonl")
     assert (assured.status, "when it ended" in assured.out) == (1, False)
     assert (

@@ -376,7 +376,7 @@ def test_a_program_that_hangs_is_told_while_it_does(tmp_path: Path) -> None:
         assert program.stderr is not None
         try:
             for line in program.stderr:  # on a busy machine it may pause before it hangs
-                assert "no span started or ended for 0.5 s" in line
+                assert "no progress for 0.5 s" in line or line.startswith("  help: ")
                 told = recorded(tmp_path)
                 if (told.op == Op.REQUEST).sum() == 2:
                     break

@@ -151,7 +151,7 @@ def test_the_budget_is_kept_and_told():
     assert len(shop.table()) == 20
     assert len(told) == 10
     assert told.attribute("spans", names.SPENT).count(True) == 1
-    with pytest.raises(TraceError, match=r"level \d, operation \d+: there was no room for more"):
+    with pytest.raises(TraceError, match=r"level \d, operation \d+: the limit on spans"):
         replay(told, level=told.attribute("spans", names.LEVEL)[-1])
 
 

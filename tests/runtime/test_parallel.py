@@ -322,9 +322,9 @@ def test_an_interrupt_ends_the_command_and_keeps_the_traces(tmp_path):
     [
         ({"tasks": []}, "there are no tasks"),
         ({"tasks": [0]}, "task 0 is 0, and cannot be called"),
-        ({"on": "fibres"}, "nothing runs tasks on 'fibres'"),
+        ({"on": "fibres"}, "unknown executor 'fibres'"),
         ({"workers": 0}, "0 workers"),
-        ({"baseline": Baseline(task_count=2, total_ns=1)}, "the baseline is of 2 tasks"),
+        ({"baseline": Baseline(task_count=2, total_ns=1)}, "the baseline has 2 tasks"),
     ],
 )
 def test_what_does_not_go_together_is_told(given, said):

@@ -171,11 +171,12 @@ def test_a_program_that_hangs_is_read_while_it_does(tmp_path: Path) -> None:
     process = start(HANGS, path)
     try:
         assert process.stderr is not None
-        told = next(line for line in process.stderr if "; 4 open" in line)  # or it only paused
-        assert told == f"spanproof: no span started or ended for 0.2 s; 4 open, written to {path}\n"
+        told = next(line for line in process.stderr if " 4 open" in line)  # or it only paused
+        assert told == f"spanproof: no progress for 0.2 s; wrote 4 open spans to {path}\n"
+        assert process.stderr.readline() == f"  help: run spanproof check {path}\n"
         _is_hanging(spanproof.read(path))
         process.send_signal(signal.SIGUSR1)
-        assert process.stderr.readline().startswith("spanproof: SIGUSR1 received; 4 open")
+        assert process.stderr.readline().startswith("spanproof: SIGUSR1 received; wrote 4 open")
         assert process.poll() is None
     finally:
         process.kill()

@@ -189,7 +189,7 @@ def test_what_cannot_be_is_refused():
         spec("a", significant=True)
     with pytest.raises(UsageError, match="never stops for that"):
         Supervision(Policy(), [spec("a", restart=Restart.TRANSIENT, significant=True)])
-    with pytest.raises(UsageError, match="no time to stop in"):
+    with pytest.raises(UsageError, match="not a valid shutdown time"):
         spec("a", shutdown_s=-1)
     with pytest.raises(UsageError, match="0 or more"):
         Policy(intensity=-1)
@@ -203,7 +203,7 @@ GOOD = '{"id": 1, "strategy": "one_for_one", "intensity": 1, "period": 5}'
 @pytest.mark.parametrize(
     ("line", "message"),
     [
-        ("{", "line 3: no scenario: Input data was truncated"),
+        ("{", "line 3: invalid scenario: Input data was truncated"),
         ('{"id": 1}', "missing required field `strategy`"),
         (GOOD.replace("one_for_one", "all"), "Invalid enum value 'all' - at `$.strategy`"),
         (GOOD.replace("1,", "-1,", 2), "Expected `int` >= 0 - at `$.intensity`"),
@@ -211,8 +211,8 @@ GOOD = '{"id": 1, "strategy": "one_for_one", "intensity": 1, "period": 5}'
         (GOOD[:-1] + ', "victim": "z", "reasons": ["boom"]}', "there is no child 'z'"),
         (GOOD[:-1] + ', "start_failures": [["z", 1]]}', "there is no child 'z'"),
         (GOOD[:-1] + ', "specs": [["a", "permanent", true]]}', "cannot be significant"),
-        ("[" * 100_000, "no scenario"),
-        ("\xff", "no scenario"),
+        ("[" * 100_000, "invalid scenario"),
+        ("\xff", "invalid scenario"),
     ],
 )
 def test_bad_scenarios_are_named_by_their_line(tmp_path, line, message):

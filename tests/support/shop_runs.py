@@ -31,7 +31,7 @@ NAMED = OF_REQUESTS | {
     "doubled": ("consistency.linearizable", r"^orders .*deq\(\) = ben-2.*deq\(\) = ben-2"),
     "reordered": ("consistency.linearizable", r"^orders .*enq\(ada-1\)"),
     "overflow": ("status.origin", r"queue.*(full|503)"),
-    "deadlock": ("deadlock.actual", r"order ada-4\S* waits for lamp .* order ben-4"),
+    "deadlock": ("deadlock.actual", r"order ada-4\S* waits for lock lamp .* order ben-4"),
     "race": ("race.schedulable", r"^revenue.*checkout\.py"),
     "stale": ("consistency.linearizable", r"^stock .*explains read"),
     "replicas": ("skew.shared_name", r"catalogue.*(replicas|machines)"),
@@ -103,7 +103,7 @@ def assert_named(run, fault):
     """A finding says what happened, and cites a span of a trace in which it did."""
     code, says = NAMED[fault]
     found = [f for f in run.report.findings if f.code == code]
-    found = [f for f in found if re.search(says, f.message)]
+    found = [f for f in found if re.search(says, " ".join((f.message, *f.details)))]
     assert found, [f.message for f in run.report.findings]
     ids = {span.span_id for finding in found for span in finding.spans}
     cited = {span["traceId"] for span in run.spans if span["spanId"] in ids}

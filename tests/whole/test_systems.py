@@ -199,7 +199,8 @@ SYSTEMS = [
             "Order",
         ],
         'python -c "import spanproof as s; o = '
-        "s.build(s.read('examples/shop/recorded/one.jsonl.gz')); print(o.happens_before(0, 1), o.concurrent(0, 1))\"",
+        "s.build(s.read('examples/shop/recorded/one.jsonl.gz')); "
+        'print(o.happens_before(0, 1), o.concurrent(0, 1))"',
     ),
     System(
         "4.4",

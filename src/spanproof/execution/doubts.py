@@ -70,7 +70,7 @@ class Doubts:
         first = np.full(objects.size, np.iinfo(np.int64).max)
         np.minimum.at(first, place[gives], steps["signal"][gives])
         rows = rows[steps["signal"][rows] > first[place[rows]]]
-        self._losses.note(self._row[rows], "a signal or a message was taken that no span gives")
+        self._losses.note(self._row[rows], "the span that sent a signal or message is missing")
 
     def _after_barriers(self) -> None:
         """Whoever left a barrier with fewer recorded parties than it has."""

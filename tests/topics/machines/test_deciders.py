@@ -256,7 +256,7 @@ def test_a_machine_that_halts_late_is_not_said_never_to():
 
 
 def test_a_size_beyond_reach_is_refused():
-    with pytest.raises(UsageError, match="5 states of 2 symbols"):
+    with pytest.raises(UsageError, match="5 states and 2 symbols"):
         take(5, 2)
 
 

@@ -182,7 +182,7 @@ def test_what_no_step_has_room_for():
         yield what
 
     for what, said in (
-        ((9,), "processor 1 asks for cell 9 of 3"),
+        ((9,), "processor 1 accesses cell 9 of 3"),
         ((-1,), "cell -1 of 3"),
         ({3: 0}, "cell 3 of 3"),
         ((0, 1, 2, 0, 1), "5 cells in one step"),
@@ -236,10 +236,10 @@ def test_a_value_from_nowhere_is_found():
 @pytest.mark.parametrize(
     ("values", "lacking"),
     [
-        ({"CELLS_READ": (0, 1)}, "of 1 run, steps are missing or cannot be read"),
-        ({"VALUES_READ": b"\xff"}, "of 1 run, steps are missing or cannot be read"),
-        ({"VALUES_READ": "3"}, "of 1 run, steps are missing or cannot be read"),
-        ({"STEP": "two"}, "of 1 run, steps are missing or cannot be read"),
+        ({"CELLS_READ": (0, 1)}, "steps are missing or unreadable in 1 run"),
+        ({"VALUES_READ": b"\xff"}, "steps are missing or unreadable in 1 run"),
+        ({"VALUES_READ": "3"}, "steps are missing or unreadable in 1 run"),
+        ({"STEP": "two"}, "steps are missing or unreadable in 1 run"),
     ],
 )
 def test_what_cannot_be_read_is_no_pass(values, lacking):
@@ -279,7 +279,7 @@ def asking_for(what):
         (asking_for([0]), r"processor 0 yields \[0\]"),
         (asking_for(0), "processor 0 yields 0"),
         (asking_for(None), "processor 0 yields None"),
-        (asking_for(("0",)), "asks for cell '0' of 1"),
+        (asking_for(("0",)), "accesses cell '0' of 1"),
         (asking_for({0: 0.5}), "no cell can hold 0.5"),
         (asking_for({0: 2**63}), f"no cell can hold {2**63}"),
     ],

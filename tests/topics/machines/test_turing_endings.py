@@ -90,7 +90,7 @@ def test_a_run_that_was_given_up_needs_no_span_after_its_last_step():
 @pytest.mark.parametrize("end", [None, -1])
 def test_a_line_says_how_its_machine_ends_even_if_the_last_span_is_lost(end):
     (finding,) = judged(beaver()[:end], result="Accepted").findings
-    assert "result is accept, and it ends in state Z, which only halts" in finding.message
+    assert "result is accept, but it ends in state Z, which only halts" in finding.message
 
 
 def test_a_machine_does_not_halt_where_it_has_a_transition():

@@ -60,7 +60,7 @@ def test_what_does_not_grow_is_constant():
 
 def test_too_little_is_no_growth():
     assert "5 lengths are too few" in growth(range(1, 6), range(1, 6)).lacking
-    assert "not 4 times the least" in growth(range(10, 30), range(10, 30)).lacking
+    assert "must be 4 times the shortest" in growth(range(10, 30), range(10, 30)).lacking
 
 
 def test_words_of_a_length():

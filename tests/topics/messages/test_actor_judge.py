@@ -85,7 +85,7 @@ def test_a_sound_program_is_clean():
 
 def test_without_actors_there_is_nothing_to_say():
     judgement = judge(Recording(order.build(table_of([]))))
-    assert (judgement.counts, judgement.lacking) == ({}, "there are no spans of actors")
+    assert (judgement.counts, judgement.lacking) == ({}, "there are no actor spans")
 
 
 # -- supervision
@@ -125,9 +125,14 @@ def limit(by):
     ("mistake", "strategy", "n_ends", "told"),
     [
         ({"_group": unordered}, "one_for_all", 1, "in the wrong order"),
-        ({"_group": too_few}, "one_for_all", 1, "not those were stopped that one_for_all says"),
-        ({"_group": too_many}, "rest_for_one", 1, "not those were stopped that rest_for_one says"),
-        ({"_group": too_many}, "one_for_one", 1, "not those were stopped that one_for_one says"),
+        ({"_group": too_few}, "one_for_all", 1, "(one_for_all): the wrong children were stopped"),
+        (
+            {"_group": too_many},
+            "rest_for_one",
+            1,
+            "(rest_for_one): the wrong children were stopped",
+        ),
+        ({"_group": too_many}, "one_for_one", 1, "(one_for_one): the wrong children were stopped"),
         ({"_n_restarts": miscount}, "one_for_one", 3, "restart 3 within 5 s, where 2 are allowed"),
         ({"__init__": limit(1)}, "one_for_one", 3, "restart 3 within 5 s, where 2 are allowed"),
         ({"__init__": limit(-1)}, "one_for_one", 2, "gave up at restart 2 of 2 allowed"),
@@ -444,7 +449,7 @@ def test_a_circle_is_found_while_it_hangs(way):
 
     finding = one(judge(Recording(order.build(asyncio.run(program())))), "actor.ask_cycle")
     assert finding.message == (
-        "a0 → a1 → a0: each waits for the next one's answer, to the end of the recording"
+        "a0 → a1 → a0: each waits for a reply from the next, to the end of the recording"
     )
 
 
@@ -565,7 +570,7 @@ def test_an_actor_that_is_not_run_is_found_and_who_ran_instead(busy_ms, starves)
         return
     finding = one(judgement, "actor.starvation")
     assert finding.message == (
-        "quick had messages and was not run for up to 150.003 ms, while hog ran, 1 time"
+        "quick had messages but could not run for up to 150.003 ms, while hog ran, 1 time"
     )
     assert (finding.evidence["actor"], finding.evidence["waited"]) == ("hog", ["quick"])
 

@@ -376,7 +376,7 @@ def test_a_branch_starves_only_where_it_is_known_what_was_chosen(chosen):
 
 def test_nothing_is_asked_where_there_are_no_channels():
     judgement = judged(Table.empty())
-    assert (judgement.counts, judgement.lacking) == ({}, "there are no spans of channels")
+    assert (judgement.counts, judgement.lacking) == ({}, "there are no channel spans")
 
 
 # -- who waits for ever: against the definition

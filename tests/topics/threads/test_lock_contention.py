@@ -109,7 +109,7 @@ def test_without_times_nothing_is_said() -> None:
     execution, _waited = queue(4, 10, think_ns=50, hold_ns=1000)
     judgement = judge_execution(replace(execution, time_ns=np.empty(0, np.int64)))
     assert (judgement.findings, judgement.counts, judgement.figures) == ((), {}, {})
-    assert judgement.lacking == "nothing was timed"
+    assert judgement.lacking == "the recording has no timestamps"
 
 
 def test_a_shifted_epoch_changes_no_length() -> None:

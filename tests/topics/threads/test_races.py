@@ -330,7 +330,7 @@ def test_nothing_is_judged_where_the_first_event_breaks_the_rules_of_locks():
     op = execution.op.copy()
     op[0] = Op.RELEASE
     judgement = judge_execution(replace(execution, op=op))
-    assert "from event 0 on" in judgement.lacking
+    assert "inconsistent from event 0" in judgement.lacking
     assert not judgement.findings
 
 
@@ -341,7 +341,7 @@ def test_unknown_where_accesses_are_missing() -> None:
 
 def test_more_threads_than_clocks_have_room_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ordering, "BYTES_MAX", 4)
-    assert "2 threads at once" in judge_execution(of("T1|w(x) T2|w(x)")).lacking
+    assert "2 concurrent threads" in judge_execution(of("T1|w(x) T2|w(x)")).lacking
     assert not judge_execution(of("T1|w(x) T2|w(y)")).lacking
 
 
@@ -350,14 +350,14 @@ def test_what_breaks_the_rules_of_locks_ends_what_is_judged() -> None:
     op = execution.op.copy()
     op[3] = Op.GIVE_UP  # the release is lost
     judgement = judge_execution(replace(execution, op=op))
-    assert "from event 4 on" in judgement.lacking
+    assert "inconsistent from event 4" in judgement.lacking
     assert racy(judgement)["shb"] == {1}
 
 
 def test_a_budget_that_is_spent_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "SEARCHED_MAX", 0)
     text = "T1|w(x) T1|acq(l) T1|rel(l) T2|acq(l) T2|rel(l) T2|w(x)"
-    assert "0 were searched" in judge_execution(of(text), limit=1).lacking
+    assert "0 of 1 locations" in judge_execution(of(text), limit=1).lacking
     assert racy(judge_execution(of(text)))["sync_preserving"] == {5}
 
 

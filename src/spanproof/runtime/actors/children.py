@@ -80,7 +80,7 @@ class ChildSpec:
                 "it is always started again, so its end never counts",
             )
         if self.shutdown_s is not None and not 0 <= self.shutdown_s < float("inf"):
-            raise UsageError(f"{self.id}: {self.shutdown_s} s is no time to stop in")
+            raise UsageError(f"{self.id}: {self.shutdown_s} s is not a valid shutdown time")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

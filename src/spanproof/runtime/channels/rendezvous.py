@@ -149,7 +149,9 @@ class Party:
 
     def __init__(self, *ends: End) -> None:
         if not ends:
-            raise UsageError("a select of nothing would wait for ever", "give it an end or more")
+            raise UsageError(
+                "an empty select would wait forever", "give it at least one alternative"
+            )
         self.ends = ends
         self.standing: tuple[End, ...] = ()
         self.chosen: End | None = None
@@ -158,7 +160,9 @@ class Party:
         self.hoping = False  # it stands at one rendezvous of several ends, since one waits there
         for index, end in enumerate(ends):
             if end.party is not None:
-                raise UsageError("an end was used before", "ask the channel for a new one")
+                raise UsageError(
+                    "this alternative was used before", "call sending() or receiving() again"
+                )
             end.party, end.index = self, index
 
     def arm(self) -> None:

@@ -77,11 +77,11 @@ def _expect_whole(told: dict[str, Any], number: int, level: int) -> None:
     if told.get(names.SEQ) != number:
         lacking = f"operation {number} is missing"
     elif names.SPENT in told:
-        lacking = "there was no room for more operations"
+        lacking = "the limit on spans was reached"
     elif names.LEFT_OUT in told:
         lacking = "some of its attributes were left out"
     if lacking:
-        hint = "trace again with a larger spans_max, or with fewer attributes a call"
+        hint = "trace again with a larger spans_max, or with fewer attributes per call"
         raise TraceError(lacking, f"level {level}, operation {told.get(names.SEQ)}", hint)
 
 

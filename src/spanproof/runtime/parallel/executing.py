@@ -112,7 +112,7 @@ def team_of(on: str, workers: int, first: Task) -> AbstractContextManager[Team]:
 def executor_of(on: str) -> str:
     """What that is called here: threads run at once where no global lock keeps them from it."""
     if on not in names.EXECUTORS:
-        raise UsageError(f"nothing runs tasks on {on!r}", f"one of {', '.join(names.EXECUTORS)}")
+        raise UsageError(f"unknown executor {on!r}", f"one of {', '.join(names.EXECUTORS)}")
     if on not in (names.THREADS, names.FREE_THREADS):
         return on
     locked = getattr(sys, "_is_gil_enabled", lambda: True)()
@@ -145,7 +145,7 @@ def _checked(work: Work, workers: int | None, baseline: Wanted) -> int:
             )
     if isinstance(baseline, Baseline) and baseline.task_count != len(work.tasks):
         raise UsageError(
-            f"the baseline is of {baseline.task_count} tasks, and these are {len(work.tasks)}",
-            "measure these alone",
+            f"the baseline has {baseline.task_count} tasks, but this run has {len(work.tasks)}",
+            "measure a baseline for these tasks",
         )
     return n

@@ -17,7 +17,7 @@ Task = Callable[[], Any]
 
 _TELLS: Final = {
     TIMEOUT: "was running when the time was up",
-    CANCELLED: "was not begun, or was cancelled",
+    CANCELLED: "was not started, or was cancelled",
 }
 
 

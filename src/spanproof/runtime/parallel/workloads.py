@@ -43,7 +43,7 @@ class Workload(NamedTuple):
 
 WORKLOADS: Final = {
     "cpu": Workload(
-        "hashing, which runs at once on several processors",
+        "hashing, which can run on several processors in parallel",
         lambda n: [Size(hashing=1)] * n,
     ),
     "python": Workload(

@@ -8,6 +8,7 @@ room for (`store`) is counted, and told by a span `spanproof.spans.dropped`.
 from __future__ import annotations
 
 import os
+import shlex
 import signal
 from _thread import allocate_lock, start_new_thread  # `threading`'s may be a traced one
 from collections.abc import Callable, Mapping, Sequence
@@ -302,12 +303,15 @@ class Recorder(TracerProvider):
         if self._deadlock_after and still_open:
             state = (self._store.n_taken, len(self._store.spans))
             if news if attendance else self._stillness.lasts(state, self._deadlock_after):
-                self._dump_and_tell(f"no span started or ended for {self._deadlock_after:g} s")
+                self._dump_and_tell(f"no progress for {self._deadlock_after:g} s")
 
     def _dump_and_tell(self, why: str) -> None:
         self.dump()
         n = len(self._store.divided()[1])
-        tell(f"{why}; {n} open, written to {self._sink}")
+        message = f"{why}; wrote {n} open span{'s' * (n != 1)} to {self._sink}"
+        if isinstance(self._sink, File):
+            message += f"\n  help: run spanproof check {shlex.quote(str(self._sink))}"
+        tell(message)
 
     def _make_room(self) -> None:
         if not self._asked_for_room and self._watcher is not None:

@@ -43,7 +43,7 @@ def complexity(
     O(words · steps), and a trace of the worst ones.
     """
     if not machine.input_alphabet:
-        raise UsageError(f"{name} takes no input", "input_alphabet names what may stand there")
+        raise UsageError(f"{name} takes no input", "list the input symbols in input_alphabet")
     if len(lengths) > LENGTHS_MAX:
         raise UsageError(f"{len(lengths)} lengths", f"at most {LENGTHS_MAX}")
     found, stopped, max_steps = [], None, min(max_steps, STEPS_MAX)

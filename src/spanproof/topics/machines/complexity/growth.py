@@ -88,7 +88,7 @@ def growth(lengths: Sequence[int], values: Sequence[int]) -> Growth:
         return Growth((), f"{len(told)} lengths are too few for a fit: {LENGTHS_MIN} are needed")
     n, y = np.array(told, np.float64).T
     if n.max() < FACTOR_MIN * n.min():
-        return Growth((), f"the greatest length is not {FACTOR_MIN} times the least")
+        return Growth((), f"the longest input must be {FACTOR_MIN} times the shortest")
     fits = (_fit(name, f(n), y) for name, f in CLASSES.items() if n.max() < 1000 or name != "2ⁿ")
     return Growth(tuple(sorted(filter(None, fits), key=lambda fit: fit.aicc)))
 

@@ -62,9 +62,9 @@ def _classes(letter: str, grown: Growth) -> list[str]:
 
 def _limits(found: Complexity) -> list[str]:
     """What the figures do not say."""
-    lines = ["T counts configurations in the traces, S the cells that the head stood on."]
+    lines = ["T counts configurations, and S counts the cells that the head visited."]
     if sampled := [each.n for each in found.lengths if not each.all_words]:
-        lines.append(f"From n = {sampled[0]} on not every input was tried: T and S may be greater.")
+        lines.append(f"Inputs were sampled for n ≥ {sampled[0]}, so T and S may be greater.")
     if found.stopped is not None:
         lines.append(
             f"An input of length {found.stopped} does not halt in {found.max_steps:,} steps."

@@ -59,7 +59,7 @@ def take(
     """
     if n_states < 1 or n_symbols < 2 or n_states * n_symbols > ENTRIES_MAX:
         raise UsageError(
-            f"{n_states} states of {n_symbols} symbols", "at least 1 of 2, at most 4 of 2 or 2 of 4"
+            f"{n_states} states and {n_symbols} symbols", "choose a size from 1x2 to 4x2 or 2x4"
         )
     if not 1 <= max_steps <= STEPS_MAX:
         raise UsageError(f"{max_steps} steps", f"from 1 to {STEPS_MAX:,}")

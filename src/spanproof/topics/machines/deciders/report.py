@@ -29,7 +29,7 @@ def text(census: Census) -> str:
         f"{states}, {symbols}: {plural(census.halting + never + left, 'machine')}",
         "",
         f"  {census.halting:>{width},} halt",
-        f"  {never:>{width},} never halt, as is proved by",
+        f"  {never:>{width},} never halt, proved by",
         *(
             f"  {'':{width}} {n:>{width},} {kind.replace('_', ' ')}"
             for kind, n in census.proofs.items()
@@ -50,4 +50,4 @@ def text(census: Census) -> str:
 
 def _told(found: Halting) -> str:
     steps = plural(found.steps, "step")
-    return f"{steps}, {plural(found.nonzeros, 'symbol')} left, {found.machine}"
+    return f"{steps}, {plural(found.nonzeros, 'non-blank cell')}, {found.machine}"

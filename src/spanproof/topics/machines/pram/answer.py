@@ -37,7 +37,7 @@ def played(
     tables, found = [], []
     for n in sizes:
         if progress:
-            progress(f"playing {program.name} {n}")
+            progress(f"running {program.name} {n}")
         given = program.example(Random(seed), n)  # noqa: S311 - an input that can be made again
         parts, answers = [], []
         for alone in (False, True):

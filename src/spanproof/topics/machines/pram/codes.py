@@ -10,8 +10,7 @@ CODES: Final[dict[str, Code]] = {
     "pram.conflict": Code(
         Severity.ERROR,
         "processors access one cell in one step, which the model forbids",
-        "On this model the program has no meaning: the cell's value, or the value read, is "
-        "undefined.",
+        "In this model, the result of such an access is undefined.",
         "Use a model that allows this access, or spread it over several steps.",
     ),
     "pram.value": Code(

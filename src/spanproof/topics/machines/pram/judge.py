@@ -46,7 +46,7 @@ def _lacking(runs: Sequence[Run]) -> str:
     if strange := [run.model for run in runs if run.model not in MODELS]:
         return f"there is no model {strange[0]!r}"
     if n := sum(not run.is_whole for run in runs):
-        return f"of {plural(n, 'run')}, steps are missing or cannot be read"
+        return f"steps are missing or unreadable in {plural(n, 'run')}"
     return ""
 
 

@@ -94,9 +94,7 @@ def run(
                 waiting[p] = asked
         work += len(steps)
         if work + idle // _IDLE > work_max:
-            raise LimitError(
-                f"more than {work_max:,} steps of processors", "", "ask for less input"
-            )
+            raise LimitError(f"more than {work_max:,} processor steps", "", "use a smaller input")
         _write(memory, steps, random if model is Model.ARBITRARY else None)
         yield steps
 
@@ -113,7 +111,7 @@ def _next(own: Processor, processor: int, values: Reads | None = None) -> Reads 
         return asked
     raise UsageError(
         f"processor {processor} yields {asked!r}",
-        "a tuple of cells to read, as (i,), or a dict of cells and what is written to them",
+        "yield a tuple of cells to read, such as (i,), or a dict of cells and values to write",
     )
 
 
@@ -121,21 +119,21 @@ def _word(value: int) -> int:
     """What a cell can hold. Raises UsageError."""
     if isinstance(value, int) and -(2**63) <= value < 2**63:
         return int(value)
-    raise UsageError(f"no cell can hold {value!r}", "cells have room for integers of 64 bits")
+    raise UsageError(f"no cell can hold {value!r}", "cells hold 64-bit integers")
 
 
 def _cells(asked: Reads | Writes, memory: list[int], processor: int) -> Reads | Writes:
     """The same cells, if they are some. Raises UsageError."""
     if len(asked) > READS_MAX:
         raise UsageError(
-            f"processor {processor} asks for {len(asked)} cells in one step",
-            f"a step has room for {READS_MAX}; spread them over several",
+            f"processor {processor} reads {len(asked)} cells in one step",
+            f"the limit is {READS_MAX}; spread the reads over several steps",
         )
     for cell in asked:
         if not (isinstance(cell, int) and 0 <= cell < len(memory)):
             raise UsageError(
-                f"processor {processor} asks for cell {cell!r} of {len(memory)}",
-                "the program lays out its memory before it begins",
+                f"processor {processor} accesses cell {cell!r} of {len(memory)}",
+                "allocate all cells before the program starts",
             )
     return asked
 

@@ -48,7 +48,7 @@ def play(
         raise LimitError(
             f"{program.n_processors(n):,} processors",
             f"{program.name} {n}",
-            f"at most {work_max:,}: ask for less input",
+            f"at most {work_max:,}: use a smaller input",
         )
     memory = program.memory(given, n)
     processors = (

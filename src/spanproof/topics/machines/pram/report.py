@@ -17,7 +17,7 @@ STEPS_MAX: Final = 40
 CONFLICTS_TOLD: Final = 5
 VALUES_TOLD: Final = 16
 
-_LEGEND: Final = "r read, R by several; w written, W by several; b both; ! forbidden here"
+_LEGEND: Final = "r read, w written, b both, R/W by several processors, ! forbidden"
 
 
 class Cell(NamedTuple):
@@ -91,7 +91,7 @@ def _picture(run: Played) -> Iterator[str]:
     for cell in run.cells:
         rows[cell.step][cell.cell] = _letter(cell)
     yield ""
-    yield f"each step, each cell: {_LEGEND}"
+    yield f"cells by step: {_LEGEND}"
     for number, row in rows.items():
         yield f"{number:>4}  {''.join(row)}"
 
@@ -114,7 +114,7 @@ def _faults(run: Played) -> Iterator[str]:
             yield f"… and {run.n_conflicts - CONFLICTS_TOLD:,} more"
     if not run.is_right:
         yield ""
-        yield f"{run.program} {run.size}: one processor alone comes to another answer"
+        yield f"{run.program} {run.size}: the sequential program gives a different answer"
 
 
 def json(runs: Sequence[Played]) -> str:

@@ -62,7 +62,7 @@ def _run(run: Played) -> tuple[list[str], int]:
     side = min(_WIDTH // n_cells, _HEIGHT_MAX // max(run.steps, 1), _SIDE_MAX)
     if not side or len(run.cells) > CELLS_MAX:
         large = f"too large to draw: {plural(n_cells, 'cell')}, {plural(run.steps, 'step')}"
-        return [*parts, _text(16, 78, f"{large}; --size asks for less")], 100
+        return [*parts, _text(16, 78, f"{large}; use a smaller --size")], 100
     top, height = 88, side * run.steps
     parts += _axes(n_cells, run.steps, side, top)
     for cell in run.cells:
@@ -138,7 +138,7 @@ def _legend(y: float) -> Iterator[str]:
         yield f'<rect class="{kind}" x="{x:.0f}" y="{y - 10}" width="12" height="12"/>'
         yield _text(x + 18, y, what, "dim")
         x += 18 + 8 * len(what) + 16
-    yield _text(x, y, "a number: so many at once", "dim")
+    yield _text(x, y, "a number counts the processors", "dim")
 
 
 def _text(x: float, y: float, said: str, style: str = "") -> str:

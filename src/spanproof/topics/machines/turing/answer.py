@@ -45,7 +45,7 @@ def machines(source: str) -> Iterator[Named]:
     try:
         text = data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig")
     except UnicodeDecodeError as error:
-        raise TraceError("no text in UTF-8", str(error.start), "", source) from None
+        raise TraceError("the text is not UTF-8", str(error.start), "", source) from None
     lines = (
         (number, row.partition("#")[0].strip()) for number, row in enumerate(text.split("\n"), 1)
     )

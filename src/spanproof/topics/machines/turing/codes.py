@@ -10,8 +10,8 @@ CODES: Final[dict[str, Code]] = {
     "turing.step": Code(
         Severity.ERROR,
         "a configuration does not follow from the one before",
-        "A step changes only the cell under the head and moves the head by one. Something else "
-        "happened here, or was recorded.",
+        "A step changes only the cell under the head and moves the head by one. The recorded "
+        "step does something else.",
         "Compare the two configurations with the transition's event.",
     ),
     "turing.table": Code(

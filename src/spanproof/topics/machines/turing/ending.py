@@ -72,11 +72,11 @@ def _is_last(run: TracedRun, seen: Seen) -> bool:
 def _wrong_count(run: TracedRun, last: Seen) -> str:
     if run.steps is None:
         return ""
-    says = f"the run says that it took {plural(run.steps, 'step')}"
+    says = f"the run reports {plural(run.steps, 'step')}"
     if last.step > run.steps:
-        return f"{says}, and this is step {last.step:,}"
+        return f"{says}, but this is step {last.step:,}"
     if last.step < run.steps and last.halted and run.numbered:
-        return f"{says}, and it has halted here"
+        return f"{says}, but it has halted here"
     return ""
 
 
@@ -90,7 +90,7 @@ def _wrong_result(run: TracedRun, last: Seen) -> str:
         why = _against_state(run, result, last.told.following, None)
     else:
         why = ""
-    return why and f"the run's result is {result}, and {why}"
+    return why and f"the run's result is {result}, but {why}"
 
 
 def _against_flag(result: str, last: Seen) -> str:

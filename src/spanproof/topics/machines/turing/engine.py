@@ -123,7 +123,7 @@ def resume(
     from spanproof.kernels.turing import run as steps_of
 
     if max_steps < 0:
-        raise UsageError(f"{max_steps} steps", "a number from 0 on")
+        raise UsageError(f"{max_steps} steps", "give 0 or more")
     table, n_symbols = packed(arrays), arrays.n_symbols
     tape, first = _laid_out(begin, n_symbols)
     row = begin.state * 2 * n_symbols if begin.state >= 0 else begin.state

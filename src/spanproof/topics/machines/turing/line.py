@@ -50,7 +50,7 @@ def parse(text: str) -> Machine:
             raise TraceError(
                 f"{row[:40]!r} has {len(row)} characters, the first row {width}",
                 _place(at),
-                "three for each symbol, as many in each row",
+                "write three characters for each symbol in every row",
             )
         for i, symbol in enumerate(symbols):
             entry = row[3 * i : 3 * i + 3]
@@ -92,11 +92,11 @@ def print_line(machine: Machine) -> str:
     n_states, n_symbols = len(machine.working), len(machine.symbols)
     if n_states > _STATES_MAX or n_symbols > 10:
         raise UsageError(
-            f"a line cannot hold {n_states} states of {n_symbols} symbols",
-            f"at most {_STATES_MAX} of 10; write YAML",
+            f"one line cannot hold {n_states} states and {n_symbols} symbols",
+            f"at most {_STATES_MAX} states and 10 symbols; write YAML",
         )
     if machine.accept is not None or machine.reject is not None:
-        raise UsageError("a line cannot say accept or reject", "write YAML")
+        raise UsageError("the one-line format has no accept or reject state", "write YAML")
     state = dict(zip(machine.working, ascii_uppercase, strict=False))
     state |= dict.fromkeys(machine.halting, _HALT)
     symbol = {name: str(i) for i, name in enumerate(machine.symbols)}

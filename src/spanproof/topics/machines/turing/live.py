@@ -81,7 +81,7 @@ class TuringMachineTracer:
         Then the run has ended, and its spans are written. Raises UsageError behind that.
         """
         if self.result is not None:
-            raise UsageError("this run has ended", "begin another one")
+            raise UsageError("this run has ended", "start a new run")
         if self._stepper.upcoming() is None:
             state = self._stepper.state
             self._end(_ENDS[state] if state < 0 else Result.UNDEFINED)

@@ -112,12 +112,16 @@ class Machine:
                 raise TraceError(f"{state!r} is not in states", field, "add it there")
         halting = [state for state in (self.accept, self.reject, self.halt) if state is not None]
         if twice := _twice(halting):
-            raise TraceError(f"{twice!r} halts in two ways", "reject", "take another state")
+            raise TraceError(
+                f"{twice!r} is listed as two kinds of halting state",
+                "reject",
+                "choose another state",
+            )
         if self.start in halting:
-            raise TraceError(f"{self.start!r} halts already", "start", "take another state")
+            raise TraceError(f"{self.start!r} is a halting state", "start", "choose another state")
         if len(self.states) * len(self.tape_alphabet) > ENTRIES_MAX:
             raise TraceError(
-                f"{len(self.states)} states of {len(self.tape_alphabet)} symbols",
+                f"{len(self.states)} states and {len(self.tape_alphabet)} symbols",
                 "states",
                 f"at most {ENTRIES_MAX:,} entries",
             )
@@ -131,7 +135,7 @@ class Machine:
             if name not in self._known_symbols:
                 raise TraceError(f"{name!r} is not in tape_alphabet", place, "add it there")
         if state in self.halting:
-            raise TraceError(f"{state!r} halts: nothing follows", place, "leave the entry out")
+            raise TraceError(f"{state!r} is a halting state", place, "leave the entry out")
         if transition.move not in ("L", "R"):
             raise TraceError(f"{transition.move!r} is not a direction", place, "write L or R")
 

@@ -21,7 +21,7 @@ _SAYS: Final = {
     Result.ACCEPT: "accepts",
     Result.REJECT: "rejects",
     Result.HALT: "halts",
-    Result.UNDEFINED: "stops where δ is undefined",
+    Result.UNDEFINED: "stops at an undefined transition",
 }
 
 

@@ -101,7 +101,7 @@ def _only_of(one: Seen, other: Seen) -> Iterator[int]:
 def _wrong(before: Seen, after: Seen) -> str:
     """What no table can do between the two, or what the transition's event denies."""
     if before.halted:
-        return "the machine goes on after it has halted"
+        return "the machine continues after it has halted"
     move = after.head - before.head
     if abs(move) != 1:
         return f"the head goes from cell {before.head} to cell {after.head} in one step"
@@ -114,12 +114,14 @@ def _wrong(before: Seen, after: Seen) -> str:
     if told is None:
         return ""
     if told.following not in (None, after.state):
-        return f"the transition leads to state {told.following}, and the next one is {after.state}"
+        return (
+            f"the transition leads to state {told.following}, but the next state is {after.state}"
+        )
     if told.move not in (None, move):
-        return f"the transition goes {_way(-move)}, and the head {_way(move)}"
+        return f"the transition goes {_way(-move)}, but the head goes {_way(move)}"
     left = after.cell(before.head)
     if told.written is not None and left not in (None, told.written):
-        return f"the transition writes {told.written!r}, and the tape has {left!r} there"
+        return f"the transition writes {told.written!r}, but the tape has {left!r} there"
     return ""
 
 
@@ -153,7 +155,7 @@ def _agree(one: Entry, other: Entry) -> bool:
 
 def _said(entry: Entry) -> str:
     written = "" if entry.written is None else f"writes {entry.written!r}, "
-    return f"{written}goes {_way(entry.move)} and into state {entry.following}"
+    return f"{written}goes {_way(entry.move)} and enters state {entry.following}"
 
 
 def _way(move: int) -> str:

@@ -76,7 +76,7 @@ def _nodes(text: str) -> _Node:
     try:
         next(events)
         if isinstance(next(events), yaml.StreamEndEvent):
-            raise TraceError("there is nothing in it", "", _HINT)
+            raise TraceError("the table is empty", "", _HINT)
         table = _node(next(events), events, 0, {})
         for event in events:
             if isinstance(event, yaml.NodeEvent) and getattr(event, "value", None) != "":
@@ -86,9 +86,9 @@ def _nodes(text: str) -> _Node:
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         place = f"line {mark.line + 1}" if mark else ""
-        raise TraceError(f"no YAML: {error.problem or error.context}", place, _HINT) from None
+        raise TraceError(f"invalid YAML: {error.problem or error.context}", place, _HINT) from None
     except (yaml.YAMLError, UnicodeError) as error:
-        raise TraceError(f"no YAML: {str(error).splitlines()[0]}", "", _HINT) from None
+        raise TraceError(f"invalid YAML: {str(error).splitlines()[0]}", "", _HINT) from None
 
 
 def _node(event: Any, events: Iterator[Any], depth: int, anchors: dict[str, _Node]) -> _Node:
@@ -101,7 +101,7 @@ def _node(event: Any, events: Iterator[Any], depth: int, anchors: dict[str, _Nod
     if isinstance(event, yaml.ScalarEvent):
         node = _Node("name", line, event.value)
     elif depth > _DEPTH_MAX or isinstance(event, yaml.AliasEvent):
-        raise TraceError("no machine has such a structure", f"line {line}", _HINT)
+        raise TraceError("this structure does not describe a machine", f"line {line}", _HINT)
     else:
         kind = "list" if isinstance(event, yaml.SequenceStartEvent) else "mapping"
         parts = []
@@ -137,7 +137,7 @@ def _pairs(node: _Node, what: str) -> Iterator[tuple[str, _Node]]:
         name = _text(key, f"a name in {what}")
         if name in seen:
             raise TraceError(
-                f"{name!r} stands in {what} twice", f"line {key.line}", "name each once"
+                f"{name!r} appears twice in {what}", f"line {key.line}", "name each once"
             )
         seen.add(name)
         yield name, value

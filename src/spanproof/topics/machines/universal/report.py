@@ -21,7 +21,7 @@ _ENDS: Final = {
     Result.ACCEPT: "accepts after",
     Result.REJECT: "rejects after",
     Result.HALT: "halts after",
-    Result.UNDEFINED: "stops where δ is undefined, after",
+    Result.UNDEFINED: "stops at an undefined transition after",
     Result.TIMEOUT: "does not halt within",
 }
 
@@ -72,13 +72,17 @@ def row(found: Simulated) -> str:
 def story(found: Simulated) -> str:
     """One machine at length, with the first configurations as they stand on the tape."""
     run = found.simulation
-    as_itself = ", as by itself" if found.differs is None else _difference(found)
+    as_itself = ", as in a direct run" if found.differs is None else _difference(found)
     end = f"{_ENDS[run.result]} {plural(run.steps, 'step')}{as_itself}"
-    written = f"written on {plural(run.description, 'cell')}"
+    written = f"encoded in {plural(run.description, 'cell')}"
     taken = (
-        f"{plural(run.universal_steps, 'step')} taken, {found.slowdown:,.0f} for each of its own"
+        f"{plural(run.universal_steps, 'universal step')}, {found.slowdown:,.0f} per simulated step"
     )
-    lines = [f"on the universal machine {printable(found.name)} {end}", f"  {written}; {taken}", ""]
+    lines = [
+        f"on the universal machine, {printable(found.name)} {end}",
+        f"  {written}; {taken}",
+        "",
+    ]
     rows = [("step", "taken", "state", "left", "applied", "right")]
     for fetch, tape in found.fetches:
         left, rules, right = tape.split("|")
@@ -105,4 +109,4 @@ def _top(right: str) -> str:
 def _difference(found: Simulated) -> str:
     if found.differs is None:
         return ""
-    return f"; by itself it is in another configuration after {plural(found.differs, 'step')}"
+    return f"; a direct run differs after {plural(found.differs, 'step')}"

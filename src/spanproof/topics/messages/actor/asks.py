@@ -137,7 +137,7 @@ def _told(recorded: Recorded, waits: _Waits, circle: list[int]) -> Fault:
     how_long = f"for {duration(until_ns - since_ns)}" if ended else "to the end of the recording"
     messages = recorded.columns.codes(names.MESSAGE_TYPE)
     return Fault(
-        f"{' → '.join([*path, path[0]])}: each waits for the next one's answer, {how_long}",
+        f"{' → '.join([*path, path[0]])}: each waits for a reply from the next, {how_long}",
         recorded.rows[waits.place[circle]],
         {
             "waits": [

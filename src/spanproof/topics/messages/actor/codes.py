@@ -29,9 +29,9 @@ CODES: Final[dict[str, Code]] = {
     ),
     "actor.ask_cycle": Code(
         Severity.ERROR,
-        "actors wait for each other's answers in a cycle",
-        "Each can answer only after it gets an answer: all hang until one gives up.",
-        "Replace one `ask` with a send, and handle the answer as a message.",
+        "actors wait for each other's replies in a cycle",
+        "Each can reply only after it gets a reply, so all hang until one gives up.",
+        "Replace one `ask` with a send, and handle the reply as a message.",
     ),
     "actor.starvation": Code(
         Severity.WARNING,

@@ -45,7 +45,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         },
         figures={"actor.dead_letters": int(lost)},
     )
-    lacking = missing.reasons if len(recorded) else ["there are no spans of actors"]
+    lacking = missing.reasons if len(recorded) else ["there are no actor spans"]
     return replace(judgement, lacking="; ".join(lacking))
 
 

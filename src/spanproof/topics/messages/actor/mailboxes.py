@@ -96,10 +96,10 @@ def _starved(recorded: Recorded, late: Int64, since_ns: Int64, culprit: Int64) -
     worst = int(np.argmax(waited_ns))
     busy, victim = (recorded.told(int(recorded.actor[rows[worst]])) for rows in (culprit, late))
     waited = sorted(recorded.told(actor) for actor in np.unique(recorded.actor[late]).tolist())
-    who = f"{victim} had messages and was not run"
+    who = f"{victim} had messages but could not run"
     if len(waited) > 1:
         n_others = plural(len(waited) - 1, "other")
-        who = f"{victim} and {n_others} had messages and were not run"
+        who = f"{victim} and {n_others} had messages but could not run"
     times = int(np.unique(culprit).size)
     return Fault(
         f"{who} for up to {duration(int(waited_ns[worst]))}, while {busy} ran, "

@@ -118,7 +118,7 @@ def _verb(decision: Decision, earlier_ns: list[int]) -> Wrong | None:
     if decision.verb == verb:
         return None
     return Wrong(
-        f"{decision.child} raised {decision.error[0]}, and the rule for {kind} says {verb}, "
+        f"{decision.child} raised {decision.error[0]}, and the rule for {kind} is {verb}, "
         f"but the decision was {decision.verb}",
         verb,
         decision.verb,
@@ -198,6 +198,6 @@ def _order(done: str, decision: Decision, must: list[str], did: tuple[str, ...])
     if list(did) == must:
         return
     if sorted(did) != sorted(must):
-        yield Wrong(f"not those were {done} that {decision.strategy} says", must, list(did))
+        yield Wrong(f"the wrong children were {done}", must, list(did))
     elif decision.strategy != _IN_NO_ORDER:
         yield Wrong(f"children were {done} in the wrong order", must, list(did))

@@ -30,5 +30,5 @@ def supervise(path: str, *, max_bytes: int | None = None) -> Iterator[bytes]:
             raise TraceError(error.message, f"line {number}", error.hint, path) from None
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
             hint = "a scenario is a JSON object on one line: spanproof run supervisor --help"
-            raise TraceError(f"no scenario: {error}", f"line {number}", hint, path) from None
+            raise TraceError(f"invalid scenario: {error}", f"line {number}", hint, path) from None
         yield encoder.encode(outcome) + b"\n"

@@ -50,7 +50,7 @@ def against_rules(recorded: Recorded, decisions: Decisions, missing: Missing) ->
             not_started -= {decision.child, *decision.starts}
             not_started |= {decision.not_started} - {""}
             if not decision.all_told:
-                missing.note("the end of what a supervisor did is missing")
+                missing.note("the end of a supervisor's action is missing")
             rules = wrong if missing.whole[place] else surely_wrong
             for mistake in rules(decision, earlier_ns):
                 name = recorded.told(int(recorded.actor[place]))
@@ -117,7 +117,7 @@ def _storm(found: list[Decision]) -> str:
         return ""
     full = [_within(at, at + k * period_ns, period_ns) >= max(limit, 1) for k in range(_PERIODS)]
     if np.logical_and.reduce(full).any():
-        return f"at its limit, in {_PERIODS} periods one after another"
+        return f"at its limit, in {_PERIODS} consecutive periods"
     return ""
 
 
@@ -150,7 +150,7 @@ def unrecovered(recorded: Recorded, decisions: Decisions, missing: Missing) -> I
         if not missing.whole[place]:
             continue  # its next life may be what is missing
         if above and decided_ns.get((system, above, own), 0) < recorded.start[place]:
-            missing.note(f"what {above} decided when {own} gave up is missing")
+            missing.note(f"the decision of {above} after {own} gave up is missing")
             continue
         decision = decisions.of[place]
         yield Fault(

@@ -11,7 +11,7 @@ CODES: Final[dict[str, Code]] = {
         Severity.ERROR,
         "a message was sent and can no longer be received",
         "The send succeeded, but no receiver will get the message.",
-        "Drain the channel after closing it, or let the sender wait for an answer.",
+        "Drain the channel after closing it, or let the sender wait for a reply.",
     ),
     "channel.duplicate": Code(
         Severity.ERROR,
@@ -42,7 +42,7 @@ CODES: Final[dict[str, Code]] = {
     "channel.abandoned_sender": Code(
         Severity.WARNING,
         "a sender waits, but all receivers have ended",
-        "The channel has no room for the message. The sender will wait forever, and keeps its "
+        "The channel has no capacity for the message. The sender will wait forever, and keeps its "
         "resources.",
         "Cancel the senders, or close the channel, when the last receiver ends.",
     ),

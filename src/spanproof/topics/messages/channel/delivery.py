@@ -22,7 +22,7 @@ def duplicate(traffic: Traffic) -> Shape:
         who, channel = [traffic.task_name(i) for i in (first, second)], traffic.channel_id(second)
         by = " and ".join(who) if who[0] != who[1] else f"{who[0]}, twice"
         return Fault(
-            f"a message of {channel} was received by {by}",
+            f"a message on {channel} was received by {by}",
             traffic.rows(second, first, int(traffic.origin[order[at]])),
             {"channel": channel, "message": int(traffic.number[second]), "receivers": who},
         )
@@ -61,7 +61,7 @@ def reordered(traffic: Traffic) -> Shape:
             int(number[later]),
         )
         return Fault(
-            f"on {channel}, {receiver} received message {message:,} of {sender} after message "
+            f"on {channel}, {receiver} received message {message:,} from {sender} after message "
             f"{after:,}",
             traffic.rows(received[earlier], received[later], sends[earlier], sends[later]),
             {
@@ -89,7 +89,7 @@ def use_after_close(traffic: Traffic) -> Shape:
         closed, channel = int(of_send[send]), traffic.channel_id(send)
         sender, closer = traffic.task_name(send), traffic.task_name(closed)
         waited = closed >= 0 and bool(traffic.start[send] < traffic.start[closed])
-        did = "still waited to send" if waited else "sent"
+        did = "was still waiting to send" if waited else "sent"
         by = f"{closer} had closed" if closed >= 0 else "was closed"
         return Fault(
             f"{sender} {did} on {channel}, which {by}",

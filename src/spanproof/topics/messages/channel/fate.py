@@ -117,13 +117,13 @@ def lost(traffic: Traffic, fate: Fate) -> Shape:
         channel, sender = traffic.channel_id(send), traffic.task_name(send)
         was_closed = bool(closed[traffic.channel[send]])
         if passed:
-            why = "later ones were"
+            why = "later messages overtook it"
         elif was_closed:
             why = "the channel was closed with the message in it"
         else:
             why = "all its receivers have ended"
         return Fault(
-            f"a message of {sender} on {channel} was never received: {why}",
+            f"a message from {sender} on {channel} was never received: {why}",
             traffic.rows(send),
             {
                 "channel": channel,

@@ -40,7 +40,7 @@ def growing(traffic: Traffic) -> Shape:
         depth, channel = traffic.depth[part], traffic.channel_id(part[-1])
         deepest = int(part[int(np.argmax(depth))])
         return Fault(
-            f"{channel} grows by {rate.per_s:,.0f} messages a second: {int(depth[-1]):,} wait",
+            f"{channel} grows by {rate.per_s:,.0f} messages a second, to {int(depth[-1]):,}",
             traffic.rows(deepest),
             {
                 "channel": channel,

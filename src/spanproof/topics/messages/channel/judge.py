@@ -69,7 +69,7 @@ def _why_none(traffic: Traffic) -> str:
     records, ways = traffic.records, (names.CHANNEL_SEND, names.CHANNEL_RECV)
     if len(records) and (n := sum(int(records.named(way).sum()) for way in ways)):
         return f"the channel ({names.CHANNEL_NAME}) is not named in {plural(n, 'span')}"
-    return "there are no spans of channels"
+    return "there are no channel spans"
 
 
 def _every(
@@ -93,7 +93,7 @@ def _open(fate: Fate, unread: Unread, waits: Waits) -> Iterator[str]:
     if n := int(fate.unsure.sum()):
         yield (
             f"{plural(n, 'message')} remained in a closed channel whose receiver is not known to "
-            "have ended: lost, if nothing was cut off (--recording complete)"
+            "have ended; that is a loss if the recording is complete (--recording complete)"
         )
     if unread.n_unsure:
         yield f"a subscriber's receives may be missing, for {plural(unread.n_unsure, 'message')}"

@@ -59,7 +59,7 @@ def out_of_scope(traffic: Traffic, whole: Mask) -> Shape:
         channel, task = traffic.channel_id(use), traffic.task_name(use)
         made_by = traffic.name_of_task(int(maker[use]))
         return Fault(
-            f"{task} used {channel}, which {made_by} had made, but no task gave it to {task}",
+            f"{task} used {channel}, which {made_by} created, but no task gave it to {task}",
             traffic.rows(use),
             {"channel": channel, "task": task, "made_by": made_by},
         )

@@ -141,7 +141,7 @@ class Unread:
             why = "the topic was closed first" if closed else "all its receivers have ended"
         channel = traffic.channel_id(int(sends[0]))
         return Fault(
-            f"{subscriber} never received {plural(sends.size, 'message')} of {channel}: {why}",
+            f"{subscriber} never received {plural(sends.size, 'message')} on {channel}: {why}",
             traffic.rows(*sends[:_ROWS_MAX].tolist(), stop),
             {
                 "channel": channel,

@@ -171,7 +171,7 @@ def stalled(waits: Waits) -> Shape:
         shown = "; ".join(wait["says"] for wait in told[:_SHOWN])
         more = f"; and {len(told) - _SHOWN} more" if len(told) > _SHOWN else ""
         return Fault(
-            f"none of these can continue: {shown}{more}",
+            f"these tasks wait for each other: {shown}{more}",
             traffic.rows(*(waits.at[task] for task in group)),
             {
                 "members": [wait["task"] for wait in told],

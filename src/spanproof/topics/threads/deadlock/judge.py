@@ -46,7 +46,7 @@ from spanproof.topics.threads.holds import Holds, holds_of
 from spanproof.vocabulary.concurrency import PROGRAM
 from spanproof.vocabulary.standstill import STANDSTILL
 
-NOTHING: Final = "no operation of a thread on a lock, a signal or another thread was recorded"
+NOTHING: Final = "no lock, signal or thread operation was recorded"
 UNENDED: Final = "the program had not ended: it still runs, or was killed"
 
 
@@ -138,8 +138,8 @@ def judge_execution(
     if unclear and not found:
         waiting = few([names.thread(t) for t in sorted(unclear)])
         lacking.append(
-            f"at the end {waiting} waited for a signal that no thread in the recording could give: "
-            "for ever, if nothing was cut off (--recording complete)"
+            f"at the end {waiting} waited for a signal that no recorded thread could send; "
+            "that is a deadlock if the recording is complete (--recording complete)"
         )
     return Judgement(
         check="deadlock",
@@ -206,11 +206,11 @@ class _Ahead:
         if self._searched < LENGTH_MOST:
             yield f"there are too many cycles of {self._searched + 1} locks to find them all"
         if self._withheld:
-            yield "operations not in the recording may keep a cycle of locks from closing"
+            yield "missing operations may prevent a potential deadlock"
         if self._spent:
             yield "schedules were not tried for every cycle of locks: too many events"
         if not self.requests.whole:
-            yield "a thread had more locks at once than are looked at"
+            yield "a thread held more locks than the search can follow"
 
 
 def _covered(execution: Execution) -> dict[str, object]:

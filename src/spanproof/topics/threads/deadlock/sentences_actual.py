@@ -8,6 +8,7 @@ from typing import Final
 
 from spanproof.execution import Op
 from spanproof.findings import Finding
+from spanproof.findings.durations import plural
 from spanproof.topics.threads.deadlock.advice import ADVICE
 from spanproof.topics.threads.deadlock.dissolved import Dissolved
 from spanproof.topics.threads.deadlock.knots import Deadlock
@@ -16,15 +17,15 @@ from spanproof.topics.threads.deadlock.waits import CONDITION, LOCK, THREAD, Wai
 
 _WAITS_MOST: Final = 100  # of one deadlock told one by one; `members` has all of them
 _HOLDERS_MOST: Final = 20  # of one lock
+_LINES_MOST: Final = 8  # of waits below the first line
+_CYCLES: Final = ("lock_cycle", "lock_join_cycle", "join_cycle", "nested_monitor", "signal_cycle")
 
 
 def actual(names: Names, deadlock: Deadlock) -> Finding:
     """Who waits for what since when, who has it, and who is stuck behind."""
     waits = _in_ring(deadlock.waits)
-    said = listed([_said(names, wait, deadlock.kind) for wait in waits])
     victims = [names.thread(t) for t in deadlock.victims]
-    if victims:
-        said += f"; {few(victims)} {verb(victims, 'wait')} behind"
+    message, *details = _lines(names, deadlock.kind, waits, victims)
     evidence: Evidence = {
         "kind": deadlock.kind,
         "members": [names.thread(wait.thread) for wait in waits],
@@ -32,8 +33,8 @@ def actual(names: Names, deadlock: Deadlock) -> Finding:
         "waits": [_told(names, wait) for wait in waits[:_WAITS_MOST]],
         **names.at(deadlock.since, "since_"),
     }
-    found = names.finding("deadlock.actual", said, [wait.since for wait in waits], evidence)
-    return replace(found, advice=ADVICE[deadlock.kind])
+    found = names.finding("deadlock.actual", message, [wait.since for wait in waits], evidence)
+    return replace(found, details=tuple(details), advice=ADVICE[deadlock.kind])
 
 
 def transient(names: Names, circle: Dissolved) -> Finding:
@@ -73,7 +74,25 @@ def transient(names: Names, circle: Dissolved) -> Finding:
     )
 
 
-def _said(names: Names, wait: Wait, kind: str) -> str:
+def _lines(names: Names, kind: str, waits: Sequence[Wait], victims: Sequence[str]) -> list[str]:
+    """The message, then a line for each member and one for the victims."""
+    if not names.execution.row.size:  # baselines identify a finding without spans by this text
+        behind = f"; {few(victims)} {verb(victims, 'wait')} behind" if victims else ""
+        return [listed([_describe(names, wait, kind, "") for wait in waits]) + behind]
+    lines = [_describe(names, wait, kind, "lock ") for wait in waits[:_LINES_MOST]]
+    if len(waits) == 1:
+        return [lines[0] + (f"; this blocks {few(victims)}" if victims else "")]
+    if len(waits) > _LINES_MOST:
+        lines.append(f"… and {plural(len(waits) - _LINES_MOST, 'more thread')}")
+    if victims:
+        lines.append(f"this also blocks {few(victims)}")
+    members = few([names.thread(wait.thread) for wait in waits])
+    places = {names.where(wait.since) for wait in waits}
+    where = places.pop() if len(places) == 1 else ""
+    return [f"{members} wait {'for each other' if kind in _CYCLES else 'forever'}{where}", *lines]
+
+
+def _describe(names: Names, wait: Wait, kind: str, before_lock: str) -> str:
     who, what = names.thread(wait.thread), _wanted(names, wait) + names.where(wait.since)
     if wait.kind == THREAD:
         return f"{who} waits for the end of {what}"
@@ -81,6 +100,7 @@ def _said(names: Names, wait: Wait, kind: str) -> str:
         left = "" if kind in ("nested_monitor", "signal_cycle") else ", which no thread can give"
         signal = "a notification of" if wait.kind == CONDITION else "signal"
         return f"{who} waits for {signal} {what}{left}"
+    what = before_lock + what
     if kind == "self_deadlock":
         return f"{who} waits for {what}, which it already holds and cannot take again"
     holders = few([names.thread(t) for t in _holders(wait)])

@@ -25,7 +25,7 @@ def predicted(names: Names, requests: Requests, meeting: Meeting) -> Finding:
     scheduled = np.flatnonzero(np.arange(thread.size) <= until[thread])
     return names.finding(
         "deadlock.predicted",
-        f"{_said(asks)}: under another schedule each waits for the next",
+        f"{_said(asks)}; under another schedule they deadlock",
         meeting.events,
         {
             "members": [ask["thread"] for ask in asks],
@@ -58,7 +58,7 @@ def order(names: Names, requests: Requests, circle: Circle, *, ordered: bool, al
     elif guards:
         said += f"; {few(guards)} {verb(guards, 'keep')} them apart"
     elif ordered:
-        said += "; forks and joins keep them apart"
+        said += "; thread starts and joins keep them apart"
     evidence: Evidence = {
         "threads": [ask["thread"] for ask in asks],
         "locks": [ask["asks_for"] for ask in asks],
@@ -89,7 +89,7 @@ def by_class(names: Names, requests: Requests, pair: ClassPair) -> Finding:
     return names.finding(
         "deadlock.lock_order",
         f"{one} takes a lock made at {first} and then one made at {second}, {other} the other way "
-        "round; so far never the same two",
+        "round; this run never used the same two locks in both orders",
         events,
         {
             "threads": [ask["thread"] for ask in asks],

@@ -21,8 +21,8 @@ CODES: Final[dict[str, Code]] = {
     ),
     "lock.starvation": Code(
         Severity.WARNING,
-        "starvation: some threads do not get a lock or pool while others go round",
-        "Whoever releases it takes it again before a waiting thread has woken up.",
+        "starvation: some threads wait for a lock or pool while others get it repeatedly",
+        "The thread that releases it takes it again before a waiting thread wakes up.",
         "Serve waiting threads in order: hand each item to the one that has waited longest.",
     ),
 }

@@ -39,7 +39,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
         "locks": len(execution.locks),
     }
     if not execution.time_ns.size:
-        lacking = "nothing was timed" if len(execution) else "no lock was recorded"
+        lacking = "the recording has no timestamps" if len(execution) else "no lock was recorded"
         return Judgement(check="lock", covered=covered, lacking=missing(execution) or lacking)
     times = Times(execution, holds_of(execution))
     contended = contentions_of(times)

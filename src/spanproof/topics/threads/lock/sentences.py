@@ -43,7 +43,7 @@ def contention(times: Times, found: Contention) -> Finding:
     if pairs:
         worst = pairs[0]
         length = duration(worst["wait_ns"])
-        message += f"; {worst['waiter']} longest, {length} when {worst['holder']} had it"
+        message += f"; {worst['waiter']} waited longest, {length} for {worst['holder']}"
     longest = found.waits[np.argsort(-times.wait_ns[found.waits], kind="stable")]
     return _finding(
         times,
@@ -68,7 +68,7 @@ def convoy(times: Times, found: Convoy) -> Finding:
     end = int(execution.time_ns[holds.acquired[found.holds[-1]]])
     message = (
         f"{plural(found.n_threads, 'thread')} queued behind {name} for {duration(end - begin)}: "
-        f"half of them waited {duration(found.median_wait_ns)} or more to hold it for "
+        f"median wait {duration(found.median_wait_ns)}, median hold "
         f"{duration(found.median_hold_ns)}"
     )
     members = np.unique(holds.thread[found.holds]).tolist()
@@ -101,9 +101,9 @@ def starvation(execution: Execution, starved: Sequence[Starved]) -> Finding:
     what = f"lock {name}" if OPERAND[op] is Operand.LOCK else f"pool {name}"
     never = "" if worst.served else " and never got it"
     message = (
-        f"{plural(len(starved), 'thread')} starved at {what} while others went round: "
+        f"{plural(len(starved), 'thread')} starved at {what}: "
         f"{threads[worst.thread]} waited {duration(worst.wait_ns)}{f' at {base(at)}' * bool(at)}"
-        f"{never}, and {threads[rounds[0][0]]} had it {rounds[0][1]:,} times meanwhile"
+        f"{never}, while {threads[rounds[0][0]]} got it {rounds[0][1]:,} times"
     )
     rows = (int(execution.row[one.asked]) for one in starved[:_ROWS_MOST] if execution.row.size)
     evidence = {

@@ -9,9 +9,9 @@ from spanproof.findings import Code, Severity
 CODES: Final[dict[str, Code]] = {
     "race.schedulable": Code(
         Severity.ERROR,
-        "data race: two threads access one location, unordered, at least one writing",
-        "In another schedule the accesses happen at the same moment. The value read, or left "
-        "behind, then depends on timing.",
+        "data race: two threads access one location without synchronisation, and one writes",
+        "In another schedule the accesses happen at the same moment. The result then depends "
+        "on timing.",
         "Hold one lock around both accesses, or pass the value by a message, join or event.",
     ),
     "race.sync_preserving": Code(
@@ -30,14 +30,14 @@ CODES: Final[dict[str, Code]] = {
     "race.happens_before": Code(
         Severity.WARNING,
         "conflicting accesses are unordered, but only after an earlier race",
-        "They may be a result of that race: the value that a thread read there may have led it "
-        "here.",
+        "They may be a result of that race: a thread may have reached this access only because "
+        "of the value that it read there.",
         "Fix this check's errors first, then check again.",
     ),
     "race.lockset": Code(
         Severity.NOTE,
         "no common lock protects a location; only lock order separated its accesses",
-        "This can be a race, or a value handed over under a lock. It is a hint, never a verdict.",
+        "This can be a race, or a value handed over under a lock. It never fails the check.",
         "Protect the location with one lock, unless the second thread always comes after the "
         "first.",
     ),

@@ -51,7 +51,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
     accesses without one. Raises UsageError for a window that is too large.
     """
     if not 0 <= exact <= EXACT_MAX:
-        raise UsageError(f"a window of {exact} events", f"at most {EXACT_MAX} can be exhausted")
+        raise UsageError(f"a window of {exact} events", f"at most {EXACT_MAX} can be searched")
     where = happens_before.room(execution)
     bare = unguarded(execution, where)
     covered = _covered(execution, bare)
@@ -62,12 +62,12 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
         lacking.append(missing(execution))
     guarded = not (bare >= 0).any()
     if not guarded and where.n_bytes > happens_before.BYTES_MAX:
-        lacking.append(f"the clocks of {where.width:,} threads at once do not fit in memory")
+        lacking.append(f"vector clocks for {where.width:,} concurrent threads do not fit in memory")
     if guarded or where.n_bytes > happens_before.BYTES_MAX:
         return Judgement(check="race", covered=covered, lacking="; ".join(lacking))
     sections = matched(execution)
     if sections.wrong >= 0:
-        lacking.append(f"from event {sections.wrong} on the recording breaks the rules of locks")
+        lacking.append(f"the recorded lock operations are inconsistent from event {sections.wrong}")
         execution = happens_before.picked(execution, slice(sections.wrong))
     ends, whole = sections.ends[: len(execution)], limit is None
     search = Search(execution, where, ends, bare, exact=exact, whole=whole)
@@ -76,7 +76,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
     findings = [finding for races in found for finding in _told(search, wording, races, limit)]
     counts = {races.code: int(races.event.size) for races in found if races.event.size}
     if search.withheld:
-        lacking.append("operations not in the recording may order accesses that seem to race")
+        lacking.append("missing operations may order accesses that seem to race")
     tried = search.exhausted
     windows = {
         "events": exact,

@@ -80,7 +80,7 @@ def lines(execution: Execution, where: Room, ends: Int32) -> Lines:
     while status == k.FULL:
         n_nodes, used[0] = 2 * n_nodes, 0
         if n_nodes > max(NODES_MAX, 4 * begins.size):
-            raise LimitError("locks nest too deep, and are given up in another order than taken")
+            raise LimitError("locks are nested too deeply and released out of order")
         held = np.empty(2 * n_nodes, np.int32)
         status = k.lines(
             thread,

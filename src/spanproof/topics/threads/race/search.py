@@ -57,7 +57,7 @@ class Search:
         self.lacking = ""
         if searched.size < asked.size:
             self.lacking = (
-                f"of {asked.size:,} locations without a common lock {searched.size:,} were searched"
+                f"{searched.size:,} of {asked.size:,} locations without a common lock were searched"
                 " for sync-preserving races; --all searches the rest"
             )
         self.laid = lines(execution, where, ends)

@@ -47,7 +47,7 @@ def _shuffled(random: Random, n: int) -> list[int]:
 
 LIST_RANKING: Final = Program(
     name="list-ranking",
-    does="each element of a linked list learns how many come after it, in ⌈log₂ n⌉ rounds",
+    does="the distance of each element of a linked list from its end, in ⌈log₂ n⌉ rounds",
     needs=Model.CREW,
     n_processors=lambda n: n,
     processor=_jumping,

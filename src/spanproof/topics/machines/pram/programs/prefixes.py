@@ -39,7 +39,7 @@ def _doubling(i: int, n: int) -> Processor:
 
 PREFIX_SUM: Final = Program(
     name="prefix-sum",
-    does="every number becomes the sum of all up to it, in ⌈log₂ n⌉ steps and n·log n work",
+    does="running totals of n numbers, in ⌈log₂ n⌉ steps and n·log n work",
     needs=Model.CREW,
     n_processors=lambda n: n,
     processor=_doubling,
@@ -95,7 +95,7 @@ def _before(n: int) -> Processor:
 
 PREFIX_SUM_TREE: Final = Program(
     name="prefix-sum-tree",
-    does="the same in 2⌈log₂ n⌉ steps, no cell touched twice in one, and 2n work",
+    does="running totals with exclusive access, in 2⌈log₂ n⌉ steps and 2n work",
     needs=Model.EREW,
     n_processors=lambda n: padded(n) // 2,
     processor=_tree,

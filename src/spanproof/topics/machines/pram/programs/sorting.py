@@ -85,7 +85,7 @@ def _merging(n: int) -> Processor:
 
 ODD_EVEN_MERGE_SORT: Final = Program(
     name="odd-even-merge-sort",
-    does="sorts by comparators that nobody has to wait for, in ½·k·(k + 1) steps for n = 2ᵏ",
+    does="sorts with a fixed network of comparators, in ½·k·(k + 1) steps for n = 2ᵏ",
     needs=Model.EREW,
     n_processors=lambda n: padded(n) // 2,
     processor=_comparing,

@@ -98,7 +98,7 @@ def _searching(n: int) -> Processor:
 
 FIRST: Final = Program(
     name="first",
-    does="the place of the first set bit, in one step; where anybody may win, of some set bit",
+    does="the index of the first set bit, in one step; on crcw-arbitrary, of any set bit",
     needs=Model.PRIORITY,
     n_processors=lambda n: n,
     processor=_claiming,

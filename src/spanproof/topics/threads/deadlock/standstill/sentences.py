@@ -28,15 +28,15 @@ _SAID: Final = {
     Doing.SOCKET: ("wait", "on a socket"),
     Doing.PIPE_READ: ("wait", "to read from a pipe"),
     Doing.PIPE_WRITE: ("wait", "to write to a full pipe"),
-    Doing.PROCESS: ("wait", "for the end of child process {what}"),
+    Doing.PROCESS: ("wait", "for child process {what} to end"),
     Doing.IMPORT: ("wait", "for {who} to finish importing {what}"),
     Doing.LOCK: ("wait", "for lock {what}"),
     Doing.OTHER_LOCK: ("wait", "for a lock of {what}"),
-    Doing.EXIT: ("wait", "to exit, for the end of {who}"),
-    Doing.WORK: ("wait", "for an item of a queue"),
-    Doing.POOL_RESULT: ("wait", "for a result of a process pool"),
+    Doing.EXIT: ("wait", "at exit for {who} to end"),
+    Doing.WORK: ("wait", "for an item from a queue"),
+    Doing.POOL_RESULT: ("wait", "for a result from a process pool"),
     Doing.FORKED_LOCK: ("wait", "for lock {what}"),
-    Doing.JOIN: ("wait", "for the end of {who}"),
+    Doing.JOIN: ("wait", "for {who} to end"),
     Doing.JOB: ("wait", "for the result of {what}() from {who}"),
     Doing.QUEUED_JOB: ("wait", "for the result of {what}()"),
     Doing.LOOP_JOB: ("wait", "for the result of coroutine {what}()"),
@@ -45,38 +45,52 @@ _SAID: Final = {
     Doing.CONDITION: ("wait", "on condition {what}"),
     Doing.SEMAPHORE: ("wait", "for semaphore {what}"),
     Doing.BARRIER: ("wait", "at barrier {what}"),
-    Doing.ITEM: ("wait", "for an item of a queue"),
-    Doing.ROOM: ("wait", "for room in a queue"),
-    Doing.QUEUE_DONE: ("wait", "for a queue's items to be done"),
-    Doing.CHANNEL: ("wait", "at a channel"),
-    Doing.ACTOR: ("wait", "for an answer of actor {what}"),
+    Doing.ITEM: ("wait", "for an item from a queue"),
+    Doing.ROOM: ("wait", "to put an item into a full queue"),
+    Doing.QUEUE_DONE: ("wait", "for all items of a queue to be marked as done"),
+    Doing.CHANNEL: ("wait", "on a channel"),
+    Doing.ACTOR: ("wait", "for a reply from actor {what}"),
     Doing.IDLE: ("wait", "for work"),
     Doing.LOOP: ("run", "an event loop"),
-    Doing.WAKEUP: ("wait", "for an event loop that nobody has woken"),
+    Doing.WAKEUP: ("wait", "for an event loop that was never woken up"),
 }
 
 
 def headline(cause: Cause, *, certain: bool) -> str:
     """What its lead is at, and whom that holds up."""
     lead = cause.lead
+    if summary := _summary(cause):
+        return summary
     victims = [party.name for party in cause.root.victims if _is_told(party)]
     said = f"{lead.name} {_doing([lead])}"
     if lead.blocks_loop:
         said = f"{lead.name} blocks its event loop: it {_doing([lead])}"
-    elif cause.kind == "executor_cycle":
-        said = f"all workers of an executor are blocked: {said}"
-    elif cause.root.cycle and len(cause.root.members) > 1:
-        said = f"threads wait for each other: {said}"
     if cause.kind == "task_done":
         said += ", but the queue is empty"
     if certain and cause.root.stuck and cause.kind in ("no_signal", "not_notified", "no_item"):
         said += ", and nothing is left that could end the wait"
-    return said + (f"; {few(victims)} {verb(victims, 'wait')} behind" if victims else "")
+    return said + (f"; this blocks {few(victims)}" if victims else "")
+
+
+def _summary(cause: Cause) -> str:
+    """The first line of a cycle, whose members each get a line of their own; else empty."""
+    members = [party.name for party in cause.root.members if _is_told(party)]
+    if cause.kind == "executor_cycle":
+        return f"all workers of an executor are blocked, so {cause.lead.object}() cannot start"
+    if cause.root.cycle and len(members) > 1 and not cause.lead.blocks_loop:
+        return f"{few(members)} wait for each other"
+    return ""
 
 
 def details(cause: Cause, pasts: Pasts) -> Iterator[str]:
     """Why, what the others are at, and for how long."""
     lead, root = cause.lead, cause.root
+    groups: dict[str, list[Party]] = {}
+    for party in filter(_is_told, _everybody(cause, pasts)[0 if _summary(cause) else 1 :]):
+        groups.setdefault(_doing([party]), []).append(party)
+    waits = [f"{few([p.name for p in g])} {_doing(g)}" for g in list(groups.values())[:_LINES_MOST]]
+    if _summary(cause):
+        yield waits.pop(0)
     if callers := _callers(lead):
         yield f"called from {', '.join(callers)}"
     held_up = (party for party in (lead, *root.members, *root.victims) if not party.behind)
@@ -85,11 +99,7 @@ def details(cause: Cause, pasts: Pasts) -> Iterator[str]:
     told = {act.who for party in near for act in keepers(party, pasts[party.process])}
     failed = [end for end in pasts[lead.process].failed if end.who not in told]
     yield from (f"{end.who} {_ended(end)}" for end in failed[-_ERRORS_MOST:])
-    groups: dict[str, list[Party]] = {}
-    for party in filter(_is_told, _everybody(cause, pasts)[1:]):
-        groups.setdefault(_doing([party]), []).append(party)
-    for group in list(groups.values())[:_LINES_MOST]:
-        yield f"{few([party.name for party in group])} {_doing(group)}"
+    yield from waits
     if n_more := sum(map(len, list(groups.values())[_LINES_MOST:])):
         yield f"{n_more:,} more threads and tasks; --format json has the stacks of {_PARTIES_MOST}"
     yield _lasted(lead.process)
@@ -175,7 +185,7 @@ def _whose(party: Party, who: str) -> str:
     if party.doing is Doing.LOCK and party.on:
         return f", which {'it' if party.on == (party.name,) else who} took{_at(party.held_at)}"
     if party.doing is Doing.QUEUED_JOB:
-        return f", a job that is still queued for {who}"
+        return ", but that job is still queued"
     if party.doing is Doing.LOOP_JOB:
         return (
             f", which the event loop of {who} has to run"
@@ -188,19 +198,19 @@ def _whose(party: Party, who: str) -> str:
 def _why(party: Party, past: Past) -> Iterator[str]:
     """What happened earlier to what it waits for."""
     if party.doing is Doing.FORKED_LOCK:
-        yield "a forked child gets the lock as it was, but not the thread that would release it"
+        yield "a forked child inherits a held lock, but not the thread that would release it"
     elif party.doing is Doing.LOCK and party.on and (end := past.ended.get(party.on[0])):
         yield f"{end.who} ended without releasing it"
     elif party.doing is Doing.WAKEUP and (given := past.uses(past.awaited(party)).given):
         yield f"{given.who} ended the wait{_at(given.place)}, but from outside the event loop"
     elif party.doing is Doing.CONDITION and (given := past.was_early(party)):
-        yield f"{given.who} notified{_at(given.place)}, before anybody waited"
+        yield f"{given.who} notified{_at(given.place)}, before the wait began"
     elif party.doing is Doing.EVENT:
         given = past.uses(party.object).given
         yield (
             f"{given.who} last set {party.object}{_at(given.place)}"
             if given
-            else f"nobody has set {party.object}"
+            else f"{party.object} was never set"
         )
     elif party.doing is Doing.ITEM and not keepers(party, past):
         if given := past.uses(party.object).given:
@@ -218,13 +228,13 @@ def _kept(party: Party, acts: Iterable[Act], past: Past) -> Iterator[str]:
         groups.setdefault((act.place, f", and {_ended(end)}" if end else ""), []).append(act.who)
     for (place, ended), who in groups.items():
         if party.doing in CONSUMED:
-            yield f"{few(who)} last took an item of that queue{_at(place)}{ended}"
+            yield f"{few(who)} last took an item from that queue{_at(place)}{ended}"
         elif party.doing is Doing.CONDITION:
             yield f"{few(who)} got past that wait{_at(place)} without notifying afterwards{ended}"
         else:
             what = "a permit" if party.doing is Doing.SEMAPHORE else "an item"
             if ended:
-                yield f"{few(who)} took {what}{_at(place)}{ended} without giving it back"
+                yield f"{few(who)} took {what}{_at(place)}{ended} without returning it"
             else:
                 yield f"{few(who)} {verb(who, 'hold')} {what}{_at(place, ', taken at {}')}"
 
@@ -252,6 +262,6 @@ def _callers(party: Party) -> list[str]:
 def _lasted(process: Standstill) -> str:
     if process.interrupted and not process.whole and not process.still_ms:
         return f"the program was still working when {process.interrupted} ended it"
-    what = "nothing had moved" if process.whole else "others went on, but these had not moved"
-    until = f", until {process.interrupted}" if process.interrupted else " when this was recorded"
+    what = "no progress" if process.whole else "the rest kept running, but these made no progress"
+    until = f" before {process.interrupted}" if process.interrupted else " when this was recorded"
     return f"{what} for {process.still_ms / 1000:,.1f} s{until}"
