@@ -189,7 +189,7 @@ def test_what_no_step_has_room_for():
     ):
         with pytest.raises(UsageError, match=said):
             list(run([asking({}), asking(what)], [0] * 3, Model.EREW))
-    with pytest.raises(LimitError, match="more than 10 steps"):
+    with pytest.raises(LimitError, match="more than 10 processor steps"):
         list(run([following([([0], {})] * 11)], [0], Model.EREW, work_max=10))
 
 
