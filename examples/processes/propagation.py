@@ -1,9 +1,9 @@
-"""Context propagation as a program: each parent gives its child a span to answer on.
+"""Context propagation as a program: each parent sends its child a channel for the reply.
 
 spanproof record -o run.json examples/processes/propagation.py [--wrong]
 
-Its model is `Context` in the library's context.pi. With --wrong, the children keep the first span
-that they were given, and answer later requests on that one.
+Its model is `Context` in the library's context.pi. With --wrong, the children keep the first
+channel that they received, and send every reply on it.
 """
 
 import asyncio

@@ -170,7 +170,7 @@ def test_lts_reads_what_it_converts(ending, folder):
     assert folder.run(f"spanproof lts compare in.parquet out.{ending}").status == 0
 
 
-@pytest.mark.parametrize(("other", "said"), [("c", "note: line breaks"), ("a\\nb", "would be one")])
+@pytest.mark.parametrize(("other", "said"), [("c", "note: line breaks"), ("a\\nb", "identical")])
 def test_labels_that_aut_cannot_hold_are_named(other, said, folder):
     system(folder, ["a\nb", other])
     assert said in folder.run("spanproof lts convert in.parquet -o out.aut").err

@@ -183,11 +183,11 @@ def test_the_monitor_forgets_what_every_chain_has_heard_of():
     ("toml", "said"),
     [
         ("[trace]\nlosy = []", "m.toml:2: trace.losy: 'losy' is not known here"),
-        ("[event.a]", "it selects no spans"),
+        ("[event.a]", "the rule does not select any spans"),
         ('[event.a]\nat = "ends"', "did you mean end?"),
         ('[event.a]\nselect = {}\ndata = "user"', "is not a field or attribute"),
-        ('[spans]\ncart.get = "a"', "has dots in quotes"),
-        ("spans:\n  a: b", "a map is TOML"),
+        ('[spans]\ncart.get = "a"', "quote a span name that contains dots"),
+        ("spans:\n  a: b", "write the map in TOML"),
         pytest.param("a = " + "[" * 5000, "too deeply nested", id="deep"),
     ],
 )
@@ -198,13 +198,13 @@ def test_mistakes_in_a_map(conform, toml, said):
 @pytest.mark.parametrize(
     ("given", "said"),
     [
-        (case("a b", edges=[[1, 0]]), "t.json: case 1: its order has a cycle"),
-        (case("a b", edges=[[0, -1]]), "the event -1, which is not there"),
+        (case("a b", edges=[[1, 0]]), "t.json: case 1: its chains and edges form a cycle"),
+        (case("a b", edges=[[0, -1]]), "the event -1, which does not exist"),
         (case("a b", edges=[0, 1]), "not pairs"),
         ({"events": [{"id": 0, "event": "a"}]}, 'an event has no "chain"'),
         ({"events": [{"id": 0}, {"id": 0}]}, "the same id"),
         (b'[{"events": []},', "broken JSON"),
-        (b'{"chains": ["p"]}\n{"chain": "q", "event": "a"}', "t.json:2: there is no chain 'q'"),
+        (b'{"chains": ["p"]}\n{"chain": "q", "event": "a"}', "t.json:2: unknown chain 'q'"),
         (b'{"chains": ["p"]}\n{"chain": "p", "after": {"p": 1}}', "has not arrived"),
     ],
 )

@@ -79,7 +79,7 @@ def test_holds(text):
 @pytest.mark.parametrize(
     ("name", "message"),
     [
-        ("Unguarded", r"csp:\d+:\d+: unguarded recursion: Unguarded needs Other needs Unguarded"),
+        ("Unguarded", r"csp:\d+:\d+: unguarded recursion: Unguarded → Other → Unguarded"),
         ("Overflow(0) ||| STOP", r"csp:\d+:\d+: put.2"),
         ("a -> put.0?x -> STOP", "is complete"),
     ],

@@ -130,7 +130,7 @@ unused = card({}, {}) ⇒ card takes 1 argument, not 2
 P = 1 == {} & STOP ⇒ cannot compare an integer with a set
 channel e : Int ¶P = e?x -> STOP ⇒ 3:6: Int is infinite
 P = RUN(Set({1..99})) ⇒ more than 2,000,000 members
-x = y ¶y = x + 1 ¶P = c!x -> P ⇒ 2:1: x needs itself: x needs y needs x
+x = y ¶y = x + 1 ¶P = c!x -> P ⇒ 2:1: x depends on itself: x → y → x
 f(0) = 1 ¶P = c!f(2) -> P ⇒ 3:7: no clause matches f(2)
 f(0) = 1 ¶x = 1 ¶f(1) = 1 ⇒ 4:1: the clauses of f are not adjacent
 c = 1 ⇒ 2:1: c is defined twice
@@ -138,14 +138,14 @@ f(s^t) = 1 ⇒ two parts of unknown length
 x = _ ⇒ 2:5: `_` is allowed only in a pattern
 x :: Int ⇒ no definition
 x = let channel e within 1 ⇒ not allowed inside `let`
-x = {-1..1} ⇒ needs a blank
+x = {-1..1} ⇒ add a space
 P = c.1 -> P ∪ P ⇒ write union(A, B)
 chanel e ⇒ did you mean channel?
-x = (1 ⇒ the `(` in line 2 needs its `)`
+x = (1 ⇒ add the `)` for the `(` on line 2
 assert STOP :[deadlock fre] ⇒ did you mean deadlock free?
 transparent norml ⇒ did you mean normal?
-P = |~| x:{} @ STOP ⇒ internal choice over nothing
-P = c$x:{} -> STOP ⇒ no value to choose
+P = |~| x:{} @ STOP ⇒ internal choice needs at least one process
+P = c$x:{} -> STOP ⇒ cannot choose from the empty set
 P = STOP [c.0 <-> c.1, c.0 <-> c.2] STOP ⇒ ambiguous
 P = BUFFER(1, {(c.0, c.0)}) ⇒ c.0 is ambiguous
 P = c!9999999999 * 9999999999 -> P ⇒ more than 64 bits

@@ -90,7 +90,7 @@ def test_a_renamed_span_is_named(conform, form):
     given = FAULTS["event"].replace("write log", "write lgo")
     status, notes = conform(given, RULES, "--format", form)
     assert status == 0
-    assert "note: no rule maps 1 span: write lgo (1)" in notes
+    assert "note: 1 span matched no rule of the map: write lgo (1)" in notes
 
 
 def test_a_message_id_that_no_span_has_cannot_pass(conform):
@@ -100,7 +100,7 @@ def test_a_message_id_that_no_span_has_cannot_pass(conform):
 def test_a_default_that_every_span_takes_can_pass(conform):
     status, notes = conform(traces(span(2, "serve", 2, message="m")), RULES)
     assert status == 0
-    assert "note: 1 event without attr:status (rule reply) got the default" in notes
+    assert "note: 1 event without attr:status (rule reply) used the default value" in notes
 
 
 @pytest.mark.parametrize(("text", "options"), [(CASE, []), (STREAM, ["--stream"])], ids=["", "s"])

@@ -140,12 +140,12 @@ def test_many_labels(tmp_path):
     ("text", "said"),
     [
         ("", "aut:1: expected the header"),
-        ("des (0,2,2)\n(0,a,1)", "counts 2 transitions, the file has 1"),
-        ("des (0,0,2)\n(0,a,1)", "counts 0 transitions, the file has 1"),
+        ("des (0,2,2)\n(0,a,1)", "declares 2 transitions, but the file has 1"),
+        ("des (0,0,2)\n(0,a,1)", "declares 0 transitions, but the file has 1"),
         ("des (0,999999999999,2)", "the file has 0"),
         ("des (0,0,999999999999)", "--max-states"),
         ("des (2,0,2)", "aut:1: expected an initial state below 2"),
-        ("des (0,1,2)\n\n(0,a,4294967296)", "aut:3: expected states below 2"),
+        ("des (0,1,2)\n\n(0,a,4294967296)", "aut:3: expected state numbers below 2"),
         *(
             (f"des (0,1,2)\n{line}", "aut:2: expected a transition")
             for line in ("(0,a,1", '(0,"a,1)', '(0,",1)', "(-1,a,1)", "(0,,1)", "(0,1)", ",,")

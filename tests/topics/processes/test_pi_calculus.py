@@ -39,7 +39,7 @@ def answer(left, right, relation="early", text=""):
 @pytest.mark.parametrize(
     ("text", "place", "words"),
     [
-        ("P = a + 0", "1:7", "x(y).P receives"),
+        ("P = a + 0", "1:7", "x(y).P to receive"),
         ("P = 'a.0", "1:5", "write an output as"),
         ("P = Sever\nServer = 0", "1:5", "did you mean Server?"),
         ("P = Q(a)\nQ(x, y) = 0", "1:5", "takes 2 names, not 1"),

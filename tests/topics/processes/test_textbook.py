@@ -63,21 +63,21 @@ def test_a_typeset_term_is_its_twin(language, relation, typeset, plain):
     ("language", "term", "words"),
     rows(r"""
 ccs ⇒ a.0 | а.0 ⇒ Cyrillic Small Letter A
-ccs ⇒ a.0 | ã.0 ⇒ only an accent tells ã from a
+ccs ⇒ a.0 | ã.0 ⇒ ã and a differ only by an accent
 ccs ⇒ 'ā.0 ⇒ leave out the bar
 ccs ⇒ a.0 \ {ā} ⇒ leave out the bar
 ccs ⇒ τ̄.0 ⇒ tau has no co-action
 ccs ⇒ a².0 ⇒ Superscript Two
 ccs ⇒ τa.0 ⇒ Greek Small Letter Tau
 ccs ⇒ a.Ā ⇒ expected a process, found `Ā`
-pi ⇒ x̄(y).0 ⇒ two meanings
+pi ⇒ x̄(y).0 ⇒ textbooks use it in two ways
 pi ⇒ x(ȳ).0 ⇒ only the channel of an output
-pi ⇒ s̄end.0 ⇒ cannot tell what
+pi ⇒ s̄end.0 ⇒ the channel name is unclear
 pi ⇒ (νxy)x̄⟨y⟩ ⇒ (νx, y)
 pi ⇒ (νxνy)x̄⟨y⟩ ⇒ Greek Small Letter Nu
-pi ⇒ x⃗⟨y⟩ ⇒ only a bar
+pi ⇒ x⃗⟨y⟩ ⇒ the only accent allowed is a bar
 pi ⇒ (vx)x<y> ⇒ write a restriction
-cspm ⇒ a → STOP ‖ a → STOP ⇒ name the shared events
+cspm ⇒ a → STOP ‖ a → STOP ⇒ to synchronise, or P ||| Q
 cspm ⇒ ā → STOP ⇒ CSP has no co-actions
 cspm ⇒ a → STOP | b → STOP ⇒ write a choice
 """),
@@ -98,7 +98,7 @@ def test_formulas_are_read_as_they_are_printed_in_books():
 
 def test_a_formula_that_passes_names_an_action_that_nothing_does():
     process = load("a.error.0", "ccs")
-    assert "can do eror" in satisfies(process, "[a][eror]ff").reason
+    assert "can perform eror" in satisfies(process, "[a][eror]ff").reason
     assert satisfies(process, "[error]ff").reason == ""
 
 

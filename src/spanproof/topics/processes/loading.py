@@ -44,8 +44,8 @@ def address(system: str, language: str | None = None) -> Address:
         return Address(_ENDINGS[named[2].lower()], named[1], (named[3] or "").strip())
     if language is None and system != "-":
         raise UsageError(
-            f"cannot tell the language of {printable(system, 80)}",
-            "name FILE.aut, FILE.ccs:P, FILE.csp:P or FILE.pi:P, or add --language ccs|cspm|pi",
+            f"cannot determine the language of {printable(system, 80)}",
+            "give FILE.aut, FILE.ccs:P, FILE.csp:P or FILE.pi:P, or add --language ccs|cspm|pi",
         )
     if language not in _OF_TERMS:
         return Address(language or "aut", system, "")
@@ -72,7 +72,7 @@ def load(
     bounds.told(f"reading {path or 'the term'}")
     if language not in _OF_TERMS:
         if term:
-            raise UsageError(f"{path} holds one system", f"leave out :{printable(term)}")
+            raise UsageError(f"{path} contains only one system", f"leave out :{printable(term)}")
         return _whole(language, path, internal, bounds)
     source, notes = read_model(language, path) if path else (Source("term", ""), ())
     if not term.strip():
@@ -144,5 +144,6 @@ def with_main(system: str, language: str | None = None) -> str:
 def _which(source: Source) -> UsageError:
     defined = printable(", ".join(dict(_DEFINED.findall(source.text)))) or "nothing"
     return UsageError(
-        f"{source.path}: no process is named", f"write {source.path}:NAME; it defines {defined}"
+        f"{source.path}: no process was selected",
+        f"write {source.path}:NAME; the file defines {defined}",
     )

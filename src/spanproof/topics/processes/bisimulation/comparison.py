@@ -186,7 +186,7 @@ class _Comparison:
             f"a {self.relation.replace('-', ' ')} with {plural(len(ways[0]), 'pair')} of classes"
         )
         if mutual:
-            summary += f", then {len(ways[1]):,} in which left simulates right"
+            summary += f", and {len(ways[1]):,} for the opposite direction"
         return Related(summary, partial(self._rows, self.base.classes, np.concatenate(ways)))
 
     def _present(self, classes: Int32) -> Mask:

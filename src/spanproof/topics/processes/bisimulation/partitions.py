@@ -1,8 +1,10 @@
 """The coarsest strong or branching bisimulation of a system, by partition refinement.
 
-Rounds of signatures (Blom & Orzan 2003) are fastest on nearly every system, and quadratic on deep
-ones and on hubs. So they get a budget, linear in the system's size; where that runs out, splits by
-the lighter half finish the same partition. Signatures are compared in full, never by hash alone.
+Rounds of signatures (Blom & Orzan 2003) are fastest on nearly every system, but quadratic on deep
+systems and on states with very many transitions. They therefore get a budget of O(n + m) work, for
+n states and m transitions. If it runs out, the partition is finished by splitting: two searches run
+in lockstep and split off the lighter half of a block, in O(m log m) expected time in total.
+Signatures are compared in full, never by hash alone.
 """
 
 from __future__ import annotations

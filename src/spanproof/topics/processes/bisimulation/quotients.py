@@ -1,7 +1,12 @@
-"""The classes of a system's states under an equivalence, and a small equivalent system.
+"""Minimisation: the equivalence classes of a system's states, and a small equivalent system.
 
-A relation is one of `reduction.BISIMILARITIES` or `similarity.SIMULATIONS`. Classes are of all
-states, reachable or not, and numbered densely. Both functions raise BoundError.
+A relation is one of `reduction.BISIMILARITIES` or `similarity.SIMULATIONS`. Classes cover all
+states, reachable or not, and are numbered densely. Both functions raise BoundError.
+
+A quotient has one state for each class, and no repeated transition. If the relation ignores τ, a τ
+inside a class is dropped. Delay, weak and coupled quotients also drop each transition that a longer
+path implies. Simulation quotients drop a transition if its label also leads to a strictly greater
+state, and then drop the unreachable states. They need classes² / 4 bytes.
 """
 
 from __future__ import annotations

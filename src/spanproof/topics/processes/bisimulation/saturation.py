@@ -17,7 +17,7 @@ from spanproof.topics.processes.lts.columns import Lts
 
 _PAUSE: Final = 1 << 25  # moves looked at, between two looks at the bounds
 _MOVES_MAX: Final = 2**30
-_WHAT: Final = "listing the weak moves"
+_WHAT: Final = "computing the weak transitions"
 
 
 class Saturated(NamedTuple):

@@ -25,7 +25,7 @@ _TOKEN: Final = re.compile(
     rf"\*.*|({RESTRICTION}|[μµ𝜇](?=\s*[A-Z])|’"
     rf"|(?:[A-Za-z]|{BEYOND_ASCII})(?:[A-Za-z0-9?!_'#^-]|{BEYOND_ASCII})*+|\S)"
 )
-_CASES: Final = "processes start with a capital letter, actions with a small one: P = a.'b.P;"
+_CASES: Final = "start processes in upper case and actions in lower case: P = a.'b.P;"
 
 
 @dataclass(slots=True)
@@ -98,7 +98,7 @@ class _Parser:
 
     def declare(self, name: str) -> None:
         if first := self.program.places.get(name):
-            hint = f"rename it, or the one on line {first[0].line(first[1])}"
+            hint = f"rename it, or the definition on line {first[0].line(first[1])}"
             raise self.error(self.tokens.offset, f"{name} is defined twice", hint)
         self.program.places[name] = (self.tokens.source, self.tokens.offset)
 
@@ -211,6 +211,6 @@ class _Parser:
             raise self.tokens.unexpected("a label", f"leave out the bar: {self.tokens.next}")
         if not self.tokens.next[:1].islower() or self.tokens.next in (TAU, "τ", NEW):
             raise self.tokens.unexpected(
-                "a label", "a label starts with a small letter and is not tau"
+                "a label", "a label starts with a lower-case letter and is not tau"
             )
         return self.tokens.take()

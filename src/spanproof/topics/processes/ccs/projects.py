@@ -27,7 +27,7 @@ def program_of(source: Source) -> tuple[Source, tuple[str, ...]]:
     project = _project(source)
     if (mode := project.get("inputMode") or "CCS") != "CCS":
         found = "timed CCS" if mode == "TCCS" else f"the input mode {mode!r:.40}"
-        hint = "spanproof reads projects in CCS, which has no delays"
+        hint = "use a project in plain CCS, without delays"
         raise ModelError(f"{found} is not supported", hint=hint, path=source.path)
     notes = []
     if properties := project.get("properties"):
@@ -35,7 +35,7 @@ def program_of(source: Source) -> tuple[Source, tuple[str, ...]]:
         more = [f"{len(listed) - _LISTED:,} more"] * (len(listed) > _LISTED)
         notes.append(
             f"did not check the project's {plural(len(listed), 'property')} "
-            f"(ask with lts compare or lts check): "
+            f"(use lts compare or lts check): "
             + "; ".join([*map(_described, listed[:_LISTED]), *more])
         )
     if unknown := [key for key in project if key not in _READ]:
@@ -52,7 +52,7 @@ def _project(source: Source) -> dict[str, Any]:
     except (RecursionError, ValueError):
         raise source.error(0, "a JSON value is too long or too deeply nested", _SAVE) from None
     if not isinstance(project.get("ccs"), str):
-        raise source.error(0, 'not a project of CAAL: it has no program under "ccs"', _SAVE)
+        raise source.error(0, 'not a CAAL project: it has no program under "ccs"', _SAVE)
     return project
 
 
@@ -66,4 +66,4 @@ def _described(question: Any) -> str:
         }:
             words = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", relation).lower()
             return f"{kind} {words} of {left} and {right}"
-    return "one of an unknown kind"
+    return "a property of an unknown kind"

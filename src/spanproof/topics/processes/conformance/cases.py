@@ -56,7 +56,9 @@ def read_cases(path: str, max_bytes: int | None = None) -> Source:
     except TraceError as error:
         raise error.within(path) from None
     if not holds_cases(decoded(data[:HEAD])):
-        raise UsageError(f"{path} holds no cases", "for traces, add --spec FILE.csp --map MAP.toml")
+        raise UsageError(
+            f"{path} is not a file of cases", "to check traces, add --spec FILE.csp --map MAP.toml"
+        )
     return Source(path, decoded(data))
 
 
@@ -84,7 +86,7 @@ def unknown_keys(found: Collection[str], known: Collection[str]) -> list[str]:
     unknown = [key for key in found if key not in known]
     for key in unknown:
         if hint := _misspelling(key, tuple(name for name in known if name not in found)):
-            raise TraceError(f"the key {printable(repr(key))} is not known", hint=hint)
+            raise TraceError(f"unknown key {printable(repr(key))}", hint=hint)
     return unknown
 
 
@@ -111,7 +113,9 @@ def case_of(told: dict[str, Any], number: int, bounds: Bounds) -> Case:
     except BoundError as error:
         return Case(name, None, ids, chains, gap=str(error))
     if poset is None:
-        raise TraceError(f"{which}: its order has a cycle", hint="the edge [i, j] puts i before j")
+        raise TraceError(
+            f"{which}: its chains and edges form a cycle", hint="the edge [i, j] puts i before j"
+        )
     return Case(name, poset, ids, chains)
 
 
@@ -135,7 +139,7 @@ def _column(events: list[Any], key: str, *types: type) -> list[Any]:
         raise TraceError(f'an event has no "{key}"', hint=_EVENT) from None
     if not set(map(type, column)).issubset(types):
         wrong = next(value for value in column if type(value) not in types)
-        raise TraceError(f'{printable(json.dumps(wrong))} cannot be the "{key}"', hint=_EVENT)
+        raise TraceError(f'{printable(json.dumps(wrong))} is not a valid "{key}"', hint=_EVENT)
     return column
 
 
@@ -152,4 +156,4 @@ def _edges(edges: Any, ids: list[Any]) -> list[list[int]]:
     try:
         return [[place[i], place[j]] for i, j in edges]
     except KeyError as error:
-        raise TraceError(f"an edge names the event {error}, which is not there") from None
+        raise TraceError(f"an edge refers to the event {error}, which does not exist") from None

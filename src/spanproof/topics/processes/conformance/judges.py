@@ -68,7 +68,9 @@ class Judges:
         """The path of a case's specification starts at the folder of its file."""
         spec, process = told.get("spec"), told.get("process")
         if not self.system and not (spec and isinstance(spec, str)):
-            raise TraceError('a case has no "spec"', hint="add it, or --spec FILE.csp", path=path)
+            raise TraceError(
+                'a case has no "spec"', hint="add it, or pass --spec FILE.csp", path=path
+            )
         return self.named(
             self.system or _beside(path, str(spec)) + (f":{process}" if process else "")
         )

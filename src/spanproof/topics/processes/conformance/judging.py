@@ -166,7 +166,7 @@ class Judge:
         """A violation stands only if no missing events, and no missing order, can explain it."""
         if outcome.forall is not VIOLATED or OTHER in product.word:
             return outcome
-        doubted = outcome._replace(forall=UNKNOWN, reason=f"{gap}, which can explain it")
+        doubted = outcome._replace(forall=UNKNOWN, reason=f"{gap}, which can explain the failure")
         if outcome.exists is HOLDS:
             return doubted
         found = outcome.repair

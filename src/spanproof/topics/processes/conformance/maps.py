@@ -29,7 +29,9 @@ from spanproof.topics.processes.lts.sources import read_source
 
 BY_TRACE: Final = (Part(FIELD, "trace"),)
 SPAN_EVENT: Final = "event:"
-_SHAPE: Final = 'a map is TOML: [spans] with "span name" = "event", [event.NAME], and [trace]'
+_SHAPE: Final = (
+    'write the map in TOML, with the tables [spans] ("span" = "event"), [event.NAME], [trace]'
+)
 _TRACE_KEYS: Final = ("hidden", "lossy", "complete", "gaps", "by", "process", "edges", "timed")
 _RULE_KEYS: Final = ("select", "at", "channel", "data", "sends", "receives")
 _EDGES: Final = {
@@ -105,7 +107,9 @@ class _Reader(KeyReader):
     def by_name(self, event: Any) -> Rule:
         name = self._path[-1]
         if isinstance(event, dict):
-            raise self._wrong("a table is not an event", "put a span name that has dots in quotes")
+            raise self._wrong(
+                "expected an event name, found a table", "quote a span name that contains dots"
+            )
         return Rule(name, self._predicate({"name": name}), self._text(event))
 
     def rule(self, told: Any) -> Rule:
@@ -114,7 +118,9 @@ class _Reader(KeyReader):
         if not at.startswith(SPAN_EVENT):
             self._one_of(at, ("start", "end", f"{SPAN_EVENT}NAME"), "at")
             if "select" not in table:
-                raise self._wrong("it selects no spans", 'add select = { name = "GET /cart" }')
+                raise self._wrong(
+                    "the rule does not select any spans", 'add select = { name = "GET /cart" }'
+                )
         return Rule(
             name,
             self._predicate(table.get("select", {}), "select"),
@@ -130,7 +136,7 @@ class _Reader(KeyReader):
             return Field(self._source(told, "data"))
         table = self._table(told, ("from", "map", "default", "number"), "data")
         if "from" not in table:
-            raise self._wrong("it names no place", 'add from = "attr:app.key"', "data")
+            raise self._wrong("the field has no source", 'add from = "attr:app.key"', "data")
         names = table.get("map", {})
         if not isinstance(names, dict):
             raise self._wrong(f"{names!r} is not a table", 'write map = { "2*" = "ok" }', "data")
@@ -146,7 +152,7 @@ class _Reader(KeyReader):
 
     def _text(self, value: Any, *keys: str) -> str:
         if not isinstance(value, str):
-            raise self._wrong(f"{value!r} is not text", "write a name in quotes", *keys)
+            raise self._wrong(f"{value!r} is not a string", "write a name in quotes", *keys)
         return value
 
     def _texts(self, told: Any, key: str) -> tuple[str, ...]:

@@ -49,7 +49,9 @@ def case(
     except BoundError as error:
         return unjudged._replace(gap=str(error)), process
     if poset is None:
-        return unjudged._replace(gap="its order has a cycle (see spanproof check)"), process
+        return unjudged._replace(
+            gap="the order of its events has a cycle (run spanproof check)"
+        ), process
     spans = table.spans.select(["span_id", "name"]).take([event.rows[0] for event in events])
     lossy = Losses(records, Maker(records)).lossy.any()
     found = Case(
@@ -90,8 +92,8 @@ def _obstacle(events: list[_Event]) -> str:
     """Why the recording cannot be judged."""
     for event in events:
         if not event.synchronous:
-            return f"the π-calculus needs synchronous channels, and {event.said.channels[0]} is not"
-    return "" if events else "it has no sends on traced channels; to judge other spans, give --map"
+            return f"{event.said.channels[0]} is not synchronous, as the π-calculus requires"
+    return "" if events else "it has no sends on traced channels; use --map to check other spans"
 
 
 def _poset(execution: Execution, events: list[_Event], bounds: Bounds) -> Poset | None:

@@ -40,7 +40,7 @@ class Monitor:
 
     def __init__(self, spec: Specification, chains: object, bounds: Bounds) -> None:
         if not isinstance(chains, list):
-            raise TraceError('"chains" is no list', hint='write "chains": ["a", "b"]')
+            raise TraceError('"chains" is not a list', hint='write "chains": ["a", "b"]')
         self._spec, self._bounds = spec, bounds
         self._chains = {name: c for c, name in enumerate(dict.fromkeys(map(str, chains)))}
         self._lengths = [0] * len(self._chains)
@@ -78,15 +78,15 @@ class Monitor:
     def _read(self, told: dict[str, Any]) -> tuple[int, Event, Vector]:
         chain, event, after = str(told.get("chain")), told.get("event", ""), told.get("after", {})
         if not (isinstance(after, dict) and isinstance(event, str) and (event or after)):
-            raise TraceError("this is not an event", hint=_LINE)
+            raise TraceError("this line is not an event", hint=_LINE)
         for name, count in [(chain, 0), *after.items()]:
             if name not in self._chains:
                 hint = suggestion(name, self._chains, 'list it in the first line, under "chains"')
-                raise TraceError(f"there is no chain {name!r}", hint=hint)
+                raise TraceError(f"unknown chain {name!r}", hint=hint)
             if not isinstance(count, int) or count > self._lengths[self._chains[name]]:
                 raise TraceError(f"event {count!r} of {name!r} has not arrived", hint=_LINE)
         if (c := self._chains[chain]) not in self._waiting:
-            raise TraceError(f"the chain {chain!r} has had its last event")
+            raise TraceError(f"the chain {chain!r} has already sent its last event")
         past = tuple(after.get(name, 0) for name in self._chains)
         return c, Event(f"{chain}:{self._lengths[c] + 1}", event, chain), past
 

@@ -27,7 +27,7 @@ UNLIMITED: Final = 1 << 60
 _SLICE: Final = 1 << 26  # effort between two signs of life
 _STATE: Final = 20_000  # effort that the moves of a term are worth
 _CELLS: Final = 1 << 22  # that a search takes without a look at the bounds
-GAVE_UP: Final = "the search was cut short (--max-states N lets it go on)"
+GAVE_UP: Final = "the search stopped early (set --max-states N to search further)"
 
 
 class Result(NamedTuple):

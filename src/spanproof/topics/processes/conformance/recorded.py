@@ -130,7 +130,7 @@ class Mapped:
         except BoundError as error:
             return case._replace(gap=str(error))
         if poset is None:
-            return case._replace(gap="its order has a cycle (see spanproof check)")
+            return case._replace(gap="the order of its events has a cycle (run spanproof check)")
         traces = self._identity.trace[span].tolist() if self._gaps else ()
         return case._replace(poset=poset, gap=next(filter(None, map(self._gaps.get, traces)), ""))
 

@@ -32,7 +32,9 @@ class Recordings:
 
     def __init__(self, judges: Judges, how: EventMap | None, summary: Summary) -> None:
         if judges.system is None:
-            raise UsageError("traces need a specification", "add --spec FILE.csp --map MAP.toml")
+            raise UsageError(
+                "a specification is required to check traces", "add --spec FILE.csp --map MAP.toml"
+            )
         self._judges, self._how, self._summary = judges, how or EventMap(), summary
         self._system, self._address = judges.system, loading.address(judges.system, judges.language)
 
@@ -59,7 +61,9 @@ class Recordings:
 
     def streamed(self, windows: Iterable[Reading]) -> Iterator[Judged]:
         if self._how.by != BY_TRACE:
-            raise UsageError("--stream judges each trace by itself", "remove `by` from the map")
+            raise UsageError(
+                "--stream cannot group events across traces", "remove `by` from the map"
+            )
         for table in settled(map(self._spans, windows)):
             yield from self.whole(Recording(table, names=False))
 

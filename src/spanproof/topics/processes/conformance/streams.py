@@ -49,7 +49,7 @@ class Stream:
                 while line := file.readline(limit + 1):
                     if len(line) > limit:
                         found = f"a line has more than {limit:,} bytes"
-                        raise LimitError(found, "", "--max-bytes N raises the limit", self.path)
+                        raise LimitError(found, "", "raise the limit with --max-bytes N", self.path)
                     yield line
         except (OSError, EOFError, zlib.error) as error:
             raise TraceError(getattr(error, "strerror", "") or str(error), path=self.path) from None

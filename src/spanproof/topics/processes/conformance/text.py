@@ -33,7 +33,7 @@ def report(summary: Summary, top: int) -> str:
     groups = [g for g in summary.groups if summary.n_traces == 1 or remarkable(g.first)]
     blocks = [finding(group, summary.question) for group in groups[:top]]
     if 0 < top < len(groups):
-        blocks.append(f"{plural(len(groups) - top, 'more finding')}; --top N shows them\n\n")
+        blocks.append(f"{plural(len(groups) - top, 'more finding')}; raise --top to show more\n\n")
     return "".join(blocks) + _joined(_totals(summary))
 
 
@@ -52,7 +52,7 @@ def _finding(group: Group, question: Question) -> Iterator[str]:
     traces = plural(group.size, "trace") if group.size > 1 else f"trace {judged.case.id}"
     yield f"{word}: {traces}: {_sentence(judged)}"
     if group.size > 1:
-        yield f"  in {judged.case.id}, and in {_listed(group.ids[1:], group.size - 1)}"
+        yield f"  shown for {judged.case.id}; also in {_listed(group.ids[1:], group.size - 1)}"
     if judged.refused or not remarkable(judged):
         yield from _schedule(judged)
     if judged.refused:
@@ -73,7 +73,7 @@ def _sentence(judged: Judged) -> str:
         when = f"after {judged.event(judged.prefix[-1]).event}"
     race = outcome.forbidden or (outcome.exists is Verdict.HOLDS and not outcome.repair)
     if race:
-        return f"a race: the recording permits {what} {when}, and {name} does not"
+        return f"race: the recorded order permits {what} {when}, but {name} does not"
     return f"{name} does not allow {what} {when}"
 
 
@@ -101,18 +101,18 @@ def _explanation(judged: Judged) -> Iterator[str]:
         yield f"  refused by: {_listed(outcome.refusing)}"
     if repair := outcome.repair:
         edits = _listed([_edit(judged, edit) for edit in repair.edits])
-        yield f"  {'minimal repair' if repair.minimal else 'a repair'}: {edits}"
+        yield f"  {'minimal repair' if repair.minimal else 'possible repair'}: {edits}"
     elif outcome.exists is Verdict.VIOLATED and not judged.forgotten:
         yield "  note: no repair was found within the bounds"
     if not outcome.optimal:
-        better = "a shorter schedule may fail" if outcome.forbidden else "another may get further"
+        better = "a shorter one may fail" if outcome.forbidden else "another one may get further"
         yield f"  note: not every schedule was tried; {better}"
     if outcome.reason:
         yield f"  note: {outcome.reason}"
     for event in judged.refused[:_LISTED]:
         if spec.components and event.event not in spec.alphabet and event != THE_END:
             hint = suggestion(event.event, sorted(spec.alphabet), "check the name and its data")
-            yield f"  help: {spec.name} never does {event.event}; {hint}"
+            yield f"  help: {spec.name} never performs {event.event}; {hint}"
 
 
 def _edit(judged: Judged, edit: Edit) -> str:
@@ -126,14 +126,15 @@ def _edit(judged: Judged, edit: Edit) -> str:
 def _totals(summary: Summary) -> Iterator[str]:
     yield from (f"note: {note}" for note in notes(summary))
     if not summary.n_traces:
-        yield "unknown: the input has no event to judge"
+        yield "unknown: the input has no events to check"
         if summary.span_names:
-            yield f"  help: map spans to events with --map; some are {_listed(summary.span_names)}"
+            names = _listed(summary.span_names)
+            yield f"  help: map spans to events with --map; the span names include {names}"
         return
     for question, counts in summary.counts.items():
         if question != "projection" or any(len(spec.components) > 1 for spec in summary.specs):
-            said = ", ".join(f"{counts[v]:,} {v.word}" for v in Verdict if counts[v])
-            yield f"{question} ({_QUESTIONS[question]}): {said}"
+            tally = ", ".join(f"{counts[v]:,} {v.word}" for v in Verdict if counts[v])
+            yield f"{question} ({_QUESTIONS[question]}): {tally}"
     for spec in summary.specs:
         yield from _coverage(spec)
     n_passed = summary.counts[summary.question][Verdict.HOLDS]
@@ -149,21 +150,21 @@ def notes(summary: Summary) -> Iterator[str]:
     if summary.unmapped and summary.n_traces:
         rarest = sorted(summary.unmapped.items(), key=lambda each: (each[1], each[0]))
         names = [f"{name} ({n:,})" for name, n in rarest]  # a damaged name is rare
-        why = "no rule maps" if summary.rules else "the specification has no channel for"
-        yield f"{why} {plural(summary.n_unmapped, 'span')}: {_listed(names)}"
+        lacking = "rule of the map" if summary.rules else "channel of the specification"
+        yield f"{plural(summary.n_unmapped, 'span')} matched no {lacking}: {_listed(names)}"
     for place, n in (+summary.lacking).items():
         if place in summary.absent:
-            yield f"no event has {place}, so nothing can pass; correct or remove it"
+            yield f"no event has {place}, so the check cannot pass; correct the map"
         else:
             yield f"{plural(n, 'event')} without {place}"
     for place, n in (+summary.defaulted).items():
-        yield f"{plural(n, 'event')} without {place} got the default"
+        yield f"{plural(n, 'event')} without {place} used the default value"
     yield from summary.ignored
     for spec in summary.specs:
         yield from spec.notes
         for pattern in spec.observation.hidden + spec.observation.lossy:
             if spec.components and not any(among(event, [pattern]) for event in spec.alphabet):
-                yield f"{spec.name} has no event {pattern} to hide or lose"
+                yield f"{spec.name} has no event that matches {pattern} (in `hidden` or `lossy`)"
     if summary.n_skipped:
         yield f"skipped {plural(summary.n_skipped, 'trace')} without events"
     if summary.n_unread:

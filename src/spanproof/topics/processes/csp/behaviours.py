@@ -112,7 +112,9 @@ class Replay:
                 return tuple(reversed(path))
             self._n_searched += 1
             if self._n_searched > _SEARCHED_MAX:
-                raise BoundError("the path inside a compression is too far to search")
+                raise BoundError(
+                    "the search for a path inside a compressed component reached its limit"
+                )
             for label, target in lts.moves(state):
                 after = (target, n_done + (label != TAU))
                 if label in (TAU, *trace[n_done : n_done + 1]) and after not in came:

@@ -1,8 +1,15 @@
-"""From a term to its state space: packed states where its shape is fixed, terms elsewhere.
+"""Compile a term to its state space: packed states where its shape is fixed, terms elsewhere.
 
-A network is a tree of parallel, hiding and renaming. Its leaves are explored alone and become
-machines. A leaf may be finite, or free of errors, only in its context; then the semantics
-explores the whole term.
+A network is a tree of parallel, hiding and renaming. Its leaves are explored separately and become
+machines, the tree becomes a list of synchronisation rules, and a kernel explores states that have
+a bit field for each machine. If a leaf is finite, or free of errors, only in its context, the
+operational semantics explores the whole term instead.
+
+Automatic compression reduces these by divergence-preserving branching bisimilarity:
+
+- every leaf of a network;
+- every inner network that hides or links events, up to `_AUTOMATIC_BUDGET` states;
+- the first `_FOLDS_MAX` networks that start inside a sequential process, as in `a -> (P ||| Q)`.
 """
 
 from __future__ import annotations
@@ -175,7 +182,7 @@ class Compiler:
         """The meaning of a function of processes. A compression inside itself is the identity."""
         if isinstance(term, t.Watchdog):
             if term in self._compressing or len(self._compressing) > 2 * _NESTING_MAX:
-                raise BoundError("a process recurses through a watchdog")
+                raise BoundError("a process calls itself inside a watchdog")
         elif term.function in CHASING:
             return term
         elif term in self._compressing or len(self._compressing) > _NESTING_MAX:

@@ -1,8 +1,9 @@
-"""Compressions by their names in CSPm, each done once for all systems of one shape.
+"""The compression functions of CSPm, each computed once for all systems of the same shape.
 
-Each keeps traces, stable failures and divergences, so it is sound inside every operator of CSP.
-A shape is a network with its events numbered: replicas that differ by a one-to-one renaming
-share a result, and so do the levels of a recursion whose compressed halves have stopped growing.
+Each preserves traces, stable failures and divergences, so it is sound inside every CSP operator.
+A shape is a network with its events numbered. Replicas that differ by a one-to-one renaming
+therefore share a result. So do the levels of a recursion that doubles a network, once its
+compressed halves repeat.
 """
 
 from __future__ import annotations

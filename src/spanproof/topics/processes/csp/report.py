@@ -82,7 +82,7 @@ def _counterexample(failure: Failure, check: str, reveal: bool) -> _Lines:
     forbidden = found.kind == "trace" and check == "refines"
     yield 0, f"Counterexample ({title} Counterexample)"
     if not found.shortest:
-        yield 1, "Note: the search was cut short, so there may be a shorter one"
+        yield 1, "Note: the search reached a limit, so a shorter counterexample may exist"
     if check == "refines":
         yield 1, "Specification Debug:"
         yield 2, f"Trace: {_sequence(found.trace[:-1] if forbidden else found.trace)}"
@@ -184,12 +184,12 @@ def _fault(failure: Failure, check: str) -> str:
         case "trace" if check == "refines":
             return f"the specification forbids {found.trace[-1]}, and allows {_set(found.allowed)}"
         case "trace":
-            return f"{name} cannot do {found.trace[-1]}"
+            return f"{name} cannot perform {found.trace[-1]}"
         case "refusal":
             return f"{name} refuses {_set(found.refusal)}"
         case "deadlock":
             return f"{name} deadlocks"
         case "divergence":
-            return f"{name} diverges: it can repeat {_steps(failure.loop, reveal=True)} for ever"
+            return f"{name} diverges: it can repeat {_steps(failure.loop, reveal=True)} forever"
         case "nondeterminism":
-            return f"{name} can both do and refuse {found.trace[-1]}"
+            return f"{name} can both perform and refuse {found.trace[-1]}"

@@ -45,7 +45,7 @@ class Semantics:
         try:
             return bottom_up(state, operands, self._derived, self._known)
         except RecursionError:
-            raise BoundError("a process recurses through a function of processes") from None
+            raise BoundError("a process calls itself inside a function such as chase") from None
 
     def _derived(self, state: Term, below: list[list[Transition]]) -> list[Transition]:
         if not below:

@@ -82,6 +82,6 @@ def _unguarded(cycle: list[Term]) -> Exception:
     calls = [term for term in cycle if isinstance(term, t.Call)]
     names = [call.name() for call in calls if call.name] or ["a process"]
     return next((call for call in calls if call.place), calls[0]).error(
-        "unguarded recursion: " + " needs ".join([*names[:8], *["…"] * bool(names[8:]), names[0]]),
+        "unguarded recursion: " + " → ".join([*names[:8], *["…"] * bool(names[8:]), names[0]]),
         "put an event before the recursive call, as in P = a -> P",
     )

@@ -26,7 +26,7 @@ def channel_of(value: Value) -> Symbol:
     if type(first) is not Symbol or not first.is_channel:
         raise EvaluationError(
             f"expected an event, found {brief(value)}",
-            "start it with a name that `channel` declares",
+            "start the event with the name of a declared channel",
         )
     return first
 
@@ -76,7 +76,8 @@ class Alphabet:
         links = self.renaming(pairs)
         if not len(links.images) == len(links.range) == len(links.pairs):
             raise EvaluationError(
-                "the links are ambiguous: an event has two partners", "link each event once"
+                "the links are ambiguous: an event is linked to two others",
+                "link each event only once",
             )
         return links
 

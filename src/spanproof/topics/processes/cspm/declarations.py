@@ -138,12 +138,14 @@ def _module(instance: Instance, scope: Scope) -> tuple[Module, Scope]:
     at, name = instance.module
     if not (binding := scope.find(f"{name}::")):
         known = [key[:-2] for each in scope.chain() for key in each.names if key.endswith("::")]
-        raise at.error(f"there is no module {name}", suggestion(name, known, "declare it first"))
+        raise at.error(
+            f"the module {name} is not defined", suggestion(name, known, "declare it first")
+        )
     module, home = binding.value
     if len(module.parameters) != len(instance.arguments):
         raise at.error(
             f"{name} takes {plural(len(module.parameters), 'argument')}",
-            f"see its declaration in line {module.at.line}",
+            f"see its declaration on line {module.at.line}",
         )
     return module, home
 

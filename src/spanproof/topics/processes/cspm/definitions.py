@@ -90,7 +90,7 @@ def describe(declarations: Iterable[Declaration], scope: Scope) -> None:
             binding.arities, binding.definition = each.arities, (each, scope)
         elif isinstance(each, External) and (name := each.at.text) not in UNSUPPORTED:
             if name not in EXTERNAL:
-                hint = suggestion(name, EXTERNAL, "choose from: " + ", ".join(EXTERNAL))
+                hint = suggestion(name, EXTERNAL, "choose from " + ", ".join(EXTERNAL))
                 raise each.at.error(f"{name} is not a transparent or external function", hint)
             *_, built_in = scope.chain()
             scope.declare(name, each.at, built_in.names[name])
@@ -215,7 +215,7 @@ def _clauses(node: Definition, scope: Scope, title: Callable[[Values], str]) -> 
                 return body((*bound, *environment))
         raise EvaluationError(
             f"no clause matches {title(arguments)}",
-            f"add one to the definition in line {node.at.line}",
+            f"add a clause to the definition on line {node.at.line}",
         )
 
     return enter

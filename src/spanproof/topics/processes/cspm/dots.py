@@ -133,7 +133,7 @@ def declaration(symbol: Symbol) -> str:
     takes = ".".join(
         field.operator if isinstance(field, Datatype) else brief(field) for field in fields(symbol)
     )
-    return f"check the declaration: {symbol} takes {takes or 'no field'}"
+    return f"check the declaration: {symbol} takes {takes or 'no fields'}"
 
 
 def join(operands: Values) -> Value:
@@ -268,6 +268,6 @@ def rectangular(value: Value) -> Set:
 
 def _not_rectangular(field: Set) -> EvaluationError:
     return EvaluationError(
-        f"the field {brief(field)} is not rectangular",
+        f"the field {brief(field)} is not rectangular (not a full product of sets)",
         "declare a product of whole fields, such as {0..1}.Bool",
     )

@@ -177,9 +177,11 @@ def _arithmetic(at: Token, left: Code, right: Code) -> Code:
         try:
             result = calculate(one, other)
         except ZeroDivisionError:
-            raise at.error("division by zero", "test the divisor first") from None
+            raise at.error("division by zero", "check that the divisor is not 0") from None
         if abs(result) > INTEGER_MAX:
-            raise at.error("the result has more than 64 bits", "keep numbers small with %")
+            raise at.error(
+                "integer overflow: the result needs more than 64 bits", "keep numbers small with %"
+            )
         return result
 
     return run

@@ -43,7 +43,7 @@ _CLOSING: Final = {
 }  # fmt: skip
 _STARTS_OPERAND: Final = {"name", "number", "string", "character", "(", "{", "{|", "#", "if", "let"}
 _MISPLACED: Final = {
-    "||": "name the shared events: P [| A |] Q, or P [A || B] Q; P ||| Q shares none",
+    "||": "write P [| A |] Q or P [A || B] Q to synchronise, or P ||| Q to interleave",
     "|": "write a choice as P [] Q, a parallel composition as P [| A |] Q",
     "∈": "write member(x, S), or x <- S in a comprehension",
 }
@@ -94,7 +94,7 @@ class Expressions(Cursor, ABC):
                     self.pattern(part)
             case _:
                 hint = "a pattern is a name, a literal, _, (p, q), <p>^s, {}, {p}, p.q or p@@q"
-                raise node.at.error(f"{node.at} does not make a pattern here", hint)
+                raise node.at.error(f"{node.at} is not allowed in a pattern here", hint)
         return node
 
     def finish(self) -> None:
@@ -125,7 +125,7 @@ class Expressions(Cursor, ABC):
         yield
         closing = _CLOSING[self._open.pop()]
         if not self.accept(closing, *other_closings):
-            hint = f"the {opening} in line {opening.line} needs its `{closing}`"
+            hint = f"add the `{closing}` for the {opening} on line {opening.line}"
             raise self.unexpected(
                 f"`{closing}`",
                 "compare with ==" if self.next.kind == "=" and opening.kind == "if" else hint,
@@ -224,7 +224,7 @@ class Expressions(Cursor, ABC):
             else:
                 among = self.expression(_LEVEL["or"]) if self.accept(":") else None
                 fields.append(Field(mark, self.pattern(content), among))
-        self.expect("->", "?, ! and $ belong to a prefix, c!x -> P; elsewhere write c.x")
+        self.expect("->", "use ?, ! and $ only in a prefix (c!x -> P); elsewhere write c.x")
         return Prefix(start, head, tuple(fields), self.expression(_LEVEL["->"]))
 
     def _operand(self) -> Node:
@@ -237,7 +237,7 @@ class Expressions(Cursor, ABC):
                 return Name(at, "_")
             case "number":
                 if len(at.text) > 40 or int(at.text) > INTEGER_MAX:
-                    raise at.error("this integer has more than 64 bits", "use a smaller one")
+                    raise at.error("this integer needs more than 64 bits", "use a smaller integer")
                 return Literal(at, int(at.text))
             case "character":
                 return Literal(at, _unquoted(at))
@@ -283,7 +283,7 @@ class Expressions(Cursor, ABC):
                 return Let(at, (body,), Name(name, name.text))
             case "[]" | "|~|" | "|||" | ";" | "||" | "[|" | "|[" | "[+" | "[":
                 return self._replicated(at)
-        hint = "write < -1> with a blank" if at.kind == "<-" else "add the missing operand"
+        hint = "write < -1> with a space" if at.kind == "<-" else "add the missing operand"
         raise at.error(f"expected an expression, found {at}", hint)
 
     def _enclosed(self, opening: Token) -> Node:
@@ -319,12 +319,15 @@ class Expressions(Cursor, ABC):
         if operator == "|[":
             operator, (events, *alphabets) = "[|", self._gates(at)
             if alphabets:
-                raise at.error("two alphabets cannot be replicated", "write || x : S @ [A(x)] P(x)")
+                raise at.error(
+                    "replicated parallel takes one alphabet, not two",
+                    "write || x : S @ [A(x)] P(x)",
+                )
         if operator == "[":
             with self.inside(at):
                 operator, events = "<->", self._pairs(at, self.expression(), "<->")
         statements = self.separated(lambda: self._statement("∈"))
-        self.expect("@", f"{at} needs a process on its left, or is replicated: [] x : S @ P(x)")
+        self.expect("@", f"put a process before {at}, or replicate it, as in [] x : S @ P(x)")
         if operator == "||":
             events = self._enclosed(self.expect("[", "write || x : S @ [A(x)] P(x)"))
         return Replicated(at, operator, statements, events, self.expression())

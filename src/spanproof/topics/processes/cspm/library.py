@@ -71,7 +71,7 @@ def at_most(one: Value, other: Value) -> bool:
         )
     if isinstance(one, int | str):
         return rank(one) <= rank(expect(type(one), other))
-    raise mismatch("a value that has an order", one)
+    raise mismatch("a value of an ordered type", one)
 
 
 def length(sequence: Value) -> int:
@@ -80,13 +80,16 @@ def length(sequence: Value) -> int:
 
 def _non_empty(sequence: Value, function: str) -> Sequence:
     if not (found := expect(Sequence, sequence)).items:
-        raise EvaluationError(f"{function} of the empty sequence", "test with null(s) first")
+        raise EvaluationError(
+            f"cannot take the {function} of the empty sequence", "test with null(s) first"
+        )
     return found
 
 
 def _error(message: Value) -> Value:
     raise EvaluationError(
-        printable(show(message).removeprefix('"').removesuffix('"')), "the script calls error here"
+        printable(show(message).removeprefix('"').removesuffix('"')),
+        "the script calls error() here",
     )
 
 
@@ -201,7 +204,7 @@ def _processes(alphabet: Alphabet) -> dict[str, Callable[..., Term]]:
 
     def buffer(capacity: Value, pairs: Value, overflow: str | None) -> Term:
         if expect(int, capacity) < 1:
-            raise EvaluationError(f"a buffer of capacity {capacity}", "give it 1 or more")
+            raise EvaluationError(f"a buffer cannot have capacity {capacity}", "use 1 or more")
         moves = tuple(
             (label(taken), label(given)) for taken, given in map(pair, sets.members(pairs))
         )
@@ -210,7 +213,8 @@ def _processes(alphabet: Alphabet) -> dict[str, Callable[..., Term]]:
         ).most_common(1)
         if n_uses > 1:
             raise EvaluationError(
-                f"the buffer's event {printable(str(event))} is ambiguous", "use each event once"
+                f"the buffer's event {printable(str(event))} is ambiguous",
+                "use each event only once",
             )
         return derived.buffer(capacity, moves, overflow)
 

@@ -50,9 +50,9 @@ class CycleError(Exception):
             self.start = None
 
     def at(self, token: Token) -> ModelError:
-        hint = "only a process after an event, or the rest of a sequence, may refer back"
+        hint = "guard the recursion with an event (P = a -> P) or an element (s = <1> ^ s)"
         if not self.names:
-            return token.error("this value needs itself", hint)
+            return token.error("this value depends on itself", hint)
         first, *others = reversed(self.names)
         cycle = [
             first.text,
@@ -60,7 +60,7 @@ class CycleError(Exception):
             *["…"] * (len(others) > 20),
             first.text,
         ]
-        return first.error(f"{first.text} needs itself: {' needs '.join(cycle)}", hint)
+        return first.error(f"{first.text} depends on itself: {' → '.join(cycle)}", hint)
 
 
 def check_size(n_elements: int, what: str) -> None:
@@ -86,7 +86,7 @@ class Meter:
     def run(self, at: Token, work: Callable[..., T], *arguments: object) -> T:
         """The result of work that may be begun twice. Raises ModelError, and no other error."""
         self._steps = STEPS_MAX
-        hint = "check that each recursion has a base case and each search an end"
+        hint = "check that each recursion has a base case and that each search terminates"
         try:
             try:
                 return work(*arguments)

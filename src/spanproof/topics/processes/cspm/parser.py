@@ -122,14 +122,14 @@ class Parser(Expressions):
         words = _SYNONYMS.get(" ".join(parts), " ".join(parts))
         if words not in known:
             hint = suggestion(words, known, "write one of: " + ", ".join(known))
-            raise at.error(f":[{words}] is not known here", hint)
+            raise at.error(f"expected a known property or option, found :[{words}]", hint)
         model = known[words][0]
         if opening := self.accept("["):
             with self.inside(opening):
                 model = self.expect("name", "write :[deadlock free [F]]").text
             if model not in known[words]:
                 raise opening.error(
-                    f"{words} does not take [{model}]",
+                    f"{words} does not accept [{model}]",
                     "leave it out, or write " + " or ".join(known[words]),
                 )
         self.expect("]", "close the `:[`")
@@ -216,7 +216,7 @@ class Parser(Expressions):
         if self.next.starts_line or not (opening := self.accept("(")):
             return ()
         if not (found := self.arguments(opening)):
-            raise opening.error("the list of arguments is empty", "leave out the parentheses")
+            raise opening.error("the argument list is empty", "leave out the parentheses")
         return found
 
     def _module(self) -> Declaration:
@@ -244,7 +244,7 @@ class Parser(Expressions):
         return syntax.Destructuring(at, self.pattern(left), self.expression())
 
     def _included(self, name: Token) -> list[Declaration]:
-        hint = "the path starts at the folder of the including file, or of the loaded script"
+        hint = "give a path relative to the including file or to the main script"
         if next(self.includes) > _INCLUDES_MAX:
             raise name.error(f"more than {_INCLUDES_MAX} includes", "include each file once")
         try:
@@ -258,7 +258,7 @@ class Parser(Expressions):
     def _path(self, name: Token) -> Path:
         tried = [Path(file).parent / name.text[1:-1] for file in (self.files[-1], self.files[0])]
         if not (found := {path.resolve(): path for path in tried if path.is_file()}):
-            raise name.error("there is no such file")
+            raise name.error("no such file")
         reading = {Path(file).resolve() for file in self.files}
         if not (paths := [path for real, path in found.items() if real not in reading]):
             raise name.error("it includes itself", "remove this include")
@@ -298,12 +298,12 @@ def _joined(declarations: list[Declaration]) -> tuple[Declaration, ...]:
         if isinstance(new, Definition) and new.arities:
             if old := functions.get(new.name):
                 if old is not joined.pop():
-                    hint = f"move this clause next to the one in line {old.at.line}"
+                    hint = f"move this clause next to the clause on line {old.at.line}"
                     raise new.at.error(f"the clauses of {new.name} are not adjacent", hint)
                 if old.arities != new.arities:
-                    hint = f"give it as many as in line {old.at.line}"
+                    hint = f"give it as many parameters as the clause on line {old.at.line}"
                     raise new.at.error(
-                        f"this clause of {new.name} has another number of parameters", hint
+                        f"this clause of {new.name} has a different number of parameters", hint
                     )
             functions[new.name] = old._replace(clauses=old.clauses + new.clauses) if old else new
             joined.append(functions[new.name])

@@ -56,7 +56,9 @@ def prefix(node: Prefix, scope: Scope) -> Code:
         for each in found:
             choices.setdefault(each[2], []).append(each)
         if not choices:
-            raise EvaluationError("`$` has no value to choose", "test for the empty set first")
+            raise EvaluationError(
+                "`$` cannot choose from the empty set", "test for the empty set first"
+            )
         return terms.Internal(tuple(map(offer, choices.values())))
 
     return placed(node.at, choose if chooses else offer, instances)

@@ -28,7 +28,7 @@ def process(node: Node, scope: Scope) -> Code:
     if (value := constant(node, scope)) is not None:
         raise mismatch("a process", value).at(node.at)
     if isinstance(node, Name) and scope.binding(node).arities:
-        raise node.at.error(f"{node.name} needs its arguments", f"write {node.name}(…)")
+        raise node.at.error(f"{node.name} is used without its arguments", f"write {node.name}(…)")
     return scope.converted(node, partial(expect, Term))
 
 
@@ -143,7 +143,9 @@ def replicated(node: Replicated, scope: Scope) -> Code:
         instances = list(environments(environment))
         if not instances and operator in {"|~|", "<->"}:
             what = "linked parallel" if is_ordered else "internal choice"
-            raise at.error(f"replicated {what} over nothing", "test for the empty case first")
+            raise at.error(
+                f"replicated {what} needs at least one process", "test for the empty case first"
+            )
         synced = tuple(map(sync, [environment] if is_shared else instances)) if sync else ()
         return _REPLICATED[operator](tuple([body(each) for each in instances]), synced)
 

@@ -77,9 +77,9 @@ class Scope:
     def declare(self, name: str, at: Token, binding: Binding) -> None:
         if (old := self.names.setdefault(name, binding)) is not binding:
             first, second = sorted([old.at or at, at], key=lambda token: token.offset)
-            where = "line " if first.source is second.source else f"{first.source.path}:"
+            where = "on line " if first.source is second.source else f"at {first.source.path}:"
             raise second.error(
-                f"{name} is defined twice", f"rename it, or the one in {where}{first.line}"
+                f"{name} is defined twice", f"rename it, or the definition {where}{first.line}"
             )
 
     def with_locals(self, names: list[Token]) -> Scope:
@@ -182,7 +182,7 @@ def placed(at: Token, convert: Callable[[Value], Value], code: Code) -> Code:
 
 
 def unsupported(at: Token, what: str) -> ModelError:
-    return at.error(f"{what} is not supported", "see spanproof cspm --help for what is")
+    return at.error(f"{what} is not supported", "see spanproof cspm --help for the list")
 
 
 def together(codes: Iterable[Code]) -> Callable[[Values], Values]:

@@ -138,7 +138,7 @@ def intersection(one: Value, other: Value) -> Set:
 
 def intersection_of(parts: Value) -> Value:
     if not listed(parts):
-        raise EvaluationError("Inter of no sets", "test for the empty set first")
+        raise EvaluationError("Inter needs at least one set", "test for the empty set first")
     return reduce(intersection, map(checked, members(parts)))
 
 

@@ -85,7 +85,7 @@ class Token(NamedTuple):
         return self.source.line(self.offset)
 
     def __str__(self) -> str:
-        return "the end of the text" if self.kind == "end" else f"`{printable(self.text, 40)}`"
+        return "the end of the input" if self.kind == "end" else f"`{printable(self.text, 40)}`"
 
 
 def tokens(source: Source) -> Iterator[Token]:
@@ -120,7 +120,7 @@ def _comment_end(source: Source, start: int) -> int:
     raise source.error(
         start,
         "this comment is never closed",
-        "close it with -}; a set that starts with a negative number needs a blank: { -1..1}",
+        "close it with -}; if a set starts with a negative number, add a space: { -1..1}",
     )
 
 
@@ -132,7 +132,7 @@ def _stray(source: Source, offset: int) -> ModelError:
     if character in _INSTEAD:
         hint = f"write {_INSTEAD[character]}"
     elif character.isalpha() or "\u0300" <= character <= "\u036f":
-        hint = "names have Latin letters without marks; CSP has no co-actions"
+        hint = "use Latin letters without accents or bars; CSP has no co-actions"
     code = "" if character.isascii() else f", {described(character)},"
     return source.error(offset, f"`{printable(character)}`{code} is not part of CSPm", hint)
 

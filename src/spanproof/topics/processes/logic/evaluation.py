@@ -61,7 +61,7 @@ class FormulaArena:
 
     def offer(self, _position: Position, action: str, target: Position) -> str:
         if action == NO_ACTION:
-            return f"go on with {self.claim(target)}"
+            return f"continue with {self.claim(target)}"
         return f"--{action}--> {self.process.show(target[0])}"
 
     def _moves(self, state: Any) -> Sequence[tuple[str, Any]]:

@@ -36,8 +36,8 @@ _CONSTANTS: Final = dict.fromkeys(("tt", "true"), formulas.TRUE) | dict.fromkeys
     ("ff", "false"), formulas.FALSE
 )
 _MODALITIES: Final = {brackets: meaning for meaning, brackets in formulas.BRACKETS.items()}
-_EXAMPLE: Final = "formulas look like <a>tt and [b]ff, or D min= [-]ff or <->D"
-_QUOTE: Final = 'quote an action that has other characters: <"send(1, 2)">tt'
+_EXAMPLE: Final = "write a formula such as <a>tt and [b]ff, or D min= [-]ff or <->D"
+_QUOTE: Final = 'quote an action that contains special characters: <"send(1, 2)">tt'
 
 
 def parse(source: Source, variable: str | None = None) -> Property:
@@ -74,7 +74,9 @@ class _Parser:
                 least = tokens.take().lower().startswith("min")
                 self.equations[formula.name] = Equation(least, self.disjunction())
             elif plain:
-                raise tokens.source.error(offset, "a second formula", "join them with `and`")
+                raise tokens.source.error(
+                    offset, "found a second unnamed formula", "join the formulas with `and`"
+                )
             else:
                 plain = formula
             if tokens.next and not tokens.skip(";"):

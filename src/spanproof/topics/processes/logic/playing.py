@@ -48,7 +48,7 @@ def play(
         position = moves[picked][1]
     winner = max([*met.values()][[*met].index(position) :]) % 2
     say(
-        f"\nThe position repeats, and the {PLAYERS[winner]} wins this endless play: "
+        f"\nThe position repeats, and the {PLAYERS[winner]} wins this infinite play: "
         f"you {'win' if winner == person else 'lose'}."
     )
     return favourite

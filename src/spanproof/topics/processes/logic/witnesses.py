@@ -67,7 +67,7 @@ def _unmet(evaluation: Evaluation, *, look_further: bool) -> str:
     never = named - met - evaluation.arena.actions_met
     if never and look_further:
         never -= first_actions(evaluation.arena.process, _LOOKED_AT)
-    return f"note: no state that was looked at can do {', '.join(sorted(never))}" * bool(never)
+    return f"note: no explored state can perform {', '.join(sorted(never))}" * bool(never)
 
 
 def witness(evaluation: Evaluation) -> Witness:

@@ -55,10 +55,10 @@ def _parsed(data: Bytes, internal: Collection[str], bounds: Bounds) -> Lts:
     if found < 0:
         raise _error(data, -1 - found, 'expected a transition (SOURCE,"LABEL",TARGET)')
     if found != m:
-        said = f"the header counts {plural(m, 'transition')}, the file has {found:,}"
-        raise ModelError(said, "1", "correct the header, or check that the file is complete")
+        problem = f"the header declares {plural(m, 'transition')}, but the file has {found:,}"
+        raise ModelError(problem, "1", "correct the header, or check that the file is complete")
     if len(beyond := np.flatnonzero(np.maximum(source, target) >= min(n, _BYTES_MAX))):
-        raise _error(data, int(at[beyond[0]]), f"expected states below {n}")
+        raise _error(data, int(at[beyond[0]]), f"expected state numbers below {n}")
     if initial >= n:
         raise _error(data, header.start(1), f"expected an initial state below {n}")
     bounds.check("reading", n, 4 * n + 16 * m)
@@ -91,7 +91,10 @@ def write_aut(lts: Lts, file: BinaryIO) -> None:
     lts = lts.over(alphabet(lts)).tidy()
     names = [name.replace("\n", "\\n").replace("\r", "\\r") for name in lts.labels]
     if len({decoded(name.encode()) for name in names}) < len(names):
-        raise UsageError("in an .aut file two of the labels would be one", "write .parquet")
+        raise UsageError(
+            "two different labels would be identical in an .aut file",
+            "write a .parquet file instead",
+        )
     file.write(f"des ({lts.initial},{lts.n_transitions},{lts.n_states})\n".encode())
     for begin in range(0, lts.n_transitions, _WRITTEN_AT_ONCE):
         part = slice(begin, begin + _WRITTEN_AT_ONCE)

@@ -37,7 +37,7 @@ def read_parquet(path: str, bounds: Bounds = DEFAULT) -> Lts:
             return _read(file, bounds)
     except (OSError, ValueError, pa.ArrowException) as error:
         found = printable(getattr(error, "strerror", None) or str(error))
-        hint = "spanproof lts convert SYSTEM -o FILE.parquet writes such a file"
+        hint = "create the file with spanproof lts convert SYSTEM -o FILE.parquet"
         raise ModelError(found, hint=hint, path=path) from None
 
 

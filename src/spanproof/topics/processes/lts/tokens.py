@@ -50,8 +50,8 @@ class Tokens:
         self.next, self.barred = self._read(self.written, self.offset)
         plain = self.next if self.next.isascii() else unaccented(self.next)
         if plain != self.next and plain in self._used:
-            hint = f"rename it, or for the co-name write a bar: {plain[:1]}\u0304{plain[1:]}"
-            found = f"only an accent tells {self.next} from {plain}"
+            hint = f"rename it, or write the co-name with a bar: {plain[:1]}\u0304{plain[1:]}"
+            found = f"{self.next} and {plain} differ only by an accent"
             raise self.source.error(self.offset, found, hint)
         return taken
 
@@ -109,7 +109,9 @@ class Tokens:
     def parenthesised(self) -> Iterator[None]:
         if self._nesting == NESTING_MAX:
             raise self.source.error(
-                self.offset, f"more than {NESTING_MAX} nested parentheses", "give a part a name"
+                self.offset,
+                f"more than {NESTING_MAX} nested parentheses",
+                "move a part into a definition",
             )
         self.expect("(")
         self._nesting += 1
@@ -118,7 +120,7 @@ class Tokens:
         self.expect(")")
 
     def unexpected(self, expected: str, hint: str = "") -> ModelError:
-        found = f"`{printable(self.written, 40)}`" if self.next else "the end"
+        found = f"`{printable(self.written, 40)}`" if self.next else "the end of the input"
         if len(self.next) == 1 and not self.next.isascii():
             found += f", {described(self.next)}"
         return self.source.error(self.offset, f"expected {expected}, found {found}", hint)

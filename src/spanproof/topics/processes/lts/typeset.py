@@ -43,7 +43,9 @@ def read_name(written: str) -> Name:
     pieces = [_plain(piece) for piece in _BARS.split(unicodedata.normalize("NFD", written))]
     text = "".join(pieces)
     if "" in pieces[1:-1] or not text:
-        raise TraceError(f"`{written}` has a bar without a letter", hint="write one bar a letter")
+        raise TraceError(
+            f"`{written}` has a bar without a letter", hint="put each bar over a letter"
+        )
     has_latin = bool(re.search("[A-Za-z]", text))
     for character in text:
         latin = character.translate(_AS_LATIN)
@@ -52,10 +54,10 @@ def read_name(written: str) -> Name:
         elif character in "ντ" and has_latin:
             hint = "write an operator before and after it: (νx)P, τ.P"
         elif unicodedata.category(character) in ("Mn", "Me", "No", "Lm"):
-            hint = "write a name with letters and digits; only a bar may stand above them"
+            hint = "write a name with letters and digits; the only accent allowed is a bar"
         else:
             continue
-        raise TraceError(f"`{printable(written, 40)}` has {described(character)}", hint=hint)
+        raise TraceError(f"`{printable(written, 40)}` contains {described(character)}", hint=hint)
     barred = len(text) - len(pieces[-1]) or len(text)
     return Name(text, barred * (len(pieces) > 1))
 

@@ -35,7 +35,7 @@ class Budget:
         if self.spent > self._visits_max:
             raise BoundError(
                 f"{self._what} stopped after visiting {self._visits_max:,} parallel components, "
-                "the bound outside finite control (set --max-states to go further)"
+                "the limit for processes without finite control (set --max-states to go further)"
             )
         if self.spent > self._due:
             self._due = self.spent + _CHECK_EVERY

@@ -89,9 +89,7 @@ class _Comparison:
             self._system, pairs, game.style, game.weak, game.mismatch
         ).is_bisimulation():
             raise AssertionError(f"the relation found is no {answer.relation} bisimulation")
-        closure = {"ground": "the names received", "open": "substitution"}.get(
-            game.style, "renaming"
-        )
+        closure = {"ground": "received names", "open": "substitution"}.get(game.style, "renaming")
         summary = f"a bisimulation of {plural(len(pairs), 'pair')}, up to {closure}"
         return replace(answer, related=Related(summary, self._evidence.rows))
 

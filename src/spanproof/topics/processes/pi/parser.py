@@ -29,14 +29,14 @@ _SYMBOLS: Final = SYMBOLS | {"≠": "#"}
 _LETTER: Final = re.compile(r"[^\W\d]\d*'*")  # as textbooks name channels: y, y₁, y′
 _WORD: Final = re.compile(r"\w")
 _KEYWORDS: Final = ("tau", "new", NEW)
-_PREFIXES: Final = "x(y).P receives, x<y>.P sends; the name of a process starts with a capital"
+_PREFIXES: Final = "write x(y).P to receive or x<y>.P to send; process names start with a capital"
 _HINTS: Final = {
     "'": "write an output as x<y>.P",
     "\\": "write a restriction as new x.P",
     "^": "write a restriction as new x.P",
     "|": "write a parallel composition as P | Q",
     ".": "only tau, x(y), x<y> and new x are followed by a dot",
-    "<": "the name of a channel starts with a small letter",
+    "<": "start a channel name with a lower-case letter",
     ")": "check the parentheses",
 }
 
@@ -66,10 +66,10 @@ def parse_file(source: Source) -> dict[str, Equation]:
     parser, equations = _Parser(source, _TOKEN, _SYMBOLS), dict[str, Equation]()
     while name := parser.next:
         if not name[0].isupper() or parser.barred:
-            hint = _HINTS.get(name, "write Name(x, y) = …; join processes by `.`, `+` or `|`")
+            hint = _HINTS.get(name, "write Name(x, y) = …; join processes with `.`, `+` or `|`")
             raise parser.unexpected("a definition", hint)
         if name in equations:
-            hint = f"rename it or the one in line {source.line(equations[name].offset)}"
+            hint = f"rename it, or the definition on line {source.line(equations[name].offset)}"
             raise source.error(parser.offset, f"{name} is defined twice", hint)
         equations[name] = parser.equation()
     return equations
@@ -80,7 +80,7 @@ def parse_term(source: Source) -> Syntax:
     parser = _Parser(source, _TOKEN, _SYMBOLS)
     term = parser.process()
     if parser.next:
-        hint = _HINTS.get(parser.next, "join processes by `.`, `+` or `|`")
+        hint = _HINTS.get(parser.next, "join processes with `.`, `+` or `|`")
         raise parser.unexpected("the end of the process", hint)
     return term
 
@@ -89,7 +89,7 @@ class _Parser(Tokens):
     def equation(self) -> Equation:
         offset, name = self.offset, self.take()
         parameters = self._binders(")") if self.skip("(") else []
-        self.expect("=", f"define {name}, or join it to the process before by `.`, `+` or `|`")
+        self.expect("=", f"define {name}, or join it to the previous process with `.`, `+` or `|`")
         body = self.process()
         self.skip(";")
         return Equation(self.source, offset, parameters, body)
@@ -135,7 +135,9 @@ class _Parser(Tokens):
             end = ")" if self.skip("(") else ">" if self.skip("<") else ""
             return Syntax("call", offset, self._names(end) if end else [], callee=callee)
         if not _WORD.match(self.next):
-            raise self.unexpected("a process", _HINTS.get(self.next, "0 does nothing"))
+            raise self.unexpected(
+                "a process", _HINTS.get(self.next, "write 0 for the inactive process")
+            )
         channel = self.take()
         if self.skip("("):
             return Syntax("in", offset, [channel], self._binders(")"))
@@ -156,16 +158,20 @@ class _Parser(Tokens):
             return [word, *self._names(">")]
         if self.next == "(":
             hint = f"write {word}<y> to send y, or new y.{word}<y> to send a new name"
-            raise self.source.error(offset, f"{written}(…) has two meanings in textbooks", hint)
+            raise self.source.error(
+                offset, f"{written}(…) is ambiguous: textbooks use it in two ways", hint
+            )
         if self._is_name() and not self.barred:
             return [word, self.take()]
         if sent := re.fullmatch(rf"(\d*'*)({_LETTER.pattern})?", rest):
             return [channel + sent[1], *filter(None, [sent[2]])]
         hint = f"write {word}<> or {channel}<{rest}>"
-        raise self.source.error(offset, f"cannot tell what {written} sends", hint)
+        raise self.source.error(
+            offset, f"{written} is ambiguous: the channel name is unclear", hint
+        )
 
     def _tests(self) -> Syntax:
-        tests, hint = Syntax("test", self.offset), "[x=y]P is a match, [x#y]P a mismatch"
+        tests, hint = Syntax("test", self.offset), "write [x=y]P for a match, [x#y]P for a mismatch"
         while self.skip("["):
             first = self._name()
             if self.next not in ("=", "#"):
@@ -199,7 +205,7 @@ class _Parser(Tokens):
         if self.barred:
             raise self.unexpected("a name", "only the channel of an output has a bar: x̄⟨y⟩")
         if not self._is_name():
-            hint = "a name starts with a small letter or a digit, and is neither tau nor new"
+            hint = "a name starts with a lower-case letter or a digit, and is neither tau nor new"
             raise self.unexpected("a name", hint)
         return self.take()
 

@@ -46,7 +46,7 @@ def load(
 ) -> PiProcess:
     """A term, which may call the definitions of a file. Raises ModelError, UsageError."""
     if semantics not in SEMANTICS:
-        hint = suggestion(semantics, SEMANTICS, f"choose one of {', '.join(SEMANTICS)}")
+        hint = suggestion(semantics, SEMANTICS, f"choose from {', '.join(SEMANTICS)}")
         raise UsageError(f"{semantics!r} is not a semantics of the π-calculus", hint)
     return PiProcess(read_program(source, term), term.strip(), semantics, bounds)
 

@@ -128,7 +128,7 @@ class _Resolver:
         except CycleError as error:
             cycle = error.args[1]
             first, found = self._equations[cycle[0]], printable(" → ".join(cycle))
-            hint = "put a prefix before one of these calls; !P makes copies of P"
+            hint = "put a prefix before one of these calls, or use replication (!P)"
             raise first.source.error(first.offset, f"unguarded recursion: {found}", hint) from None
 
     def _global_names(self) -> dict[str, list[str]]:
@@ -148,7 +148,7 @@ class _Resolver:
                 uses += [(caller, new) for caller in callers[name]]
             if len(found[name]) > NAMES_MAX:
                 source, offset, *_ = self._equations[name]
-                raise source.error(offset, f"more than {NAMES_MAX:,} free names", "use fewer")
+                raise source.error(offset, f"more than {NAMES_MAX:,} free names", "use fewer names")
         return {name: sorted(used) for name, used in found.items()}
 
     def _body(self, name: str) -> Term:
@@ -167,7 +167,7 @@ class _Resolver:
             parts = yield from each(term(part, inner) for part in syntax.parts)
             for i, x in bound.items() if syntax.kind == "par" else ():
                 if i not in parts[0].names and outer.get(x) in parts[0].names:
-                    found = f"new {x} restricts nothing: the definitions called use the global {x}"
+                    found = f"new {x} restricts nothing: the called definitions use the global {x}"
                     raise source.error(syntax.offset, found, f"pass {x} to them as a parameter")
             operator = Operator(syntax.kind, tuple(syntax.equal), definition)
             return compose(operator, head, bound, parts)

@@ -34,8 +34,8 @@ def as_svg(graph: Graph) -> str:
     """Raises UsageError for a graph that nobody could read."""
     if len(graph.arrows) > ARROWS_MAX:
         raise UsageError(
-            f"{len(graph.arrows):,} arrows are too many for SVG, which takes {ARROWS_MAX:,}",
-            "draw fewer with `lts draw --states N`, or write DOT for Graphviz: -o FILE.dot",
+            f"{len(graph.arrows):,} arrows are too many for SVG, whose limit is {ARROWS_MAX:,}",
+            "draw fewer states with `lts draw --states N`, or write DOT for Graphviz: -o FILE.dot",
         )
     room = {ends: _width(labels) for ends, labels in graph.arrows.items()}
     widths = [2 * (_RADIUS + _LOOP + room.pop((i, i), -_LOOP + 6)) for i in range(len(graph.nodes))]
@@ -45,8 +45,8 @@ def as_svg(graph: Graph) -> str:
         for (s, t), labels in graph.arrows.items()
     ]
     marks += [_node(node, boxes[i], first=not i) for i, node in enumerate(graph.nodes)]
-    legend = "blue: start" + " · red: deadlock" * any(node.stuck for node in graph.nodes)
-    legend += " · dashed circle: more follows" * any(node.cut for node in graph.nodes)
+    legend = "blue: initial state" + " · red: deadlock" * any(node.stuck for node in graph.nodes)
+    legend += " · dashed circle: successors omitted" * any(node.cut for node in graph.nodes)
     right = max(box.x + box.width / 2 for way in (boxes, *ways.values()) for box in way)
     return document(
         round(max(right, _LETTER * len(graph.title), _LETTER * len(legend))) + 2 * _MARGIN,

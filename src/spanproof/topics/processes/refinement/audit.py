@@ -1,4 +1,8 @@
-"""The relation behind a refinement that holds, checked without the search that found it."""
+"""Check the proof of a refinement, independently of the search that found it.
+
+The proof is the set of visited pairs. Each pair must be correct for one step and lead only to other
+pairs, and any reduction must have been a bisimulation.
+"""
 
 from __future__ import annotations
 

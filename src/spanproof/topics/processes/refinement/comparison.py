@@ -78,7 +78,9 @@ def _related(outcomes: dict[int, Outcome]) -> Related:
         if 1 in outcomes:
             yield from ((spec, impl) for impl, spec in _rows(outcomes[1]))
 
-    return Related(f"a simulation by sets of states, with {plural(n_pairs, 'pair')}{up_to}", rows)
+    return Related(
+        f"a relation between states and sets of states, with {plural(n_pairs, 'pair')}{up_to}", rows
+    )
 
 
 def _rows(outcome: Outcome) -> Iterator[_Row]:

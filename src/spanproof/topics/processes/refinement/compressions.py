@@ -1,8 +1,9 @@
-"""Compressions that are no bisimulations (Roscoe et al., Hierarchical compression, TACAS 1995).
+"""Compressions that are not bisimulations (Roscoe et al., Hierarchical compression, TACAS 1995).
 
-All keep traces, stable failures and divergences at once, so they serve every model.
-The paper marks states with acceptances and divergence. Here a marked state has a τ to a stable
-state for each acceptance, and a τ to itself if it diverges. All raise BoundError.
+All of them preserve traces, stable failures and divergences, so they are sound in every model.
+The paper marks states with their minimal acceptances and with divergence. Here the result is an
+ordinary transition system: a marked state has a τ to an extra stable state for each acceptance,
+and a τ to itself if it diverges. All functions raise BoundError.
 """
 
 from __future__ import annotations

@@ -1,7 +1,25 @@
-"""How a refinement is decided: directly while that is cheap, else reduced and with antichains.
+"""Decide a refinement: directly while that is cheap, and otherwise with reduction and antichains.
 
-A system that is still growing is judged on what is known of it, and grows only where the
-search met its frontier. PSPACE-complete in the specification, linear in the implementation.
+The specification is normalised on demand: a node is the set of states that one trace leads to.
+The search visits pairs of an implementation state and a node, in order of trace length, not
+counting τ. Deadlock and divergence are checked against a specification that allows every trace,
+and determinism against the normal form of the process itself.
+
+The problem is PSPACE-complete in the specification and linear in the implementation. When the
+pairs and nodes outgrow the two systems, the search restarts with three optimisations:
+
+1. Both systems are reduced together, by a bisimilarity that preserves the semantic model.
+2. A pair is dropped if its state is a member of its node, because a state refines itself.
+3. A pair is dropped if the same state was visited with a subset of its node, because the smaller
+   set allows less. The remaining pairs form an antichain. This test is tried less often while it
+   rarely succeeds.
+
+None of them changes the verdict or the length of the counterexample. Determinism uses only the
+first.
+
+A system that is not fully explored grows breadth-first in stages, each four times the size of the
+last, and is searched after each stage. A violation is final, however large the rest is. A search
+that meets no unexplored state is a proof. Otherwise the systems whose frontier was met grow again.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Counterexamples held against the definitions, on the systems as given, without the search."""
+"""Check a counterexample against the definitions, independently of the search.
+
+The replay follows sets of states in the unreduced systems, and uses no normal form.
+"""
 
 from __future__ import annotations
 

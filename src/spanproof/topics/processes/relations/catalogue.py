@@ -17,24 +17,24 @@ class Relation(NamedTuple):
 
 
 RELATIONS: Final = {
-    "strong": Relation("bisimulation", "every step is matched, tau too", "strong"),
+    "strong": Relation("bisimulation", "every step is matched, including tau", "strong"),
     "branching": Relation("bisimulation", "tau is ignored unless it removes a choice", "branching"),
-    "dp-branching": Relation("bisimulation", "branching, and endless tau is matched", "branching"),
-    "delay": Relation("bisimulation", "a match may take tau before the step", "delay"),
-    "weak": Relation("bisimulation", "a match may take tau before and after the step", "weak"),
-    "dp-weak": Relation("bisimulation", "weak, and endless tau is matched", "weak"),
-    "observation-congruence": Relation("bisimulation", "weak, and a first tau is matched", "weak"),
+    "dp-branching": Relation("bisimulation", "branching, and preserves divergence", "branching"),
+    "delay": Relation("bisimulation", "tau may precede the matching step", "delay"),
+    "weak": Relation("bisimulation", "tau may precede and follow the matching step", "weak"),
+    "dp-weak": Relation("bisimulation", "weak, and preserves divergence", "weak"),
+    "observation-congruence": Relation("bisimulation", "weak; an initial tau must match", "weak"),
     "coupled-simulation": Relation("bisimulation", "weak, but a choice may be made gradually"),
-    "simulation": Relation("bisimulation", "one side can follow the other's steps", "simulation"),
-    "ready-simulation": Relation("bisimulation", "and offers the same actions", "ready-simulation"),
+    "simulation": Relation("bisimulation", "one side matches the other's steps", "simulation"),
+    "ready-simulation": Relation("bisimulation", "also equal enabled actions", "ready-simulation"),
     "trace": Relation("refinement", "sequences of actions, tau included"),
     "weak-trace": Relation("refinement", "sequences of visible actions: CSP's T"),
     "failures": Relation("refinement", "traces and refusals, tau included"),
     "weak-failures": Relation("refinement", "weak traces and stable refusals: CSP's F"),
-    "failures-divergence": Relation("refinement", "and endless tau: CSP's FD"),
-    "early": Relation("pi", "π: an input is matched for each received name"),
+    "failures-divergence": Relation("refinement", "failures and divergences: CSP's FD"),
+    "early": Relation("pi", "π: an input is matched separately for each received name"),
     "late": Relation("pi", "π: one input matches for all received names"),
-    "open": Relation("pi", "π: free names may turn out equal at any step"),
+    "open": Relation("pi", "π: free names may become equal at any step"),
     "weak-early": Relation("pi", "π: early, ignoring tau"),
     "weak-late": Relation("pi", "π: late, ignoring tau"),
     "weak-open": Relation("pi", "π: open, ignoring tau"),
@@ -57,7 +57,8 @@ def named(text: str, allowed: tuple[str, ...]) -> str:
     choices = f"choose from {', '.join(allowed)}"
     if name in _FAILURES and allowed == EQUIVALENCES:
         raise UsageError(
-            f"{name} is a preorder", f"ask with --preorder {name}, once in each direction"
+            f"{name} is a preorder, not an equivalence",
+            f"use --preorder {name}, once in each direction",
         )
     if name in RELATIONS:
         raise UsageError(f"{name} cannot be used here", choices)

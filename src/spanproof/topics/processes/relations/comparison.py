@@ -31,7 +31,9 @@ class Comparison:
     def ask(self, relation: str, question: Question, *, explain: bool = True) -> Answer:
         """Unknown at a bound. Raises UsageError for a relation of another language."""
         if RELATIONS[relation].room == "pi":
-            raise UsageError(f"{relation} compares two π processes", "ask for strong or weak")
+            raise UsageError(
+                f"{relation} applies only to two π-calculus processes", "use strong or weak"
+            )
         if self.left.may_grow or self.right.may_grow:
             with suppress(BoundError):
                 few = replace(self.bounds, states=min(self.bounds.limit(), _GLANCE))

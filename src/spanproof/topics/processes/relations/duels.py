@@ -93,10 +93,10 @@ class Duel:
             return f"{SIDES[target.side]} --{action}--> {state}"
         after = self.terms(target if isinstance(target, Pair) else target.after)
         if not isinstance(position, Challenge):
-            return f"go on with {after[0]} and {after[1]}"
+            return f"continue with {after[0]} and {after[1]}"
         side = 1 - position.side
         arrow = f"--{action}-->" if self.reach == "strong" else f"=={action}==>"
-        way = f", by way of {self.terms(target.before)[side]}" if isinstance(target, Doubt) else ""
+        way = f", via {self.terms(target.before)[side]}" if isinstance(target, Doubt) else ""
         return f"{SIDES[side]} {arrow} {after[side]}{way}"
 
     def terms(self, pair: Pair) -> list[str]:
@@ -142,7 +142,9 @@ class Duel:
             seen.update(new)
             states += new
             if len(states) > _CLOSURE_MAX:
-                raise BoundError(f"τ leads from one state to more than {_CLOSURE_MAX:,} others")
+                raise BoundError(
+                    f"one state reaches more than {_CLOSURE_MAX:,} others by tau steps"
+                )
         return states
 
 

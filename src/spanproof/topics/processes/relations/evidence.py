@@ -24,16 +24,17 @@ def sentence(answer: Answer, names: Sequence[str]) -> str:
     """`names` are those of left and right. "" where no evidence was asked for."""
     one, other = reversed(names) if answer.side == "right" else names
     if answer.formula is not None:
-        return f"{one} satisfies this formula, {other} does not: {answer.formula}"
+        return f"{one} satisfies this formula and {other} does not: {answer.formula}"
     if answer.trace is None:
-        return f"{answer.related.summary}, checked" if answer.related else ""
+        return f"verified by {answer.related.summary}" if answer.related else ""
     trace = f"<{', '.join(answer.trace)}>"
     if answer.divergence:
-        return f"after {trace}, {one} can do tau for ever; {other} cannot"
+        return f"after {trace}, {one} can diverge (perform tau forever); {other} cannot"
     if answer.refusal is not None:
-        deed = f"refuse {{{', '.join(answer.refusal)}}}" if answer.refusal else "become stable"
-        return f"after {trace}, {one} can {deed}; {other} cannot"
-    return f"{one} can do {trace}; {other} cannot"
+        refusal = f"refuse {{{', '.join(answer.refusal)}}}"
+        behaviour = refusal if answer.refusal else "reach a stable state"
+        return f"after {trace}, {one} can {behaviour}; {other} cannot"
+    return f"{one} can perform the trace {trace}; {other} cannot"
 
 
 def as_data(answer: Answer, *, rows: bool) -> dict[str, Any]:

@@ -14,8 +14,8 @@ from spanproof.topics.processes.relations.catalogue import OF_PI
 from spanproof.topics.processes.relations.comparison import Comparison
 
 _AS_SPELLED: Final = (
-    "names were compared as each state space spells them, which alone can explain this; "
-    "early, late and open are exact"
+    "this relation compares bound names literally, which alone can explain the difference; "
+    "use early, late or open for an exact answer"
 )
 
 
