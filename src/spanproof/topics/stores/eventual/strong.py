@@ -43,7 +43,7 @@ def strongly(history: History) -> Answer:
             return violated(
                 LEVEL, RULE,
                 f"sessions {one.process} and {other.process} had received the same {len(updates)} "
-                    f"updates of {one.key or 'the object'}, but read {one.ret} and {other.ret}",
+                f"updates of {one.key or 'the object'}, but read {one.ret} and {other.ret}",
                 (first, row), anomaly="divergence",
             )  # fmt: skip
         if first == row and made and not made(history, row, updates, heard):
@@ -51,7 +51,7 @@ def strongly(history: History) -> Answer:
             return violated(
                 LEVEL, RULE,
                 f"session {op.process} read {entry(op.key, op.ret)}, which is not the result of "
-                    f"the {len(updates)} updates that it had received",
+                f"the {len(updates)} updates that it had received",
                 (row, *sorted(updates)), anomaly="lost update",
             )  # fmt: skip
     return holds(LEVEL, RULE, evidence={"reads": int(reads.sum()), "recomputed": made is not None})
