@@ -842,7 +842,7 @@ def test_domains_are_joined_on_request():
     assert [d.name for d in found.domains] == ["z"]
     with pytest.raises(UsageError, match=r"'serviec'(.|\n)*did you mean 'service'"):
         solve(table_of("a@service 1-2"), same_clock=[("service", "serviec")])
-    with pytest.raises(UsageError, match="no clock domain is called 'q'"):
+    with pytest.raises(UsageError, match="no clock is called 'q'"):
         solve(given, reference="q")
     with pytest.raises(UsageError, match="parent-start is not an assumption"):
         solve(given, trust=[Relation.PARENT_START])

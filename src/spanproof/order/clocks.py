@@ -89,8 +89,8 @@ def domain_number(numbers: dict[str, int], name: str) -> int:
 
     close = difflib.get_close_matches(name, numbers, n=3) or list(numbers)[:5]
     raise UsageError(
-        f"no clock domain is called {name!r}",
-        f"did you mean {', '.join(map(repr, close))}?" if close else "there are no domains",
+        f"no clock is called {name!r}",
+        f"did you mean {', '.join(map(repr, close))}?" if close else "there are no clocks",
     )
 
 

@@ -102,7 +102,7 @@ EDGE_KINDS: Final = {
         "end of a SERVER span",
         "end of its CLIENT parent, which reports no error",
         ASSUMED,
-        "{effect} waited for the answer of {cause}, if that ended before it answered",
+        "{effect} waited for the answer of {cause}, if the server's span ended before it answered",
         "OpenTelemetry, Trace API, SpanKind",
     ),
     # Doubt: a task may be started and not waited for.
@@ -111,7 +111,7 @@ EDGE_KINDS: Final = {
         "end of an INTERNAL span",
         "end of its parent",
         ASSUMED,
-        "{effect} waited for {cause}, if that was not left to run by itself",
+        "{effect} waited for {cause}, unless it ran in the background",
         "OpenTelemetry, Trace API, SpanKind",
     ),
     Relation.LINK_START: EdgeKind(

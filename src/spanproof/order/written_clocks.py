@@ -39,7 +39,7 @@ def with_vector_clocks(order: EventOrder) -> Table:
     chains = chains_of(graph, place[graph.cause] == place[effect])
     if int(chains.sizes.sum()) > ENTRIES_MAX:
         raise LimitError(
-            "so much happens at once that vector clocks of these traces would be too long",
+            "these traces have so much concurrency that their vector clocks would be too long",
             hint="choose fewer traces",
         )
     spans = order.points.start

@@ -69,7 +69,7 @@ def _told(skew: Skew) -> Iterator[str]:
     if not skew.feasible_all:
         yield (
             "not corrected: some times still contradict each other, whatever the offsets; "
-            "spanproof skew says which"
+            "spanproof skew lists them"
         )
     if stay:
         more = f" and {len(stay) - _CLOCKS_TOLD:,} others" if len(stay) > _CLOCKS_TOLD else ""

@@ -85,7 +85,7 @@ class SpaceTimes:
             _sentence(len(rows) + len(others) - len(stays), "span", "without a start not drawn"),
             _sentence(n_dots_left, "event", "not drawn"),
             _sentence(joined.n_links_away, "link", "to spans that are not drawn"),
-            _sentence(joined.n_edges_away, "edge", "of findings to spans that are not drawn"),
+            _sentence(joined.n_edges_away, "edge", "not drawn, from findings about omitted spans"),
         ]
         return SpaceTime(
             trace_id=self._lines.trace_id(int(whole[0])) if whole.size else "",

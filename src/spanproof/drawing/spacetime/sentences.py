@@ -37,7 +37,7 @@ def heading(diagram: SpaceTime) -> tuple[str, str]:
     told = [cut + spans, plural(len(diagram.processes), "process")]
     told[1:1] = [f"{others:,} of other traces"] if others else []
     if diagram.axis == LOGICAL:
-        told.append("logical time: each point one later than its last cause")
+        told.append("logical time: each point is one step after its latest cause")
     elif diagram.stays:
         start_ns, length_ns = diagram.extent
         told += [duration(length_ns), f"from {moment(start_ns)}"]

@@ -83,7 +83,7 @@ class _Component:
         if spent >= 0:
             raise LimitError(
                 f"the shortest contradiction among {self.n} clocks takes too long to find",
-                hint="--same-clock A,B joins domains; fewer files at a time make fewer domains",
+                hint="join clocks with --same-clock A,B, or read fewer files at a time",
             )
         return int(best[0]), int(best[1]), int(best[2])
 

@@ -101,7 +101,7 @@ class Judged:
             if asked and not grade.constant and grade.drifting is None:
                 return (
                     f"no constant offsets satisfy {grade.name} constraints; whether drifting "
-                    "clocks do could be certified neither way"
+                    "clocks do could not be decided"
                 )
         return ""
 

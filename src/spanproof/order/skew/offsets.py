@@ -279,8 +279,8 @@ def _relax(
     spent = run(graph.bounds, source, target, weight, budget, distance, known, via, mark, knot)
     if spent >= 0:
         raise LimitError(
-            f"the clocks of {graph.n} domains, of which {graph.source.size} pairs talk, take "
+            f"{graph.n} clocks with {graph.source.size} communicating pairs take "
             "too long to reconcile",
-            hint="--same-clock A,B joins domains; fewer files at a time make fewer domains",
+            hint="join clocks with --same-clock A,B, or read fewer files at a time",
         )
     return distance.tolist(), knot, via

@@ -32,7 +32,7 @@ CODES: Final[dict[str, Code]] = {
     "causality.stale_clock": Code(
         Severity.WARNING,
         "a vector clock misses an event that came before it",
-        "Compared by these clocks, a child and its parent look concurrent.",
+        "These vector clocks make a child and its parent look concurrent.",
         "Pass the clock along with the context and merge it on receipt; give a restarted process "
         "a new node name.",
     ),

@@ -36,12 +36,12 @@ def _message(stale: Stale, event: str, missed: str) -> str:
     counts = f"the vector clock of {event} counts {plural(stale.counted, 'event')} of {stale.node}"
     match stale.how:
         case How.MISSED:
-            return f"{counts}, and event {stale.number:,} came before it: {missed}"
+            return f"{counts}, but event {stale.number:,} came before it: {missed}"
         case How.FORGOTTEN:
-            return f"{counts}, and its node knew of {stale.number:,} before: {missed}"
+            return f"{counts}, but an earlier clock of its node counted {stale.number:,}: {missed}"
         case How.REPEATED:
             number = f"event {stale.number:,} of {stale.node}"
-            return f"{event} is {number} by its vector clock, and so is another: {missed}"
+            return f"{event} is {number} by its vector clock, but another event has that number: {missed}"
 
 
 def _finding(names: Names, stale: Stale) -> Finding:

@@ -35,7 +35,7 @@ CODES: Final[dict[str, Code]] = {
     "skew.rounded": Code(
         Severity.NOTE,
         "rounded start times explain spans that seem to start early",
-        "A start that is rounded down can lie before its parent's, with clocks that agree.",
+        "A start that is rounded down can precede its parent's start even if the clocks agree.",
         "Ignore differences below that unit.",
         cause=True,
     ),
@@ -49,7 +49,7 @@ CODES: Final[dict[str, Code]] = {
     "skew.shared_name": Code(
         Severity.WARNING,
         "timestamps conflict, unless several machines share one service name",
-        "Spans without a host or an instance id cannot be told apart by machine, so no offset can "
+        "Spans without a host or an instance id cannot be assigned to a machine, so no offset can "
         "be found or corrected.",
         "Set host.name or service.instance.id in the resource; if it is one machine, add "
         "--trust service-clock.",

@@ -79,7 +79,7 @@ def cycle(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
         advice = sentences.settle(kinds, drifts=drifts)
         ends = [scene.clocks.of[edge.cause] for edge in proof.constraints]
         if bare := [scene.clocks.names[end] for end in ends if scene.clocks.assumed[end]]:
-            details.append(f"Or {sentences.either(bare)} runs on several machines: it names none.")
+            details.append(f"Or {sentences.either(bare)} runs on several machines; its spans name no host.")
     if step is not None:
         evidence["step"] = step_data(step)
         message += f"; one {sentences.stepped(step, scene.effects(rows))}"
@@ -207,12 +207,12 @@ def shared(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
         details.append(f"Their clocks can explain {scene.effects(rows)}; the worst: {worst}.")
     expected = scene.vouched.service_clock is False
     if expected:
-        message = f"{who} runs on machines whose clocks differ, and names none of them"
+        message = f"{who} runs on machines whose clocks differ, and its spans name no host"
     else:
-        message = f"the times of {who} conflict, unless several machines stand behind that name"
+        message = f"the times of {who} conflict, unless several machines share that service name"
         details.append(
-            f"No single clock fits, by {duration(-evidence['weight_ns'])}; a clock that was set "
-            "would look the same."
+            f"The best single clock misses by {duration(-evidence['weight_ns'])}. "
+            "A clock that was stepped would look the same."
         )
     unnamed = any(scene.found.identity.unnamed_program[edge.cause] >= 0 for edge in edges)
     finding = scene.several(

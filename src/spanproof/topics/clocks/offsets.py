@@ -126,8 +126,8 @@ def read_apart(scene: Scene, rows: Integers) -> Finding:
         details=(
             (
                 f"Both run on {scene.clocks.names[scene.found.source[row]]}, and at least three in "
-                "four of these calls are early. An eBPF agent, or an SDK that counts on from one "
-                "reading of the clock, can do that."
+                "four of these calls are early. An eBPF agent, or an SDK that reads the wall clock "
+                "only once, can do that."
             ),
         ),
         advice="ignore differences of this size between the two, or instrument both alike",
@@ -173,9 +173,9 @@ def adjusted(scene: Scene, moved: Moved) -> Finding:
     message = f"{moved.tool} moved {plural(n, 'span')} of {sentences.listed(shown)}"
     if by.any():
         message += f", by {'up to ' * (n > 1)}{duration(int(by.max()))}"
-    detail = "The clocks are judged by the times as they were before."
+    detail = "The clock check uses the times from before that correction."
     if n_unknown:
-        detail = f"For {plural(n_unknown, 'span')} it does not say how far: those are skipped."
+        detail = f"For {plural(n_unknown, 'span')} the amount is not recorded, so those are skipped."
     return Finding.of(
         CODES,
         "skew.adjusted",

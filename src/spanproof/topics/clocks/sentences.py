@@ -126,7 +126,7 @@ def why_not(cycle: Cycle, names: Names, trust: Sequence[Relation]) -> str:
     ]
     if len(clocks) > _CLOCKS_TOLD + 1:
         bounds = [*bounds[:_CLOCKS_TOLD], "…"]
-    return f"{listed(bounds)}; around the cycle, {duration(-cycle.weight_ns)} are missing"
+    return f"{listed(bounds)}; these bounds conflict by {duration(-cycle.weight_ns)}"
 
 
 def stepped(step: Step, what: str) -> str:
@@ -140,7 +140,7 @@ def when(step: Step) -> str:
     least, most = moment(step.least_ns), moment(step.most_ns)
     told = f"That would be between {least} and {most} by the clock of {step.beside}."
     if step.beside == step.domain:
-        told = f"It would have shown {least} or later, and then {most} or earlier."
+        told = f"The clock would have jumped from {least} or later to {most} or earlier."
     if len(step.also) == 1:
         return f"{told} A step of {step.also[0].domain}, {_size(step.also[0])}, fits as well."
     others = either([other.domain for other in step.also])

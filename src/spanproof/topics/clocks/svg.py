@@ -141,7 +141,7 @@ def _title(domain: Domain, report: SkewReport) -> str:
     if domain.name == report.reference:
         return "\n".join([*lines, "the reference: its offset is 0"])
     lines.append(f"offset: {offset(domain.offset_ns)}")
-    lines.append(f"by definite parents and links alone: {offset(domain.definite_offset_ns)}")
+    lines.append(f"without assumptions: {offset(domain.definite_offset_ns)}")
     if domain.drift_ppm is not None:
         low, high = domain.drift_ppm
         lines.append(f"drift: {low:.3f} to {high:.3f} ppm")
@@ -156,14 +156,14 @@ def _under(report: SkewReport) -> str:
     """What the picture shows, under its head."""
     clocks = plural(len(report.domains), "clock")
     reference = _cut(printable(report.reference), _NAME_MAX)
-    told = f"{clocks}: what each shows minus what {reference} shows"
+    told = f"{clocks}: each clock's time minus the time of {reference}"
     if report.model is Model.DRIFT:
         return f"{told} when that is {moment(report.origin_ns)}"
     return f"{told} at that instant"
 
 
 def _legend(n_more: int) -> str:
-    told = "orange: surely off; pale: by definite parents and links alone; an arrow: it goes on"
+    told = "orange: certainly off; pale: range without assumptions; arrow: no bound on that side"
     return told + (f"; {plural(n_more, 'more clock')}: --format json" if n_more else "")
 
 

@@ -17,7 +17,7 @@ CODES: Final[dict[str, Code]] = {
     "metric.two_writers": Code(
         Severity.ERROR,
         "two sources write one series",
-        "Their points alternate: a rate sees a reset at each, and a sum counts both or neither.",
+        "Their points alternate, so rates show false resets and sums are wrong.",
         "Give each source its own attributes, such as service.instance.id, and keep them in the "
         "pipeline.",
     ),

@@ -119,10 +119,10 @@ def _sentence(code: str, points: list[dict[str, Any]]) -> str:
         return f"two delta points both count the same {duration(both)}"
     if code == _TWO_WRITERS:
         if before == after:  # in all but what the measurements were
-            return f"{plural(before['value'], 'measurement')}, and as many others, of one time"
+            return f"two different histograms of {plural(before['value'], 'measurement')} each are reported for one moment"
         if before["time_unix_ns"] == after["time_unix_ns"]:
             return f"{old} and {new} are both reported for one moment"
-        return f"{new} after {old}, with a different start time before that point"
+        return f"{new} follows {old}, but counts from another start that overlaps the first"
     if code == _SILENT_RESET:
         return f"drops from {old} to {new} without a new start time"
     return (

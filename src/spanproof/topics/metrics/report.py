@@ -106,7 +106,7 @@ def text(report: MetricsReport, *, width: int = WIDTH_PIPED, top: int = ROWS_MAX
     """A table for each kind of metric, its course over time drawn, and findings in sentences."""
     lines = [f"{plural(report.points, 'point')} of {report.series:,} series"]
     if report.repeated:
-        lines[0] += f"; {report.repeated:,} of them delivered again, and counted once"
+        lines[0] += f"; {report.repeated:,} of them duplicates, counted once"
     if report.lacking:
         lines.append(report.lacking)
     for heading, kinds in _TABLES.items():

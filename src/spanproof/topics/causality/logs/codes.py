@@ -17,14 +17,14 @@ CODES: Final[dict[str, Code]] = {
     "log.out_of_order": Code(
         Severity.NOTE,
         "log records are out of time order within their batch",
-        "A batch lists records in the order in which they were written. Sorted by time, these have "
-        "another order; only one can be true.",
+        "A batch lists records in the order in which they were written. Sorting these by time "
+        "gives a different order.",
         "Read the records in file order, or take the time when each is emitted.",
     ),
     "log.same_time": Code(
         Severity.NOTE,
         "log records share a timestamp, and nothing else orders them",
-        "Only time orders log records. Once a store has sorted these, their order is lost.",
+        "Log records are ordered by their timestamps alone. Once a store has sorted these, their order is lost.",
         "Record times in nanoseconds, or add a sequence number.",
     ),
 }

@@ -170,10 +170,10 @@ def _lines(report: OrderReport, top: int) -> Iterator[str]:
     yield f"  ordered by: {', '.join(made) or 'none'}"
     if report.left_out["doubtful"]:
         doubtful = plural(report.left_out["doubtful"], "ordering")
-        yield f"  left out: {doubtful} by an ambiguous parent or link"
+        yield f"  left out: {doubtful} whose parent or link is ambiguous"
     if report.left_out["refuted"]:
         refuted = plural(report.left_out["refuted"], "assumed ordering")
-        yield f"  left out: {refuted} that one clock refutes"
+        yield f"  left out: {refuted} that timestamps of one clock contradict"
     if report.circular:
         circular = f"{plural(report.circular, 'point')} on cycles of parents or links"
         yield f"  {circular}, which cannot be ordered; help: run spanproof check to list them"

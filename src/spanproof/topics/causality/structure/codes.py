@@ -10,7 +10,7 @@ CODES: Final[dict[str, Code]] = {
     "structure.self_parent": Code(
         Severity.ERROR,
         "a span is its own parent",
-        "The trace has no tree at this span; many tools crash or hide it.",
+        "The trace is not a tree at this span; many tools crash or hide it.",
         "Find the code that sets the parent by hand, and take the parent before the new span "
         "becomes current.",
         many="{} spans are their own parent",
@@ -25,14 +25,14 @@ CODES: Final[dict[str, Code]] = {
     "structure.missing_parent": Code(
         Severity.WARNING,
         "a parent span is missing",
-        "The trace is incomplete: what is not in it may still have happened.",
+        "The trace is incomplete: work that it does not show may still have happened.",
         "Check sampling, dropped batches and spans that were still open.",
         many="{} parent spans are missing",
     ),
     "structure.duplicate_span_id": Code(
         Severity.WARNING,
         "different spans share one span id",
-        "Their children cannot be told apart: which span is the parent is a guess.",
+        "spanproof has to guess which of these spans is the parent of each child.",
         "Look for forked processes that share a random seed, or spans exported twice with changes.",
         many="{} span ids are each shared by different spans",
     ),
@@ -46,7 +46,7 @@ CODES: Final[dict[str, Code]] = {
     "structure.invalid_id": Code(
         Severity.WARNING,
         "a trace or span id is zero, missing, or of the wrong length",
-        "Other tools drop such spans, and no child can name them as its parent for certain.",
+        "Other tools drop such spans, and their children cannot be matched to them reliably.",
         "Check the exporter or converter: ids are 16 and 8 random bytes, not all zero.",
         many="{} spans have an id that is zero, missing, or of the wrong length",
     ),
@@ -74,7 +74,7 @@ CODES: Final[dict[str, Code]] = {
     "structure.self_link": Code(
         Severity.NOTE,
         "a span links to itself",
-        "The link is ignored here; tools that follow it can loop or crash.",
+        "spanproof ignores the link; tools that follow it can loop or crash.",
         "Take the link's context before the new span becomes current.",
     ),
     "structure.unusable_time": Code(
@@ -86,7 +86,7 @@ CODES: Final[dict[str, Code]] = {
     "structure.duplicate_attribute": Code(
         Severity.NOTE,
         "an attribute is given twice",
-        "The last value is read here; other tools may read the first.",
+        "spanproof reads the last value; other tools may read the first.",
         "Set each attribute key once.",
     ),
 }

@@ -75,10 +75,10 @@ def _twice(spans: _Spans, touched: Touched) -> Finding:
         touched.rows,
         f"{plural(n, 'span')} of {{}} {'was' if n == 1 else 'were'} exported {often}",
         {"copies": copies},
-        "That is every span: two exporters or pipelines, or files that overlap. Each counts "
+        "Every span is affected, which suggests two exporters or pipelines, or files that overlap. Each counts "
         "once here."
         if every
-        else "That is only some: a retried export, or files that overlap. Each counts once here.",
+        else "Only some spans are affected, which suggests a retried export, or files that overlap. Copies are ignored.",
     )
 
 
@@ -93,7 +93,7 @@ def _unit(spans: _Spans, touched: Touched) -> Finding:
         f"{plural(touched.count, 'span')} of {{}} {'has' if touched.count == 1 else 'have'} "
         f"{' or '.join(units)} in fields of {_UNITS[field]}",
         {"units": units},
-        "They are scaled here; other tools will show January 1970.",
+        "spanproof converts them; other tools will show January 1970.",
     )
 
 
@@ -108,7 +108,7 @@ def _cut(spans: _Spans, touched: Touched) -> Finding:
         first if first.size else touched.rows,
         f"trace ids are cut to 64 bits at {{}}, which splits {plural(n, 'trace')}",
         {"spans": touched.count, "traces": n},
-        "The halves are joined here; other tools will show two traces.",
+        "spanproof joins the halves; other tools will show two traces.",
     )
 
 

@@ -21,8 +21,8 @@ Tell = Callable[[int], tuple[str, tuple[int, ...], dict[str, object]]]
 Shape = Callable[[Order, Names], tuple[Integers, Tell]]
 
 _WHERE: Final = {
-    "process": ": it is of the same process, and never ended or was lost",
-    "elsewhere": ": another process did not send it here",
+    "process": ": it ran in the same process, and either never ended or was lost",
+    "elsewhere": ": it ran in another process, which did not export it to this file",
     "unknown": "",
 }
 

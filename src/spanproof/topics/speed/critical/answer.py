@@ -73,7 +73,7 @@ def critical_path(
     recording.how.progress(f"finding the critical paths of {len(recording.spans):,} spans")
     asked = (what_if,) if isinstance(what_if, str) else tuple(what_if)
     if asked and until != "root":
-        raise UsageError("--what-if is about the root's end", "remove --until last")
+        raise UsageError("--what-if cannot be combined with --until last", "remove --until last")
     if trace and across:
         raise UsageError("--across needs the other traces too", "remove --trace")
     identity = recording.identity
@@ -279,7 +279,7 @@ def _asked(text: str, groupings: Sequence[Totals]) -> tuple[Mask, int]:
     match = _ASKED.fullmatch(text.strip())
     if match is None or float(match["percent"]) > 100:
         raise UsageError(
-            f"{text!r} is not a what-if",
+            f"{text!r} is not a valid value for --what-if",
             "write 'SERVICE · OPERATION=50%' for 50% less own time; 100% at most",
         )
     wanted = match["name"].strip()

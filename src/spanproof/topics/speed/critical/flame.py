@@ -45,7 +45,7 @@ class Frame(NamedTuple):
     operation: Name
     depth: int
     at_ns: int
-    total_ns: int  # with what it calls
+    total_ns: int  # including its calls
     own_ns: int
 
 
@@ -146,7 +146,7 @@ def describe(frame: Frame, whole_ns: int) -> str:
     """A frame's tooltip."""
     total, own = frame.total_ns, frame.own_ns
     return (
-        f"{name(frame.operation)}\n{duration(total)}, {share(total, whole_ns)} with what it calls"
+        f"{name(frame.operation)}\n{duration(total)}, {share(total, whole_ns)} including its calls"
         f"\n{duration(own)}, {share(own, whole_ns)} its own"
     )
 

@@ -110,10 +110,10 @@ def critical_paths(
     """
     if until not in get_args(Until):
         raise UsageError(
-            f"there is no path until {until!r}", f"one of {', '.join(get_args(Until))}"
+            f"unknown value {until!r} for until", f"choose one of {', '.join(get_args(Until))}"
         )
     if across and until != "last":
-        raise UsageError("links are followed by paths until the last end only", "--until last")
+        raise UsageError("--across needs --until last", "add --until last")
     calls = source if isinstance(source, Calls) else calls_of(source)
     return _walked(calls, calls.roots if until == "root" else calls.last, until, across)
 

@@ -16,8 +16,8 @@ CODES: Final[dict[str, Code]] = {
     ),
     "pattern.abandoned_work": Code(
         Severity.WARNING,
-        "the caller gave up and the callee went on",
-        "Nobody reads the answer, and a write may take effect although its caller saw a failure.",
+        "the callee kept working after the caller gave up",
+        "The answer is never read, and a write may take effect although its caller saw a failure.",
         "Pass the deadline on and stop work when it expires; make retried writes idempotent.",
         symptom="abandoned work in {}",
     ),
@@ -30,7 +30,7 @@ CODES: Final[dict[str, Code]] = {
     ),
     "pattern.queue": Code(
         Severity.NOTE,
-        "work waits for one of a few servers, such as a lock or a pool",
+        "work queues for a limited resource, such as a lock or a pool",
         "The time is spent waiting, so faster code elsewhere does not help, and more load makes "
         "it worse.",
         "Look for a lock or pool of that size, and enlarge it or hold it for less time.",
@@ -38,7 +38,7 @@ CODES: Final[dict[str, Code]] = {
     ),
     "pattern.gap": Code(
         Severity.NOTE,
-        "no span explains much of a request's time",
+        "much of a request's time is not covered by any span",
         "The trace cannot show why the request is slow.",
         "Add a span around the code that runs in the gap, or profile it.",
         symptom="unexplained time in {}",

@@ -130,7 +130,7 @@ def _queue(total: Total) -> Finding:
     )
     example = "" if facts["example"] == facts["operation"] else f", of {facts['example']}"
     detail = (
-        f"One is served in {roughly(facts['served_ns'])}; the longest wait is "
+        f"Without waiting, one takes {roughly(facts['served_ns'])}; the longest wait is "
         f"{roughly(facts['wait_ns'])}{example}. The file does not show what they wait for."
     )
     advice = "look for a lock, or a single connection or worker, and hold it for less time"
@@ -191,7 +191,7 @@ def _serial(total: Total) -> Finding:
     facts = total.worst.facts
     message = (
         f"{facts['calls']:,} slow reads in {_title(total)} run one after another; if they are "
-        f"independent, running them at once saves up to {roughly(facts['saving_ns'])}"
+        f"independent, running them concurrently saves up to {roughly(facts['saving_ns'])}"
     )
     if total.n_cases > 1:
         message += f" (seen in {total.n_cases:,} requests)"

@@ -89,7 +89,7 @@ def _axes(plot: _Plot, measure: str) -> Iterator[str]:
     for workers in _ticks(plot.workers):
         x, _y = plot.at(workers, 0)
         yield f'<text class="dim mid" x="{x:.1f}" y="{box.bottom + 18}">{number(workers)}</text>'
-    told = measure if measure == "speed-up" else "each second"
+    told = measure if measure == "speed-up" else "per second"
     yield f'<text class="dim" x="{box.left}" y="{box.top - 10}">{told}, by workers</text>'
 
 

@@ -222,15 +222,15 @@ def _refusal(name: str, counts: Sequence[AtWorkers], work: str, above: Sequence[
     if len(n) < law.counts_min:
         return f"needs {law.counts_min} different numbers of workers, and the runs have {len(n)}"
     if work == CHANGING:
-        return "the work changes with the workers, but not as they do"
+        return "the amount of work varies, but not in proportion to the workers"
     if name == "amdahl" and work == GROWING:
-        return "is about work that stays the same, and this grows with the workers"
+        return "needs a fixed amount of work, but here it grows with the workers"
     if name == "gustafson" and work == FIXED:
-        return "is about work that grows with the workers, and this stays the same"
+        return "needs work that grows with the workers, but here it is fixed"
     if name == "usl" and (n[-1] < _USL_MOST or n[-1] < _USL_MOST * n[0]):
-        return f"needs {_USL_MOST} workers or more, and {_USL_MOST} times the fewest"
+        return f"needs a run with at least {_USL_MOST} times the workers of the smallest run"
     if above:
-        return f"explains no superlinear scaling, and there is some at {above[0]} workers"
+        return f"cannot explain the superlinear speed-up at {above[0]} workers"
     return ""
 
 

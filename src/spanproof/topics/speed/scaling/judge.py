@@ -75,7 +75,7 @@ def _loss(run: Run) -> _Fault | None:
         return None
     alone, took = duration(run.sequential_ns), duration(run.length_ns)
     return (
-        f"{plural(run.workers or 0, 'worker')} took {took} for what takes {alone} alone",
+        f"{plural(run.workers or 0, 'worker')} took {took} for work that takes {alone} alone",
         {"speedup": speedup, "sequential_ns": run.sequential_ns},
     )
 

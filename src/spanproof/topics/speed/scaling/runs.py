@@ -114,7 +114,7 @@ def _runs(calls: Calls, rows: Numbers, told: Activity, workers: str) -> tuple[Ru
     if workers and rows.size and not any(has):
         raise UsageError(
             f"no run has a number of workers in {workers!r}",
-            "name an attribute of its span or its resource, or say the number",
+            "give a number, or an attribute of the run's span or resource",
         )
     tasks = _Tasks(calls, rows)
     services, scopes = table.attribute("resources", SERVICE_NAME), table.numbers("spans", "scope")

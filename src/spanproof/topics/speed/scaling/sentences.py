@@ -59,7 +59,7 @@ def _turn(scaling: Scaling) -> str:
     if scaling.peak is None:
         return f"no slowdown up to {plural(scaling.counts[-1].workers, 'worker')}"
     peak = scaling.peak
-    told = f"most on {within(peak)} workers"
+    told = f"peak at {within(peak)} workers"
     beyond = peak.value > 2 * scaling.counts[-1].workers
     return f"{told}, which is extrapolated" if beyond else told
 
@@ -80,9 +80,9 @@ def laws(told: FittedSeries) -> Iterator[tuple[str, str, str]]:
 
 def _trend(trend: Estimate) -> str:
     if trend.low is not None and trend.low > 0:
-        return "the serial part rises with the workers: they get in each other's way"
+        return "the serial part grows with the workers: they slow each other down"
     if trend.high is not None and trend.high < 0:
-        return "the serial part falls as workers are added: the first ones cost most"
+        return "the serial part falls as workers are added: the first ones add the most overhead"
     return "the serial part is the same at all numbers of workers, within the noise"
 
 
@@ -93,5 +93,5 @@ def best(scaling: Scaling) -> str:
     first, *others = (LAWS[name].title for name in scaling.best)
     off = f", off by {percent(scaling.fits[scaling.best[0]].misfit)} at most"
     if not others:
-        return f"{first} explains it best{off}"
-    return f"{first} explains it{off}; {' and '.join(others)} as well: AICc cannot separate them"
+        return f"{first} fits best{off}"
+    return f"{first} fits{off}; the data cannot separate it from {' and '.join(others)} (AICc)"

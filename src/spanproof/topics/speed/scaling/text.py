@@ -58,14 +58,14 @@ def _alone(scaling: Scaling) -> str:
     """What a speed-up is measured against."""
     if scaling.alone_from == "recorded":
         alone = sorted(run.sequential_ns or 0 for at in scaling.counts for run in at.runs)
-        return f"the same work alone: {duration(alone[len(alone) // 2])}, as recorded"
+        return f"sequential time: {duration(alone[len(alone) // 2])}, as recorded"
     if scaling.alone_from:
-        return "the same work alone: what one worker took"
-    return "how long the work takes alone is not recorded: throughput instead of speed-up"
+        return "sequential time: taken from the runs with one worker"
+    return "no sequential time is recorded, so the table shows throughput instead of speed-up"
 
 
 def _head(scaling: Scaling) -> tuple[str, ...]:
-    value = "speed-up" if scaling.measure == "speed-up" else "each second"
+    value = "speed-up" if scaling.measure == "speed-up" else "per second"
     return (
         "workers", "runs", "time", value, "efficiency", "serial", "single", "idle",
         "imbalance", "slower",
@@ -112,7 +112,7 @@ def _laws(told: FittedSeries) -> Iterator[str]:
     if scaling.superlinear:
         where = ", ".join(f"{n:,}" for n in scaling.superlinear)
         yield (
-            f"superlinear on {where} workers: each does more than one alone; usually because of "
+            f"superlinear on {where} workers: each is faster than a single worker, usually because of "
             "caches"
         )
     yield "laws"
