@@ -1,7 +1,7 @@
 """Critical paths by definition: recursion over dictionaries, longest paths computed anew.
 
 `exclusive` is the rule of tests/data/concurrency/critical-path/README.md, word for word.
-`Graph` spells the activity graph of docs/latency.md out as nodes and
+`Graph` spells the activity graph of critical/work_span.py out as nodes and
 weighted edges, and answers every question by another longest path. Works on plain spans.
 """
 

@@ -1,7 +1,10 @@
 """Browsers and phones: one service name, and a clock for each visitor.
 
-Source: OpenTelemetry semantic conventions for browser, device, app and session;
-docs/clocks.md.
+A device is recognised by `telemetry.sdk.language=webjs`, or by device attributes in a service that
+names no host and answers no call. It has a clock for each `session.id`, else for each device id,
+else for each trace. A device is the reference clock only if the user chooses it.
+
+Source: OpenTelemetry semantic conventions for browser, device, app and session.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """What answers "does a happen before b" at once: vector clocks, or intervals.
 
 Vector clocks over a cover by chains answer by one comparison, and take a number for each chain
-at each node that hears of another chain. Where that is too much, intervals of spanning forests
+at each node that hears of another chain. Beyond 2²⁶ numbers, intervals of spanning forests
 decide most questions, and a pruned search the rest. Refuses to know points' times and kinds.
 Source: kernels/chains.py, kernels/intervals.py.
 """

@@ -1,8 +1,11 @@
-"""How finely clocks were read: recorded t stands for [t, t + the resolution].
+"""How finely clocks were read: a recorded time t stands for [t, t + resolution].
 
-Too coarse a resolution only weakens what can be said; one too fine would make it false. What
-the data says for certain is used; what it merely suggests, only where times are in the wrong
-order. Source: docs/clocks.md.
+A resolution that is too coarse only weakens the result, while one that is too fine makes it false.
+What the SDK, the format or 20 round start times show is always used (`resolution_ns`). Weaker
+evidence is used only once some times are in the wrong order (`suspected_ns`): one round start is
+then enough, or three for whole seconds, unless all times in the file are equally round. A start on
+a whole millisecond, less than 1 ms before its parent's start, is then taken to be rounded down.
+For users: docs/clocks.md, "Rounded timestamps".
 """
 
 from __future__ import annotations

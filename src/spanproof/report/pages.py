@@ -12,8 +12,8 @@ from spanproof.topics.registry import CHECKS, CODES
 
 _EXAMPLES: Final = "\n## Before and after\n"
 _NOTATION: Final = """
-Spans are written `name@service start-end`; `<a` says that a is the parent, `~a` that the span links
-to a, and `|web1db2` what its vector clock has counted.
+Spans are written as `name@service start-end`. `<a` means that span a is the parent, `~a` is a link
+to span a, and `|web1db2` is a vector clock. Only the first example has the problem.
 """
 _SPAN: Final = re.compile(r"^\w+@\w+ \d", re.MULTILINE)
 

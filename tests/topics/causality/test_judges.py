@@ -292,7 +292,7 @@ def test_a_reversed_edge_names_kind_and_nanoseconds():
         "on_cycle": False,
     }
     assert found.message == (
-        "db · b starts 2 ns before its parent web · a; they were timed by different clocks (web, db)"
+        "db · b starts 2 ns before its parent web · a; timed by different clocks (web, db)"
     )
 
 
@@ -301,7 +301,7 @@ def test_a_reversal_on_one_clock_is_said_to_be_one():
     assert found.evidence["edge"] == "link"
     assert found.evidence["grade"] == "assumed"
     assert found.evidence["one_clock"] is True
-    assert "both were timed by one clock (web)" in found.message
+    assert "timed by the same clock (web)" in found.message
 
 
 def test_the_worst_reversal_comes_first_and_all_are_counted():

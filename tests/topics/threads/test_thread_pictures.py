@@ -370,7 +370,7 @@ def test_text_is_as_wide_as_asked():
 
 
 def test_the_documentation_shows_what_is_drawn():
-    """If not: the command above the picture in docs/view.md draws it again."""
+    """To renew it: `spanproof draw --width 900 -o docs/images/deadlock.svg` on this file."""
     path = ROOT / "docs/images/deadlock.svg"
     drawing = svg(draw_threads(str(DATA / "cases/abba_deadlocked.std")), width=900)
     assert path.read_text("utf-8") == drawing

@@ -1,7 +1,9 @@
 """Between what each domain's offset and drift lie, by the edges of one grade.
 
 Exact for constant offsets. With drift, by linear programming over the reference's component,
-rounded outwards. Refuses to know which edges were chosen, and why.
+rounded outwards. A drifting clock's offset is that of one instant, the first in a constraint
+that the reference timed, and its drift is relative to the reference.
+Refuses to know which edges were chosen, and why.
 """
 
 from __future__ import annotations

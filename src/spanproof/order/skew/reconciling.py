@@ -1,8 +1,22 @@
-"""Clocks by evidence: an assumption that the data contradicts is dropped, and the rest judged.
+"""Drops the assumptions that the data contradicts, and checks the remaining constraints.
 
-Constraints are set aside cause by cause, until offsets fit what is left. That only weakens what
-can be proved, and one fault does not hide the next. Refuses to know words.
-Source: docs/clocks.md, "Assumptions".
+Constraints are set aside cause by cause until offsets fit the rest. That only weakens what can be
+proved, and keeps one fault from hiding the next. The causes, in order:
+
+1. Servers that start less than 1 ms before their callers on one clock, in at least three of four
+   calls. The two read the clock in different ways.
+2. Servers that last longer than their call, which no offset can change, together with the servers
+   on that clock that end up to 10 ms late.
+3. Calls to and from a bare service name that no single clock fits, by definite edges or by more
+   than 10 ms. Its local parents and children stay. OTLP's flags decide what is local, and without
+   flags every child is that is not a SERVER or CONSUMER span.
+4. The remaining contradictions. Each is proved by a cycle with the fewest constraints, and among
+   those by the one with the most negative sum. After six rounds, the rest of a group of clocks is
+   reported with its last cycle.
+
+Each violated edge belongs to exactly one finding. The table of `spanproof skew`, and `feasible` in
+its JSON, describe all constraints together except those of step 3.
+The assumptions: docs/clocks.md, "When no offsets fit".
 """
 
 from __future__ import annotations

@@ -1,12 +1,18 @@
-"""One step of one clock: whether setting it once would explain what steady clocks cannot.
+"""Whether one step of one clock explains what steady clocks cannot.
 
-A clock is named only where it explains everything, and every other one either explains it too,
-and is named as well, or cannot. Both are decided with all that drift up to `DRIFT_MAX`, and
-servers that end a little late, can make up for; where it stays open for a clock, nothing is told.
+A clock is named only if its step explains everything, and every other clock has been tried: those
+whose step explains as much are named too. Of two clocks that communicate only with each other,
+either may have been stepped. Drift up to `DRIFT_MAX` and servers that end up to 10 ms late are more
+likely than a step, so no step is reported for what they explain. Nor is one reported if any clock
+stays undecided, or if the step is more than ten times the worst conflict.
 
-Sound: a step is told with offsets and drifts that meet the edges of its grade, checked exactly.
-If one clock was set once, it is among those named, and the step within what is told, as far as
-the assumption of `sides` holds. Not complete. Refuses to know steps of more than one clock.
+`sides` decides which spans were timed before the step and which after. If no other clock bounds the
+moment, the clock's own times do: a child that starts 5 s before its parent shows that the clock
+read at least the parent's start before the step, and at most the child's start after it.
+
+Sound: a step is reported with offsets and drifts that meet the edges of its grade, checked exactly.
+If one clock was stepped once, it is among those named, and the step is within the reported range,
+as far as the assumption of `sides` holds. Not complete: steps of several clocks are not searched.
 """
 
 from __future__ import annotations

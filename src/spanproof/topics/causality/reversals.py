@@ -96,9 +96,9 @@ def _finding(
     truncated = early_ns <= unit_ns if unit_ns == SECOND_NS else early_ns < unit_ns
     kind = EDGE_KINDS[relation]
     if one_clock:
-        sentence = f"both were timed by one clock ({clocks.of(cause)})"
+        sentence = f"timed by the same clock ({clocks.of(cause)})"
     else:
-        sentence = f"they were timed by different clocks ({clocks.of(cause)}, {clocks.of(effect)})"
+        sentence = f"timed by different clocks ({clocks.of(cause)}, {clocks.of(effect)})"
     if truncated:
         service = names.service(effect)
         habit = (

@@ -41,7 +41,7 @@ def _message(stale: Stale, event: str, missed: str) -> str:
             return f"{counts}, but an earlier clock of its node counted {stale.number:,}: {missed}"
         case How.REPEATED:
             number = f"event {stale.number:,} of {stale.node}"
-            return f"{event} is {number} by its vector clock, but another event has that number: {missed}"
+            return f"{event} is {number} by its vector clock, but so is another event: {missed}"
 
 
 def _finding(names: Names, stale: Stale) -> Finding:

@@ -79,7 +79,9 @@ def cycle(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
         advice = sentences.settle(kinds, drifts=drifts)
         ends = [scene.clocks.of[edge.cause] for edge in proof.constraints]
         if bare := [scene.clocks.names[end] for end in ends if scene.clocks.assumed[end]]:
-            details.append(f"Or {sentences.either(bare)} runs on several machines; its spans name no host.")
+            details.append(
+                f"Or {sentences.either(bare)} runs on several machines; its spans name no host."
+            )
     if step is not None:
         evidence["step"] = step_data(step)
         message += f"; one {sentences.stepped(step, scene.effects(rows))}"

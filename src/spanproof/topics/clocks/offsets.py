@@ -175,7 +175,9 @@ def adjusted(scene: Scene, moved: Moved) -> Finding:
         message += f", by {'up to ' * (n > 1)}{duration(int(by.max()))}"
     detail = "The clock check uses the times from before that correction."
     if n_unknown:
-        detail = f"For {plural(n_unknown, 'span')} the amount is not recorded, so those are skipped."
+        detail = (
+            f"For {plural(n_unknown, 'span')} the amount is not recorded, so those are skipped."
+        )
     return Finding.of(
         CODES,
         "skew.adjusted",

@@ -119,7 +119,8 @@ def _sentence(code: str, points: list[dict[str, Any]]) -> str:
         return f"two delta points both count the same {duration(both)}"
     if code == _TWO_WRITERS:
         if before == after:  # in all but what the measurements were
-            return f"two different histograms of {plural(before['value'], 'measurement')} each are reported for one moment"
+            size = plural(before["value"], "measurement")
+            return f"two different histograms of {size} each are reported for one moment"
         if before["time_unix_ns"] == after["time_unix_ns"]:
             return f"{old} and {new} are both reported for one moment"
         return f"{new} follows {old}, but counts from another start that overlaps the first"

@@ -1,7 +1,21 @@
-"""The fixed tree by which doubles are added: by one thread or several, the same tree.
+"""The fixed tree by which doubles are added, the same for any number of threads.
 
-A segment is cut at multiples of `CHUNK`, a power of two of whole blocks, so that a thread's part is
-a subtree of the whole; parts are then joined in pairs, as the kernel joins blocks.
+Floating-point addition rounds, so its order matters. Here the order depends only on the number of
+values:
+
+1. Blocks of 256 values are added in 8 lanes, value i to lane i mod 8.
+2. The lanes are added in halves: 0 and 4, 1 and 5, …; then 0 and 2, 1 and 3; then the last two.
+3. Neighbouring blocks are added in pairs, then the pairs, until one sum is left.
+
+Eight lanes fill one AVX-512 register, two of AVX, or four of SSE2 or NEON, with the same result. A
+segment is cut at multiples of `CHUNK`, a power of two of whole blocks, so that each thread's part
+is a subtree.
+
+A value passes through at most 34 + log₂(n / 256) additions, so the error is at most that many times
+2⁻⁵³ · Σ|value| (Higham 2002, Accuracy and Stability of Numerical Algorithms, 4.2). A sum is
+infinite only if the whole sum overflows, not if a partial sum does. The scalar version is
+compensated (Neumaier 1974). The variance is computed from the distances to each block's mean, and
+joined by the formula of Chan, Golub & LeVeque (1979).
 """
 
 from __future__ import annotations

@@ -24,7 +24,8 @@ CODES: Final[dict[str, Code]] = {
     "log.same_time": Code(
         Severity.NOTE,
         "log records share a timestamp, and nothing else orders them",
-        "Log records are ordered by their timestamps alone. Once a store has sorted these, their order is lost.",
+        "Log records are ordered by their timestamps alone. Once a store has sorted these, their "
+        "order is lost.",
         "Record times in nanoseconds, or add a sequence number.",
     ),
 }

@@ -75,10 +75,11 @@ def _twice(spans: _Spans, touched: Touched) -> Finding:
         touched.rows,
         f"{plural(n, 'span')} of {{}} {'was' if n == 1 else 'were'} exported {often}",
         {"copies": copies},
-        "Every span is affected, which suggests two exporters or pipelines, or files that overlap. Each counts "
-        "once here."
+        "Every span is affected, which suggests two exporters or pipelines, or files that "
+        "overlap. Copies are ignored."
         if every
-        else "Only some spans are affected, which suggests a retried export, or files that overlap. Copies are ignored.",
+        else "Only some spans are affected, which suggests a retried export, or files that "
+        "overlap. Copies are ignored.",
     )
 
 

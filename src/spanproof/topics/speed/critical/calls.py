@@ -1,10 +1,23 @@
 """Which calls a span may have waited for: the forest that critical paths walk in.
 
-A child is a call of its parent if both are timed and ended, it began before the parent ended
-and ended after the parent began, it does not stick out on both sides, and it is not the
-CONSUMER of a PRODUCER. That the parent waited for it is assumed: a fire-and-forget task looks
-the same. Every other child is asynchronous. Source: CRISP (Zhang et al., USENIX ATC 2022),
-section 3; the rule in full: docs/latency.md.
+A child is a *call* of its parent if all of these hold:
+
+- both have a start and an end;
+- the child began before the parent ended, and ended after the parent began;
+- it does not extend beyond the parent on both sides;
+- it is not the CONSUMER of a PRODUCER.
+
+We assume that the parent waited for a call, although a fire-and-forget task looks the same. Every
+other child is asynchronous and never delays its parent.
+
+A trace can have several spans without a usable parent, and its path is about one of them. We
+prefer a span that names no parent, then one whose parent is missing, then one whose parent has no
+usable times or is on a cycle with it. Ties go to the longest, the earliest, and the first in the
+data. All edges of a parent cycle are cut. If several spans have the parent's id, the most likely
+one is used. Spans without a trace id, a start or an end, and spans that end before they start, are
+skipped and counted.
+
+Source: CRISP (Zhang et al., USENIX ATC 2022), section 3.
 """
 
 from __future__ import annotations

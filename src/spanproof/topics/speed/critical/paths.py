@@ -1,10 +1,33 @@
-"""Critical paths: for each trace the segments of time that its end was waiting for.
+"""Critical paths: for each trace, the segments of time that its end was waiting for.
 
-Two questions. `until="root"`: what did the root wait for (CRISP's)? The path covers exactly
-the root's duration. `until="last"`: what led to the last end in the trace? The path goes back
-from it, across asynchronous edges to their causes: their starts, since no more is known to
-have happened before. Sound as a description of the recorded times; that a parent waited for
-its calls is assumed. O(spans · log spans).
+`until="root"` finds what the root waited for, by the rule of CRISP (Zhang et al., USENIX ATC 2022):
+
+1. Start at the root's end. The root's interval is its *window*.
+2. Clip each call of the current span to the window. Omit a call, with its descendants, if it begins
+   at or after the window's end, ends before its start, or extends beyond it on both sides.
+3. Of the calls that end no later than the current time, take the one that ends last. The time
+   between its end and the current time is the span's own. Walk the call in the same way, with its
+   clipped interval as its window. Then continue from the call's start, and repeat this step.
+4. When no call is left, the time back to the window's start is the span's own.
+
+Of calls that end together, also after clipping, the one that began last is taken, and then the
+first in the data. Every instant of the root's duration is therefore charged to exactly one span.
+docs/latency.md lists the differences from CRISP.
+
+`until="last"` finds what led to the last end in the trace. A span is walked as above, and at its
+start the path continues with its cause:
+
+- If the parent was still running, the path follows the parent up to that moment, without the calls
+  that were still running.
+- Otherwise, and always for a CONSUMER with links, the cause is whichever began last among the
+  PRODUCER, the ended parent and the link targets. Only the cause's start is known to come first, so
+  the time between the two starts is *in flight*: part of the path, but charged to no span.
+
+A cause that appears to begin after its effect (clock skew) takes no time. A path ends where it
+would repeat through a cycle of links.
+
+The result describes the recorded times exactly, but assumes that a parent waited for its calls.
+O(spans · log spans).
 """
 
 from __future__ import annotations

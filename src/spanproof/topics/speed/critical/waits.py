@@ -1,10 +1,38 @@
-"""Which spans only wait, so that they make no request slow.
+"""Which spans only wait, and so make no request slow.
 
-A trace does not say so. It is inferred from semantic conventions where there are any, else from
-a span's name together with its place; never from a word within a name alone: to hide work is worse
-than to count a wait. A wait beside other calls
-gives its place on the path to them; the time of any other wait is not counted.
-The rules in full: docs/latency.md. Refuses to know paths and wording.
+A trace does not record this. We infer it from semantic conventions, or else from a span's name
+together with its position. A word within a name is never enough (`POST /newsletter/subscribe` and
+`receive_payment` count as work), because hiding work is worse than counting a wait.
+
+The reasons, as the JSON names them:
+
+client     `asgi.event.type` is `http.disconnect`, `websocket.disconnect` or `websocket.receive`.
+queue      The messaging operation is `receive`; a blocking read of Redis, SQS or Pub/Sub; or a root
+           named just *poll* that is not a server. Without a messaging operation: a consumer whose
+           name ends in *poll*, or a span with a `messaging.system` that is named *poll* or
+           *receive*. The calls that carry a CLIENT poll to its broker are included.
+heartbeat  The name after the last slash is *heartbeat* or *keep-alive*, and the span calls nothing
+           else.
+stream     The span lasts 10 s or more, and has HTTP status 101, a name that ends in *long poll*,
+           *SSE*, *WebSocket* or *event stream*, or an RPC method named *stream*. Methods named
+           *watch*, *subscribe*, *listen* or *poll* count if they call nothing else.
+sibling    An internal span without calls, whose name begins with *wait* or *await*, ends in *wait*,
+           *idle*, *disconnect* or *http receive*, or is just a word such as *receive* or *poll*.
+           Only rule 1 applies to these.
+
+The effect depends on the span's position:
+
+1. Beside other calls of its parent, it is not a call, and the path goes through the others. It must
+   overlap the longest of them by more than half of the shorter of the two, and together they must
+   last half as long as it does. A wait for a disconnect is never a call.
+2. Inside a request (below a SERVER or CONSUMER span that is not a wait), it counts, because the
+   request did wait for that reply. Waits for the client do not count there either.
+3. Anywhere else, its own time counts neither on the path nor as work, but the handlers that it
+   calls do. The path is then shorter than the root. If a root only waits and handlers end after it,
+   the path is that of the longest handler, unless that would hide more time in the root's other
+   calls than it adds. A trace that contains only waits is counted in `waiting_traces`.
+
+No span is left out if nothing else took time.
 """
 
 from __future__ import annotations

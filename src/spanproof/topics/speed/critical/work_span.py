@@ -1,10 +1,22 @@
 """Work, slack, drag and what-if: the activity graph behind the roots' critical paths.
 
-The graph is made from the recorded times: a span's own time lies before each call it began
-and before its end; it has waited for every call that ended before the next of those. Under
-that assumption (CRISP's: what began after something ended may have waited for it) every
-figure is exact, as if all were computed anew by longest paths; where the assumption fails,
-so do slack, drag and what-if. O(spans · log spans) for all spans at once.
+*Work* (T₁) is the elapsed time in which spans were not waiting for a call, summed over the spans
+that the root may have waited for (until the last end: over the whole trace). *Span* (T∞) is the
+length of the path, and work / span is the average parallelism, which can be below 1 while messages
+are in flight. While a call runs that nothing waited for, its parent's time counts as the parent's
+own on the path, as in CRISP, but not as work.
+
+The graph is built from the recorded times. A span's *program* is the sequence of its events: calls
+begun, calls whose end it has seen, and its own end. The time before a call begins, or before the
+span ends, is an activity of the span. Seeing a call's end is a join, which waits for the call and
+for the previous event. The longest path of this graph is the root's duration.
+
+- The *slack* of a span is how far its end can move without moving the root's end.
+- The *drag* of a span is how much earlier the root ends if the span's activities take no time.
+- *What-if* scales a span's activities and recomputes the graph.
+
+All figures are exact for this graph, but the graph rests on CRISP's assumption that what began
+after something ended waited for it. O(spans · log spans) for all spans together.
 """
 
 from __future__ import annotations

@@ -112,8 +112,8 @@ def _laws(told: FittedSeries) -> Iterator[str]:
     if scaling.superlinear:
         where = ", ".join(f"{n:,}" for n in scaling.superlinear)
         yield (
-            f"superlinear on {where} workers: each is faster than a single worker, usually because of "
-            "caches"
+            f"superlinear on {where} workers: each is faster than a single worker, usually "
+            "because of caches"
         )
     yield "laws"
     for _name, law, said in laws(told):
