@@ -362,7 +362,7 @@ def test_a_page_has_room_for_so_many_spans(monkeypatch):
     assert len(diagram.stays) == 8
     assert diagram.left_out == (
         "7 more spans of this trace not drawn",
-        "1 edge of findings to spans that are not drawn",
+        "1 edge not drawn, from findings about omitted spans",
     )
 
 

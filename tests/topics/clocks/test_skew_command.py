@@ -241,7 +241,7 @@ def test_drifting_clocks_are_told_with_the_instant_of_their_offsets():
     assert json.loads(report.json(found))["origin_ns"] == found.origin_ns > 0
     (line,) = [line for line in report.text(found).splitlines() if "offsets when" in line]
     assert line.strip() == f"offsets when host-0 shows {moment(found.origin_ns)}"
-    assert f"minus what host-0 shows when that is {moment(found.origin_ns)}" in skew_svg.svg(found)
+    assert f"the time of host-0 when that is {moment(found.origin_ns)}" in skew_svg.svg(found)
     steady = spanproof.skew(path, reference="host-0")
     assert json.loads(report.json(steady))["origin_ns"] is None
     assert "offsets when" not in report.text(steady)
@@ -278,7 +278,7 @@ def test_a_spent_budget_is_no_answer_and_no_error(monkeypatch):
     monkeypatch.setattr(offsets, "BUDGET", 0)
     judgement = judged("a@web 5-9; b@db 3-4 <a")
     assert judgement.findings == ()
-    assert judgement.lacking.startswith("the clocks of 2 domains")
+    assert judgement.lacking.startswith("reconciling 2 clocks takes too long")
     assert "--same-clock" in judgement.lacking
 
 
@@ -545,7 +545,7 @@ def test_what_still_contradicts_itself_is_said(tmp_path):
         "corrected: no clock",
         (
             "not corrected: some times still contradict each other, whatever the offsets; "
-            "spanproof skew says which"
+            "spanproof skew lists them"
         ),
     ]
 

@@ -307,7 +307,7 @@ def test_links_lead_to_causes_and_into_other_traces_where_asked():
 
 def test_wrong_questions_are_refused():
     identity = identify(table_of("a@x 1-9"))
-    with pytest.raises(UsageError, match="no path until"):
+    with pytest.raises(UsageError, match="for until"):
         critical_paths(identity, until="never")
     with pytest.raises(UsageError, match="links"):
         critical_paths(identity, across=True)
@@ -540,7 +540,7 @@ def test_what_if_names_an_operation_and_the_gain():
     assert "what if db · c=100%: 10 ns less (9.1 %), in 1 trace\n" in wording.text(report)
     assert json.loads(values.json(report))["traces"][1]["gain_ns"] == 5
     for asked in ("db · c", "c=101%", "=5%", "c=-1%"):
-        with pytest.raises(UsageError, match="not a what-if"):
+        with pytest.raises(UsageError, match="not a valid value for --what-if"):
             report_of(TWO, what_if=asked)
     with pytest.raises(UsageError, match="did you mean"):
         report_of(TWO, what_if="db · cc=5%")

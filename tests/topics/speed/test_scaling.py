@@ -234,7 +234,7 @@ def test_work_that_grows_is_gustafsons():
     found = series("gustafson", (1, 0.2), (1, 2, 4, 8), growing=True)
     assert found.work == "growing"
     assert found.fits["gustafson"].parameters["serial"].value == pytest.approx(0.2, rel=0.1)
-    assert "work that stays the same" in found.refused["amdahl"]
+    assert "needs a fixed amount of work" in found.refused["amdahl"]
 
 
 def test_where_models_are_as_good_that_is_told():
@@ -249,7 +249,7 @@ def test_where_models_are_as_good_that_is_told():
     [
         ("amdahl", (1, 2), "amdahl", "needs 3 different numbers of workers, and the runs have 2"),
         ("amdahl", (1, 2, 4), "usl", "needs 4 different numbers"),
-        ("amdahl", (4, 5, 6, 8), "usl", "4 times the fewest"),
+        ("amdahl", (4, 5, 6, 8), "usl", "4 times the workers of the smallest"),
         ("amdahl", (1, 2, 4, 8), "gustafson", "work that grows"),
     ],
 )

@@ -279,8 +279,8 @@ def _relax(
     spent = run(graph.bounds, source, target, weight, budget, distance, known, via, mark, knot)
     if spent >= 0:
         raise LimitError(
-            f"{graph.n} clocks with {graph.source.size} communicating pairs take "
-            "too long to reconcile",
+            f"reconciling {graph.n} clocks takes too long "
+            f"(pairs that communicate: {graph.source.size})",
             hint="join clocks with --same-clock A,B, or read fewer files at a time",
         )
     return distance.tolist(), knot, via
