@@ -309,7 +309,7 @@ def test_wrong_questions_are_refused():
     identity = identify(table_of("a@x 1-9"))
     with pytest.raises(UsageError, match="for until"):
         critical_paths(identity, until="never")
-    with pytest.raises(UsageError, match="links"):
+    with pytest.raises(UsageError, match="--across needs"):
         critical_paths(identity, across=True)
     found = work_span(identity)
     for share in ({5: 0.5}, {0: 1.5}, {0: -0.1}, np.array([2_000_000], np.int64)):
@@ -544,7 +544,7 @@ def test_what_if_names_an_operation_and_the_gain():
             report_of(TWO, what_if=asked)
     with pytest.raises(UsageError, match="did you mean"):
         report_of(TWO, what_if="db · cc=5%")
-    with pytest.raises(UsageError, match="root's end"):
+    with pytest.raises(UsageError, match="cannot be combined with --until last"):
         report_of(TWO, what_if="a=5%", until="last")
 
 
