@@ -8,9 +8,12 @@ import re
 import subprocess
 import sys
 from contextlib import suppress
+from functools import partial
 
 import pytest
 from tests.support.traces import LATE_CLOCK
+
+from spanproof.cli import info, progress
 
 TRACE = LATE_CLOCK.read_bytes()
 HASTY = "from spanproof.cli import progress as p; p._IN_LOG_S = p._ON_TERMINAL_S = (0, 0.005)\n"
@@ -49,6 +52,17 @@ def test_a_line_that_others_left_unfinished_does_not_silence_a_log():
         assert b"...\n" in process.stderr
         assert next(process.stderr).endswith(b" s] check\n")
         process.communicate()
+
+
+@pytest.mark.parametrize("flags", [[], ["-q"]])
+def test_quiet_hides_it(flags, monkeypatch, capfd):
+    monkeypatch.setattr(progress, "_IN_LOG_S", (0, 0))
+    monkeypatch.setattr(progress._Line, "hidden", False)
+    info.parser().parse_args(["-", *flags])
+    line = progress._Line()
+    monkeypatch.setattr(line._over, "wait", partial(lambda ends, _s: next(ends), iter([0, 1])))
+    line.keep_up()
+    assert ("spanproof: [" in capfd.readouterr().err) == (not flags)
 
 
 def test_a_name_stays_text(tmp_path):

@@ -71,6 +71,7 @@ _WRITTEN: Final = {  # the ending that each takes; every other file is read
 _OTHERWISE: Final = {
     ("run mutants", "save"): "directory",
     ("run paxos", "output"): ".jsonl",
+    **{(name, "output"): ".json" for name in ("convert", "schema")},
     **{(f"lts {name}", "output"): ".aut" for name in ("convert", "minimise", "determinise")},
 }
 
@@ -91,6 +92,10 @@ class FileArgument(NamedTuple):
             words = [self.flag, path]
         elif (self.command, self.flag) == ("conform", "--log-map"):  # cases are no log
             words = [TRACE, "--spec", "examples/conformance/order.csp", self.flag, path]
+        elif (self.command, self.flag) == ("run mutants", "--output"):  # no schedules beside it
+            words = ["--list", self.flag, path]
+        elif (self.command, self.flag) == ("convert", "--output"):
+            words = [TRACE, self.flag, path]
         elif self.flag:
             words += [self.flag, path]
         else:

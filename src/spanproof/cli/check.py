@@ -5,10 +5,12 @@ from __future__ import annotations
 import argparse
 import sys
 from contextlib import ExitStack
+from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms, Output, Styled
 
 if TYPE_CHECKING:
     from spanproof.report.model import Report
@@ -35,30 +37,29 @@ def parser() -> argparse.ArgumentParser:
         + usage.SEE_FORMATS
         + "\nexit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown",
     )
-    parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
-    options.add_output(parser, FORMATS, "ndjson: each file checked alone, a report a line")
-    parser.add_argument(
+    options.add_paths(parser)
+    options.add_trace(parser)
+    options.add_config(parser, "--names")
+    output = options.add_output(
+        parser, FORMATS, "ndjson checks each file separately, one report per line", color=True
+    )
+    output.add_argument(
         "--all",
         action="store_true",
-        help="list every finding with its spans, also those that a cause explains",
+        help="list every finding with its spans, including those that another finding explains",
     )
-    parser.add_argument(
+    output.add_argument(
         "-v",
         "--verbose",
         action="store_true",
-        help="add the inputs, what each check covered, and figures",
+        help="also list the inputs, what each check covered, and statistics",
     )
     _add_choice(parser)
     _add_threads(parser)
     _add_monitors(parser)
     options.add_model(parser)
     options.add_vouching(parser)
-    options.add_reading(parser).add_argument(
-        "--names",
-        metavar="FILE",
-        help="the TOML file of settings: [check], your names for spans and attributes, and which "
-        "spans are store operations (default: spanproof.toml in the working directory)",
-    )
+    options.add_reading(parser)
     return parser
 
 
@@ -80,13 +81,15 @@ def _add_choice(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--fail-on",
         choices=("error", "warning", "note"),
-        help="the least severity that fails a check (default: error)",
+        help="the lowest severity that fails a check (default: error)",
     )
-    group.add_argument("--baseline", metavar="FILE", help="leave out the findings known from FILE")
+    group.add_argument(
+        "--baseline", metavar="FILE", help="leave out the known findings that FILE lists"
+    )
     group.add_argument(
         "--write-baseline",
         metavar="FILE",
-        help="write today's findings to FILE, so that only new ones fail later builds",
+        help="write the current findings to FILE, so that only new ones fail later builds",
     )
 
 
@@ -97,9 +100,8 @@ def _add_threads(parser: argparse.ArgumentParser) -> None:
         "--recording",
         choices=("complete", "cut"),
         default="cut",
-        help="complete: no thread did anything after the last event, so a waiting thread waits "
-        "for ever, and no event of a consensus protocol is missing; cut: the recording was "
-        "stopped (default)",
+        help="complete: nothing happened after the last event, so a waiting thread waits forever "
+        "and no consensus event is missing; cut: the recording was stopped early (default)",
     )
     group.add_argument(
         "--non-reentrant",
@@ -112,8 +114,8 @@ def _add_threads(parser: argparse.ArgumentParser) -> None:
         type=_window,
         metavar="N",
         default=0,
-        help="try every order of each window of N events (at most 30): finds races that no fast "
-        "method does",
+        help="try every order of each window of N events (at most 30), to find races that the "
+        "fast methods miss",
     )
 
 
@@ -126,7 +128,7 @@ def _add_monitors(parser: argparse.ArgumentParser) -> None:
         "bank_balance, increasing_per_key, alternating_per_key, counts_per_node, start_end_pairs, "
         "or a spanproof.Monitor of your own",
     )
-    group.add_argument("--sort", action="store_true", help="order the lines by their time first")
+    group.add_argument("--sort", action="store_true", help="sort the lines by time first")
 
 
 def _window(text: str) -> int:
@@ -138,30 +140,38 @@ def _window(text: str) -> int:
 
 
 def run(args: argparse.Namespace) -> int:
-    form = options.output_form(args, FORMATS, args.paths)
+    output = options.output(args, args.paths)
     if args.write_baseline:
-        return _write_baseline(args)
-    if form == "ndjson":
-        return _each_alone(args)
-    report = _checked(args, args.paths, draw=form == "html")
+        return _write_baseline(args, output)
+    if output.format == "ndjson":
+        return _check_each_file(args, output)
+    report = _checked(args, args.paths, draw=output.format == "html")
+    return output.write(answer_of(report, every=args.all, verbose=args.verbose))
+
+
+def answer_of(report: Report, *, every: bool = False, verbose: bool = False) -> Answer:
+    """The forms of a report. For pictures in the HTML form, check with `draw=True`."""
     from spanproof.report.groups import first_line
+    from spanproof.report.text import print_report
 
-    if form == "text" and args.output == "-":
-        from spanproof.cli.terminal import console, is_plain
+    def render(module: str) -> str:
+        return import_module(f"spanproof.report.{module}").render(report)
 
-        if not is_plain():
-            from spanproof.report.text import print_report
+    forms: Forms = {
+        "text": lambda: Styled(
+            partial(print_report, report, every=every, verbose=verbose),
+            partial(report.text, every=every, verbose=verbose),
+        ),
+        "json": lambda: render("json_report"),
+        "sarif": lambda: render("sarif"),
+        "junit": lambda: render("junit"),
+        "html": lambda: render("html"),
+    }
+    return Answer(forms, report.verdict.exit_status, lambda: "".join(first_line(report)))
 
-            print_report(report, console(), every=args.all, verbose=args.verbose)
-            return report.verdict.exit_status
-        sys.stdout.write(_rendered(report, form, args))
-    else:
-        options.write(args, _rendered(report, form, args), "".join(first_line(report)))
-    return report.verdict.exit_status
 
-
-def _write_baseline(args: argparse.Namespace) -> int:
-    """Of every finding that no cause explains and that is not ignored."""
+def _write_baseline(args: argparse.Namespace, output: Output) -> int:
+    """The baseline lists every finding that is neither ignored nor explained by another."""
     from spanproof.errors import UsageError
     from spanproof.findings.durations import plural
     from spanproof.recording.output import refuse_inputs, written
@@ -173,7 +183,7 @@ def _write_baseline(args: argparse.Namespace) -> int:
     refuse_other_file(args.write_baseline)
     args.baseline, args.all = False, True
     report = _checked(args, args.paths)
-    text, n = baseline_of(told for told in report.findings if not told.explained_by)
+    text, n = baseline_of(finding for finding in report.findings if not finding.explained_by)
     with written(args.write_baseline) as file:
         file.write(text.encode())
     if n_partial := sum(bool(read.left_out) for read in report.inputs):
@@ -181,13 +191,14 @@ def _write_baseline(args: argparse.Namespace) -> int:
             f"warning: {plural(n_partial, 'input')} could not be read whole; "
             "the baseline lacks the findings of what was left out\n"
         )
-    sys.stderr.write(f"wrote {args.write_baseline}: {plural(n, 'known finding')}\n")
+    output.inform(f"wrote {args.write_baseline}: {plural(n, 'known finding')}")
     return 0
 
 
 def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) -> Report:
     from spanproof.errors import UsageError
     from spanproof.findings import FINDINGS_MAX, Severity
+    from spanproof.recording import Recording
     from spanproof.recording.assumptions import Threads
     from spanproof.report.run import check
 
@@ -203,8 +214,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
             how["monitor"] = loaded(args.monitor, Monitor, "a monitor")
             stack.enter_context(owned(args.monitor))
         return check(
-            paths,
-            names=args.names,
+            Recording(paths, names=args.config, trace=args.trace, **how),
             only=args.only,
             ignore=args.ignore,
             baseline=args.baseline,
@@ -220,11 +230,10 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
             fail_on=args.fail_on and Severity[args.fail_on.upper()],
             limit=None if args.all else FINDINGS_MAX,
             draw=draw,
-            **how,
         )
 
 
-def _each_alone(args: argparse.Namespace) -> int:
+def _check_each_file(args: argparse.Namespace, output: Output) -> int:
     from collections import Counter
 
     from spanproof.cli.terminal import complain
@@ -244,14 +253,6 @@ def _each_alone(args: argparse.Namespace) -> int:
         complain(f"spanproof: {args.output} was not written\n")
         return 2
     counts = Counter(verdict for verdict, _line in lines)
-    in_short = ", ".join(f"{n:,} {verdict.word}" for verdict, n in counts.items())
-    options.write(args, "".join(line for _verdict, line in lines), in_short)
-    return 2 if n_broken else Verdict.of(list(counts)).exit_status
-
-
-def _rendered(report: Report, form: str, args: argparse.Namespace) -> str:
-    if form == "text":
-        return report.text(every=args.all, verbose=args.verbose)
-    module = "json_report" if form == "json" else form
-    rendered: str = import_module(f"spanproof.report.{module}").render(report)
-    return rendered
+    summary = ", ".join(f"{n:,} {verdict.word}" for verdict, n in counts.items())
+    status = 2 if n_broken else Verdict.of(list(counts)).exit_status
+    return output.write(Answer({"ndjson": lambda: (line for _, line in lines)}, status, summary))

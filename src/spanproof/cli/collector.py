@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from spanproof.cli import models, options, usage
+from spanproof.cli.answers import Answer, Forms, as_text
 from spanproof.errors import UsageError
 
 if TYPE_CHECKING:
@@ -52,7 +53,9 @@ def parser() -> argparse.ArgumentParser:
     models.add_emit_trace(parser, "each run")
     add = parser.add_argument_group("reading").add_argument
     repeated: dict[str, Any] = {"action": "append", "default": []}
-    add("--merge", metavar="MORE", help="merge over FILE, like a further --config", **repeated)
+    add(
+        "--merge", metavar="MORE", help="merge over FILE, like the Collector's --config", **repeated
+    )
     add("--env", metavar="NAME=VALUE", type=_variable, help="the value of ${env:NAME}", **repeated)
     add = parser.add_argument_group("questions").add_argument
     add("--shutdown", action="store_true", help="include losses at a graceful shutdown")
@@ -75,7 +78,7 @@ def parser() -> argparse.ArgumentParser:
     add(
         "--via",
         metavar="EXPORTER[=RECEIVER]",
-        help="what joins the tiers (default: the only OTLP exporter and receiver)",
+        help="the components that join the tiers (default: the only OTLP exporter and receiver)",
         **repeated,
     )
     models.add_bounds(parser)
@@ -83,24 +86,19 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    import json
-
-    from spanproof.findings.printable import printable
     from spanproof.findings.verdicts import Verdict
     from spanproof.topics.processes.collector.wrappers import file_and_name
 
     _check_options(args)
     given = filter(None, (args.path, *args.merge, args.against, args.gateway))
     inputs = [file_and_name(file)[0] for file in given]
-    form = options.output_form(args, _FORMATS, inputs)
+    output = options.output(args, inputs)
     models.check_emit_trace(args, inputs)
     reply = _reply(args)
-    if form == "json":
-        options.write(args, json.dumps(reply.document, indent=2) + "\n")
-    else:
-        options.write(args, "".join(f"{printable(line, len(line))}\n" for line in reply.lines))
+    forms: Forms = {"text": lambda: as_text(reply.lines), "json": lambda: reply.document}
+    status = output.write(Answer(forms, Verdict(reply.document["verdict"]).exit_status))
     models.emit_trace(args, reply.runs)
-    return Verdict(reply.document["verdict"]).exit_status
+    return status
 
 
 def _check_options(args: argparse.Namespace) -> None:

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import argparse
-import json
 import sys
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, nullcontext
-from itertools import chain, islice
-from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO, Final
+from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import models, options, usage
+from spanproof.cli.answers import Answer, Forms, as_json, as_json_lines
 from spanproof.cli.progress import doing
 from spanproof.errors import UsageError
 
@@ -54,7 +51,7 @@ def parser() -> argparse.ArgumentParser:
         help="FILE.csp:P, FILE.ccs:P, FILE.pi:P, FILE.aut or a term; P defaults to SPEC",
     )
     parser.add_argument("--language", choices=("ccs", "cspm", "pi"), help="the language of a term")
-    parser.add_argument("--map", metavar="FILE", help="which spans are which events")
+    parser.add_argument("--map", metavar="FILE", help="a TOML file that maps spans to events")
     parser.add_argument(
         "--question",
         choices=("exists", "forall", "projection"),
@@ -63,7 +60,8 @@ def parser() -> argparse.ArgumentParser:
         help="the answer that decides the exit status (default: exists); projection: each "
         "component of a parallel specification allows its own events",
     )
-    options.add_output(parser, FORMATS, "ndjson: a line for each trace")
+    options.add_trace(parser)
+    options.add_output(parser, FORMATS, "ndjson has one line per trace")
     parser.add_argument(
         "--top", type=options.rows, default=10, metavar="N", help="findings to show (default: 10)"
     )
@@ -73,14 +71,15 @@ def parser() -> argparse.ArgumentParser:
     reading.add_argument(
         "--stream",
         action="store_true",
-        help="judge JSON lines as they arrive, and keep only what is unfinished in memory",
+        help="check JSON lines as they arrive, and keep only unfinished traces in memory",
     )
     reading.add_argument(
         "--window",
         type=options.rows,
         default=100,
         metavar="N",
-        help="with --stream, a trace is finished once N lines had no span of it (default: 100)",
+        help="with --stream, a trace is finished after N lines without any of its spans (default: "
+        "100)",
     )
     return parser
 
@@ -92,54 +91,44 @@ def run(args: argparse.Namespace) -> int:
 
     spec = args.spec and address(args.spec, args.language).path
     inputs = [*args.paths, *filter(None, (spec, args.map))]
-    form = options.output_form(args, FORMATS, inputs)
-    if args.stream and form == "json":
+    output = options.output(args, inputs)
+    if args.stream and output.format == "json":
         raise UsageError("one JSON document cannot be streamed", "use --format ndjson")
     models.check_emit_trace(args, inputs)
-    summary, traces = Summary(args.question), []
-    answers = _judged(args, summary)
-    first = list(islice(answers, 1))  # an older output stays if there is nothing to judge
-    with _output(args) as file:
-        for judged in chain(first, answers):
-            new = summary.add(judged)
-            doing(f"judged {summary.n_traces:,} traces")
-            if form == "json":
-                traces.append(judged.data())
-            elif form == "ndjson":
-                file.write(_line(judged.data()))
-            elif args.stream and new and text.remarkable(judged):
-                file.write(options.encoded(args, text.finding(Group(judged), args.question)))
-            if args.stream:
-                file.flush()
+    summary = Summary(args.question)
+
+    def check_each() -> Iterator[tuple[Judged, bool]]:
+        """Each trace's result, and whether it is the first of its kind."""
+        for result in _judged(args, summary):
+            is_new = summary.add(result)
+            doing(f"checked {summary.n_traces:,} traces")
+            yield result, is_new
+
+    def as_text() -> Iterator[str]:
+        for result, is_new in check_each():
+            if args.stream:  # an empty part opens the file, so a bad path is reported early
+                shown = is_new and text.remarkable(result)
+                yield text.finding(Group(result), args.question) if shown else ""
+        yield text.report(summary, 0 if args.stream else args.top)
+
+    def as_document() -> str:
+        traces = [result.data() for result, _is_new in check_each()]
         notes = list(text.notes(summary))
-        if form == "json":
-            file.write(_line(summary.data() | {"notes": notes, "traces": traces}))
-        elif form == "text":
-            file.write(options.encoded(args, text.report(summary, 0 if args.stream else args.top)))
-        elif summary.n_unread or not summary.n_traces:
+        return as_json(summary.data() | {"notes": notes, "traces": traces}, indent=None)
+
+    def as_lines() -> Iterator[str]:
+        yield from as_json_lines(result.data() for result, _is_new in check_each())
+        if summary.n_unread or not summary.n_traces:
             sys.stderr.write(text.report(summary, 0))
         else:
-            models.write_notes(args, notes)
-        file.flush()
-    if args.output != "-":
-        sys.stderr.write(f"{summary.verdict.word}; wrote {args.output}\n")
+            models.write_notes(args, list(text.notes(summary)))
+
+    forms: Forms = {"text": as_text, "json": as_document, "ndjson": as_lines}
+    output.write(Answer(forms, summary=lambda: summary.verdict.word, endless=args.stream))
     if args.emit_trace:
         found = [group.first for group in summary.groups if group.first.refused]
         models.emit_trace(args, list(map(text.run_of, found)))
     return summary.verdict.exit_status
-
-
-def _line(data: object) -> bytes:
-    return json.dumps(data).encode() + b"\n"
-
-
-def _output(args: argparse.Namespace) -> AbstractContextManager[BinaryIO]:
-    """A stream may never end, so its file is written in place."""
-    if args.output == "-":
-        return nullcontext(sys.stdout.buffer)
-    from spanproof.recording.output import written
-
-    return Path(args.output).open("wb") if args.stream else written(args.output)
 
 
 def _judged(args: argparse.Namespace, summary: Summary) -> Iterator[Judged]:
@@ -148,24 +137,32 @@ def _judged(args: argparse.Namespace, summary: Summary) -> Iterator[Judged]:
     from spanproof.topics.processes.conformance.judges import Judges
 
     asked, mapping = (args.spec, args.language, args.question, models.bounds(args)), None
+    across_traces = False
     if args.map:
-        from spanproof.topics.processes.conformance.maps import read_map
+        from spanproof.topics.processes.conformance.maps import BY_TRACE, read_map
 
         mapping = read_map(args.map)
+        across_traces = mapping.by != BY_TRACE
     judges = Judges(*asked, mapping.observation, mapping.gaps) if mapping else Judges(*asked)
+    are_cases = not args.stream and (not args.spec or all(map(is_file_of_cases, args.paths)))
+    if args.trace and (args.stream or are_cases or across_traces):
+        raise UsageError(
+            "--trace does not work with --stream, with cases, or with `by` in the map",
+            "remove --trace",
+        )
     with options.reading(args, *args.paths) as how:
         if args.stream:
             from spanproof.topics.processes.conformance.streams import streamed
 
             yield from streamed(args.paths, how, args.window, judges, mapping, summary)
-        elif not args.spec or all(map(is_file_of_cases, args.paths)):
+        elif are_cases:
             for path in args.paths:
                 yield from judges.cases(read_cases(path, args.max_bytes))
         else:
             from spanproof.recording import Recording
             from spanproof.topics.processes.conformance.recordings import Recordings
 
-            recording = Recording(args.paths, names=False, **how)
+            recording = Recording(args.paths, names=False, trace=args.trace, **how)
             yield from Recordings(judges, mapping, summary).whole(recording)
     if keys := sorted(judges.ignored_keys):
         summary.ignored.append(f"ignored these keys of the cases: {', '.join(keys)}")

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Iterable
+from functools import partial
+from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms, Styled
 from spanproof.vocabulary.consistency import LEVELS, OBJECTS
 
 if TYPE_CHECKING:
@@ -59,27 +62,29 @@ def parser() -> argparse.ArgumentParser:
         ),
     )
     parser.add_argument(
-        "paths", nargs="+", metavar="FILE", help="a history file, a directory of Jepsen's, or -"
+        "paths",
+        nargs="+",
+        metavar="FILE",
+        help="a history file or a Jepsen store directory; - is standard input",
     )
-    options.add_output(parser, FORMATS)
     parser.add_argument(
         "--levels",
         metavar="LEVEL,…",
         action="extend",
         type=_names,
-        help="check only these, as promised together; they decide the exit status (default: "
-        "all, and the strongest that the data can answer decides it)",
+        help="check only these levels, as one combined promise; they decide the exit status "
+        "(default: all, and the strongest that the data can answer decides it)",
     )
     _add_history(parser)
-    add_telling(parser).add_argument(
+    add_output(parser).add_argument(
         "--id", metavar="NAME,…", default="", help="check only these histories"
     )
     parser.add_argument(
         "--budget",
         type=_budget,
         metavar="steps=N,…",
-        help="limits of the search for each level: steps=200M,bytes=1G,seconds=60 "
-        "(default: 200M steps, 1 GiB, no limit of time)",
+        help="limits of the search for each level, such as steps=200M,bytes=1G,seconds=60 "
+        "(default: 200M steps, 1 GiB, no time limit)",
     )
     return parser
 
@@ -95,24 +100,19 @@ def _add_history(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--nil",
         choices=("empty", "unknown"),
-        help="what an answer of nil means: there was no value (default), or the client does not "
-        "know what there was, as Knossos has it",
+        help="what a nil answer means. empty: there was no value (default); unknown: the client "
+        "does not know the value, as in Knossos",
     )
     group.add_argument(
         "--ignore-failed-cas",
         action="store_true",
-        help="a failed cas says nothing about the value that it found",
-    )
-    group.add_argument(
-        "--mapping",
-        metavar="FILE",
-        help="the files are traces, and [history.NAME] in this TOML file says which of their spans "
-        "are operations",
+        help="draw no conclusion from a failed compare-and-set",
     )
     group.add_argument(
         "--incomplete",
         action="store_true",
-        help="not every operation was recorded: what a missing one can explain is no violation",
+        help="some operations were not recorded, so do not report anomalies that a missing "
+        "operation can explain",
     )
     group.add_argument(
         "--settling",
@@ -126,36 +126,35 @@ def _add_history(parser: argparse.ArgumentParser) -> None:
         "--trust", choices=("fresh-start",), help="each run in the traces began with an empty store"
     )
     runs.add_argument(
-        "--distrust", choices=("fresh-start",), help="the store outlived every restart"
+        "--distrust", choices=("fresh-start",), help="the store kept its data across every restart"
     )
-    add_input(group)
+    add_input(parser)
 
 
-def add_input(parser: argparse._ActionsContainer) -> None:
-    """Options about files of histories, or traces."""
-    parser.add_argument(
+def add_input(parser: argparse.ArgumentParser) -> None:
+    """Options for reading histories, from their own files or from traces."""
+    group = parser.add_argument_group("reading")
+    options.add_config(group)
+    group.add_argument(
+        "--mapping",
+        metavar="FILE",
+        help="like --config, but read every input as traces; [history.NAME] in FILE defines which "
+        "spans are operations",
+    )
+    group.add_argument(
         "--skip",
         action="extend",
-        type=lambda told: [name.removeprefix(":") for name in _names(told)],
+        type=lambda text: [name.removeprefix(":") for name in _names(text)],
         metavar="F,…",
-        help="leave out Jepsen's operations with these functions: they change nothing",
+        help="leave out Jepsen operations with these functions; use it for those that change "
+        "nothing",
     )
-    parser.add_argument(
-        "--keep-going",
-        action="store_true",
-        help="use the readable part of broken traces; no level can then pass",
-    )
-    parser.add_argument(
-        "--max-bytes",
-        type=options.byte_count,
-        metavar="N",
-        help="the largest unpacked size of a file, such as 500M or 4G (default: 1G)",
-    )
+    options.add_limits(group)
 
 
-def add_telling(parser: argparse.ArgumentParser) -> argparse._ArgumentGroup:
-    """Options about what is told of the answers; their group, for more of them."""
-    group = parser.add_argument_group("output")
+def add_output(parser: argparse.ArgumentParser) -> argparse._ArgumentGroup:
+    """Add the output options of consistency answers; return their group."""
+    group = options.add_output(parser, FORMATS, color=True)
     group.add_argument(
         "--why",
         metavar="LEVEL,…",
@@ -168,16 +167,16 @@ def add_telling(parser: argparse.ArgumentParser) -> argparse._ArgumentGroup:
         type=_number,
         metavar="N",
         default=6,
-        help="draw N operations that ran beside those that violate a level (default: 6)",
+        help="also draw N operations that overlap those that violate a level (default: 6)",
     )
-    group.add_argument("--ascii", action="store_true", help="text with ASCII characters only")
+    options.add_ascii(group)
     return group
 
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.topics.stores.answer import consistency
 
-    form = options.output_form(args, FORMATS, args.paths)
+    output = options.output(args, args.paths)
     levels = args.levels or []
     with options.reading(args, *args.paths) as how:
         histories = consistency(
@@ -185,6 +184,7 @@ def run(args: argparse.Namespace) -> int:
             kind=args.object,
             initial=_initial(args.initial),
             mapping=args.mapping,
+            config=args.config,
             levels=levels,
             ids=_names(args.id),
             complete=False if args.incomplete else None,
@@ -196,74 +196,55 @@ def run(args: argparse.Namespace) -> int:
             fresh_start=bool(args.trust) if args.trust or args.distrust else None,
             **how,
         )
-    return report(histories, form, args)
+    return output.write(answer_of(histories, args.why, args.around, options.ascii_only(args)))
 
 
-def report(histories: tuple[Judged, ...], form: str, args: argparse.Namespace) -> int:
-    """Tell the answers as the options of `add_telling` say; the exit status."""
+def answer_of(histories: tuple[Judged, ...], levels: str, around: int, ascii_only: bool) -> Answer:
+    """The forms of the answers, with evidence for the comma-separated levels. Raises UsageError."""
     from spanproof.errors import UsageError
     from spanproof.topics.stores.report.sentences import overall, summary
 
-    why = _names(args.why)
-    for judged in histories:
-        if missing := [level for level in why if level not in judged.answers]:
+    why = _names(levels)
+    for history in histories:
+        if missing := [level for level in why if level not in history.answers]:
             raise UsageError(
                 f"--why {missing[0]}: that level was not checked",
-                f"levels: {', '.join(judged.answers)}",
+                f"levels: {', '.join(history.answers)}",
             )
+
+    def module(name: str) -> Any:  # rich and Jinja are slow to load
+        return import_module(f"spanproof.topics.stores.report.{name}")
+
+    evidence = {"why": why, "around": around}
+    forms: Forms = {
+        "text": lambda: Styled(
+            partial(module("text").print_histories, histories, ascii_only=ascii_only, **evidence)
+        ),
+        "json": lambda: module("json_report").render(histories),
+        "ndjson": lambda: map(module("json_report").line, histories),
+        "svg": lambda: module("svg").svg(histories, **evidence),
+        "html": lambda: module("html").render(histories, **evidence),
+    }
     verdict = overall(histories)
-    if form == "text" and args.output == "-":
-        from spanproof.cli import terminal
-        from spanproof.topics.stores.report import text
-
-        ascii_only = args.ascii or not terminal.speaks_unicode()
-        text.print_histories(
-            histories, terminal.console(), why=why, around=args.around, ascii_only=ascii_only
-        )
-    else:
-        in_short = f"{verdict.word}: {summary(histories)}"
-        options.write(args, _rendered(histories, form, why, args), in_short)
-    return verdict.exit_status
+    return Answer(forms, verdict.exit_status, lambda: f"{verdict.word}: {summary(histories)}")
 
 
-def _rendered(
-    histories: tuple[Judged, ...], form: str, why: list[str], args: argparse.Namespace
-) -> str:
-    if form == "text":
-        from spanproof.topics.stores.report import text
-
-        return text.render(histories, why=why, around=args.around, ascii_only=args.ascii)
-    if form in ("json", "ndjson"):
-        from spanproof.topics.stores.report import json_report
-
-        if form == "json":
-            return json_report.render(histories)
-        return "".join(json_report.line(judged) for judged in histories)
-    if form == "svg":
-        from spanproof.topics.stores.report.svg import svg
-
-        return svg(histories, why=why, around=args.around)
-    from spanproof.topics.stores.report import html
-
-    return html.render(histories, why=why, around=args.around)
-
-
-def _initial(told: str | None) -> Any:
+def _initial(text: str | None) -> Any:
     """What an object holds at first: JSON, `nil`, or a bare word."""
     import json
 
-    if told is None:
+    if text is None:
         return ...
-    if told == "nil":
+    if text == "nil":
         return None
     try:
-        return json.loads(told)
+        return json.loads(text)
     except ValueError:
-        return told
+        return text
 
 
-def _names(told: str) -> list[str]:
-    return [name for name in told.split(",") if name]
+def _names(text: str) -> list[str]:
+    return [name for name in text.split(",") if name]
 
 
 def _number(text: str) -> int:
@@ -285,7 +266,7 @@ def _budget(text: str) -> Budget:
     """ "steps=200M,seconds=60" as a budget."""
     from spanproof.topics.stores.decision import Budget
 
-    told: dict[str, Any] = {}
+    limits: dict[str, Any] = {}
     for part in text.split(","):
         name, _equals, value = part.partition("=")
         if name not in Budget._fields:
@@ -293,8 +274,8 @@ def _budget(text: str) -> Budget:
                 f"{part!r} is not {', '.join(f'{field}=N' for field in Budget._fields[:-1])} "
                 f"or {Budget._fields[-1]}=N"
             )
-        told[name] = _amount(name, value)
-    return Budget(**told)
+        limits[name] = _amount(name, value)
+    return Budget(**limits)
 
 
 def _amount(name: str, text: str) -> float:

@@ -6,6 +6,7 @@ import argparse
 import sys
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Output
 
 FORMATS = (
     "otlp-json", "otlp-jsonl", "otlp-protobuf", "otlp-protobuf-delimited", "jaeger-json", "parquet",
@@ -26,30 +27,36 @@ def parser() -> argparse.ArgumentParser:
         "--correct-skew does.",
         usage.SEE_FORMATS,
     )
-    parser.add_argument("paths", nargs="+", metavar="IN", help="a file, directory, glob, or -")
-    parser.add_argument("out", metavar="OUT", help="the file to write, or -")
-    parser.add_argument(
-        "--format", choices=FORMATS, help="default: by the ending of OUT", default=None
+    options.add_paths(parser, "IN")
+    last = parser.add_argument("out", metavar="OUT", help="the file to write; - is standard output")
+    last.required = False  # -o may name it instead
+    options.add_output_file(
+        parser, "write to FILE; every positional argument is then an input", None
     )
     parser.add_argument(
-        "--normalise", action="store_true", help="repair what can be, as `check` does"
+        "--format", choices=FORMATS, help="the format to write (default: by the file's extension)"
+    )
+    options.add_quiet(parser)
+    options.add_trace(parser)
+    parser.add_argument(
+        "--normalise", action="store_true", help="repair known defects of the data, as `check` does"
     )
     parser.add_argument(
         "--correct-skew",
         action="store_true",
-        help="take the offset of each clock off its times, and say on each span by how much and "
-        "between which bounds (spanproof skew shows them); implies --normalise",
+        help="subtract each clock's offset from its timestamps, and record the correction and its "
+        "bounds on each span (spanproof skew shows them); implies --normalise",
     )
     parser.add_argument(
         "--vector-clocks",
         action="store_true",
-        help="write on each span its vector clock, so that any tool can tell cause from "
-        "coincidence; implies --normalise",
+        help="add a vector clock to each span, so that other tools can see which spans are "
+        "causally ordered; implies --normalise",
     )
     parser.add_argument(
         "--reference",
         metavar="NAME",
-        help="the clock that stays as it is (default: the one that timed the most spans)",
+        help="the clock that is not corrected (default: the one that timed the most spans)",
     )
     options.add_vouching(parser)
     options.add_reading(parser)
@@ -57,13 +64,18 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
+    from spanproof.errors import UsageError
     from spanproof.findings.durations import plural
     from spanproof.recording.conversion import convert
 
-    with options.reading(args, *args.paths) as how:
+    *paths, out = (name for name in (*args.paths, args.out, args.output) if name is not None)
+    if args.out is None and args.output is None:
+        raise UsageError("there is no file to write", "write IN OUT, or IN -o OUT")
+    with options.reading(args, *paths) as how:
         mixed, notes = convert(
-            args.paths,
-            args.out,
+            paths,
+            out,
+            trace=args.trace,
             format=args.format,
             normalise=args.normalise,
             correct_skew=args.correct_skew,
@@ -76,8 +88,8 @@ def run(args: argparse.Namespace) -> int:
         )
     for note in notes:
         sys.stderr.write(f"{note}\n")
-    if args.out != "-":
+    if out != "-":
         sizes = ((mixed.traces, "span"), (mixed.metrics, "metric"), (mixed.logs, "log record"))
         counts = [plural(len(table), noun) for table, noun in sizes if len(table)]
-        sys.stderr.write(f"wrote {args.out}: {', '.join(counts) or 'nothing'}\n")
+        Output(quiet=args.quiet).inform(f"wrote {out}: {', '.join(counts) or 'nothing'}")
     return 0

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import argparse
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from spanproof.cli import options, usage
-
-if TYPE_CHECKING:
-    from spanproof.topics.speed.critical.report import CriticalPathReport
+from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json", "svg")
 
@@ -32,21 +30,21 @@ def parser() -> argparse.ArgumentParser:
         + "\nexit status: 0 paths were found, 2 usage or unreadable input, 3 unknown: no span\n"
         "has a trace id, a start and an end",
     )
-    parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
+    options.add_paths(parser)
     options.add_trace(parser)
     options.add_output(parser, FORMATS)
     parser.add_argument(
         "--by",
         choices=("operation", "context", "trace"),
         default="operation",
-        help="what each row of the table is (default: operation)",
+        help="what each row of the table shows (default: operation)",
     )
     parser.add_argument(
         "--until",
         choices=("root", "last"),
         default="root",
-        help="root: what the root of a trace waited for (default); last: what led to the last "
-        "end in the trace, across messages and links",
+        help="root: follow what the root span waited for (default); last: follow what led to the "
+        "span that ends last, across messages and links",
     )
     parser.add_argument(
         "--across",
@@ -65,8 +63,8 @@ def parser() -> argparse.ArgumentParser:
         action="append",
         default=[],
         metavar="OPERATION=N%",
-        help="how much sooner the roots would have ended if 'SERVICE · OPERATION' needed N%% "
-        "less time of its own; may be given several times",
+        help="estimate how much sooner requests would end if 'SERVICE · OPERATION' took N%% less "
+        "time of its own; may be repeated",
     )
     parser.add_argument(
         "--correct-skew",
@@ -84,8 +82,11 @@ def parser() -> argparse.ArgumentParser:
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.topics.speed.critical.answer import critical_path
+    from spanproof.topics.speed.critical.flame import svg
+    from spanproof.topics.speed.critical.report import json
+    from spanproof.topics.speed.critical.text import text
 
-    form = options.output_form(args, FORMATS, args.paths)
+    output = options.output(args, args.paths)
     with options.reading(args, *args.paths) as how:
         report = critical_path(
             args.paths,
@@ -97,18 +98,9 @@ def run(args: argparse.Namespace) -> int:
             keep_waits=args.keep_waits,
             **how,
         )
-    options.write(args, _rendered(report, form, args))
-    return report.exit_status
-
-
-def _rendered(report: CriticalPathReport, form: str, args: argparse.Namespace) -> str:
-    if form == "svg":
-        from spanproof.topics.speed.critical.flame import svg
-
-        return svg(report)
-    from spanproof.topics.speed.critical.report import json
-    from spanproof.topics.speed.critical.text import text
-
-    if form == "json":
-        return json(report)
-    return text(report, by=args.by, top=args.top)
+    forms: Forms = {
+        "text": lambda: text(report, by=args.by, top=args.top),
+        "json": lambda: json(report),
+        "svg": lambda: svg(report),
+    }
+    return output.write(Answer(forms, report.exit_status))

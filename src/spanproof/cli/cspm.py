@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import models, options, usage
+from spanproof.cli.answers import Answer, Forms, as_text
 
 _FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
@@ -42,13 +43,10 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    import json
-
-    from spanproof.findings.printable import printable
     from spanproof.topics.processes.cspm.script import Printed, Script, parse
     from spanproof.topics.processes.lts.sources import read_source
 
-    form = options.output_form(args, _FORMATS, args.path)
+    output = options.output(args, args.path)
     source, prints = read_source(args.path), []
     if args.parse:
         parse(source)
@@ -57,13 +55,10 @@ def run(args: argparse.Namespace) -> int:
         models.write_notes(args, script.notes)
         script.check_types()
         prints = script.prints() + [Printed(text, script.evaluate(text)) for text in args.print]
-    if form == "json":
-        said = json.dumps({"prints": [each._asdict() for each in prints]}, indent=2) + "\n"
-    else:
-        checked = "grammar and includes" if args.parse else "grammar, names and declared types"
-        lines = [f"{text} = {value}" for text, value in prints] or [
-            f"passed: {args.path}, {checked}"
-        ]
-        said = "".join(printable(line, len(line)) + "\n" for line in lines)
-    options.write(args, said)
-    return 0
+    checked = "grammar and includes" if args.parse else "grammar, names and declared types"
+    lines = [f"{text} = {value}" for text, value in prints] or [f"passed: {args.path}, {checked}"]
+    forms: Forms = {
+        "text": lambda: as_text(lines),
+        "json": lambda: {"prints": [each._asdict() for each in prints]},
+    }
+    return output.write(Answer(forms))

@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json")
 
@@ -26,16 +27,15 @@ def parser() -> argparse.ArgumentParser:
         + "\nexit status: 0 the order is the same, 1 it is different, 2 usage or unreadable\n"
         "input, 3 unknown: no difference was found, but not everything could be compared",
     )
-    parser.add_argument("a", metavar="A", help="a file, directory, glob, or -")
+    parser.add_argument("a", metavar="A", help="a file, directory or glob; - is standard input")
     parser.add_argument("b", metavar="B", help="the file to compare it with")
-    parser.add_argument(
-        "--trace", default="", metavar="ID", help="the trace of A: its id, or the first digits"
-    )
+    options.add_trace(parser)
     parser.add_argument(
         "--trace-b",
         default="",
         metavar="ID",
-        help="the trace of B (default: the one with the same id, or the only one)",
+        help="the trace of B to compare with the --trace of A (default: the one with the same id, "
+        "or the only one)",
     )
     parser.add_argument(
         "--match",
@@ -57,10 +57,10 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.topics.causality.diff import report as wording
     from spanproof.topics.causality.diff.answer import diff
+    from spanproof.topics.causality.diff.report import json, text
 
-    form = options.output_form(args, FORMATS, [args.a, args.b])
+    output = options.output(args, [args.a, args.b])
     with options.reading(args, args.a, args.b) as how:
         report = diff(
             args.a,
@@ -72,6 +72,5 @@ def run(args: argparse.Namespace) -> int:
             every=args.all,
             **how,
         )
-    said = wording.json(report) if form == "json" else wording.text(report, every=args.all)
-    options.write(args, said)
-    return report.exit_status
+    forms: Forms = {"text": lambda: text(report, every=args.all), "json": lambda: json(report)}
+    return output.write(Answer(forms, report.exit_status))

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import argparse
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Styled
 
 if TYPE_CHECKING:
-    from spanproof.drawing.spacetime.picture import Picture
+    from rich.console import Console
 
 FORMATS: Final = ("text", "svg")
 _ROWS: Final = {"text": 60, "svg": 500}
@@ -28,11 +30,9 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof draw --axis logical events.log\n"
         "  spanproof draw --threads run.std\n\n" + usage.SEE_FORMATS,
     )
-    parser.add_argument("path", metavar="FILE", help="a file of traces, or -")
-    parser.add_argument(
-        "trace", metavar="TRACE", nargs="?", default="", help="a trace id, or its first digits"
-    )
-    options.add_output(parser, FORMATS)
+    options.add_file_and_trace(parser)
+    options.add_config(parser)
+    options.add_ascii(options.add_output(parser, FORMATS, color=True))
     parser.add_argument(
         "--axis",
         choices=("time", "logical"),
@@ -43,8 +43,8 @@ def parser() -> argparse.ArgumentParser:
         "--rows",
         type=options.rows,
         metavar="N",
-        help="draw at most N spans, those of findings and of the critical path first (default: "
-        "60 as text, 500 as SVG)",
+        help="draw at most N spans, preferring those with findings or on the critical path "
+        "(default: 60 as text, 500 as SVG)",
     )
     parser.add_argument(
         "--no-critical-path", action="store_true", help="do not mark the critical path"
@@ -53,17 +53,21 @@ def parser() -> argparse.ArgumentParser:
         "--until",
         choices=("root", "last"),
         default="root",
-        help="the critical path of the root (default), or of the last end, across messages",
+        help="root: mark the critical path of the root span (default); last: mark the path to the "
+        "span that ends last, across messages",
     )
     parser.add_argument(
-        "--width", type=_pixels, default=1200, metavar="PX", help="of the SVG (default: 1200)"
+        "--width",
+        type=_pixels,
+        default=1200,
+        metavar="PX",
+        help="the width of the SVG in pixels (default: 1200)",
     )
-    parser.add_argument("--ascii", action="store_true", help="text with ASCII characters only")
     parser.add_argument(
         "--threads",
         action="store_true",
-        help="draw threads and locks instead: deadlocks, lock holders over time, data races (STD "
-        "text is always drawn so)",
+        help="draw threads and locks instead: deadlocks, lock holders over time and data races "
+        "(always on for .std files)",
     )
     parser.add_argument(
         "--by",
@@ -82,59 +86,52 @@ def _pixels(text: str) -> int:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.drawing.spacetime.text import render
+    output = options.output(args, args.path)
+    if args.threads or args.path.endswith((".std", ".std.gz")):
+        return output.write(_threads(args))
+    return output.write(_diagram(args, args.rows or _ROWS[output.format]))
+
+
+def _diagram(args: argparse.Namespace, spans_max: int) -> Answer:
+    from spanproof.drawing.spacetime.text import print_diagram
+    from spanproof.recording import Recording
     from spanproof.report.picture import draw
 
-    form = options.output_form(args, FORMATS, args.path)
-    if args.threads or args.path.endswith((".std", ".std.gz")):
-        return _threads(args, form)
+    trace = options.chosen_trace(args)
     with options.reading(args, args.path) as how:
         picture = draw(
-            args.path,
-            args.trace,
+            Recording(args.path, names=args.config or False, **how),
+            trace,
             axis=args.axis,
-            spans_max=args.rows or _ROWS[form],
+            spans_max=spans_max,
             critical_path=None if args.no_critical_path else args.until,
             width=args.width,
-            **how,
         )
-    if form == "text" and args.output == "-":
-        _print(picture, args)
-        return 0
-    text = picture.svg if form == "svg" else render(picture.diagram, ascii_only=args.ascii)
-    options.write(args, text)
-    return 0
-
-
-def _threads(args: argparse.Namespace, form: str) -> int:
-    from spanproof.cli import terminal
-    from spanproof.topics.threads.answer import draw_threads
-    from spanproof.topics.threads.pictures import text
-    from spanproof.topics.threads.pictures.svg import svg
-
-    with options.reading(args, args.path) as how:
-        pictures = draw_threads(args.path, by=args.by, **how)
-    if form == "text" and args.output == "-":
-        ascii_only = args.ascii or not terminal.speaks_unicode()
-        text.print_pictures(pictures, terminal.console(), ascii_only=ascii_only)
-    elif form == "text":
-        options.write(args, text.render(pictures, ascii_only=args.ascii))
-    else:
-        options.write(args, svg(pictures, width=args.width))
-    return 0
-
-
-def _print(picture: Picture, args: argparse.Namespace) -> None:
-    from spanproof.cli import terminal
-    from spanproof.drawing.spacetime.text import print_diagram
-
-    console = terminal.console()
-    print_diagram(picture.diagram, console, ascii_only=args.ascii or not terminal.speaks_unicode())
-    more = []
+    hints = []
     if len(picture.diagram.stays) < picture.diagram.n_spans:
-        more.append("--rows N draws more spans, -o FILE.svg a picture that has room for them")
-    if picture.n_traces > 1 and not args.trace:
-        there = f"{picture.n_traces:,} traces are in {args.path}"
-        more.append(f"{there}; spanproof show FILE --list shows them")
-    for sentence in more:
-        console.print(sentence, markup=False, highlight=False, soft_wrap=True)
+        hints.append("--rows N draws more spans, -o FILE.svg a picture that has room for them")
+    if picture.n_traces > 1 and not trace:
+        count = f"{picture.n_traces:,} traces are in {args.path}"
+        hints.append(f"{count}; spanproof show FILE --list shows them")
+
+    def print_text(console: Console) -> None:
+        print_diagram(picture.diagram, console, ascii_only=options.ascii_only(args))
+        for hint in hints if args.output == "-" else ():
+            console.print(hint, markup=False, highlight=False, soft_wrap=True)
+
+    return Answer({"text": lambda: Styled(print_text), "svg": lambda: picture.svg})
+
+
+def _threads(args: argparse.Namespace) -> Answer:
+    from spanproof.errors import UsageError
+    from spanproof.recording import Recording
+    from spanproof.topics.threads.answer import draw_threads
+    from spanproof.topics.threads.pictures.svg import svg
+    from spanproof.topics.threads.pictures.text import print_pictures
+
+    if args.trace:
+        raise UsageError("a picture of threads needs the whole recording", "remove --trace")
+    with options.reading(args, args.path) as how:
+        pictures = draw_threads(Recording(args.path, names=args.config, **how), by=args.by)
+    text = Styled(partial(print_pictures, pictures, ascii_only=options.ascii_only(args)))
+    return Answer({"text": lambda: text, "svg": lambda: svg(pictures, width=args.width)})

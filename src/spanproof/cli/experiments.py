@@ -4,39 +4,47 @@ traces."""
 from __future__ import annotations
 
 import argparse
-import json
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import options
+from spanproof.cli.answers import Output
 from spanproof.findings.printable import shell_line
 
 if TYPE_CHECKING:
     from spanproof.table import Table
 
 _FORMATS: Final = ("text", "json", "svg")
-_OF_TRACES: Final = (".json", ".jsonl", ".ndjson", ".otlp", ".pb", ".binpb", ".bin", ".parquet")
+TRACE_EXTENSIONS: Final = (
+    ".json",
+    ".jsonl",
+    ".ndjson",
+    ".otlp",
+    ".pb",
+    ".binpb",
+    ".bin",
+    ".parquet",
+)
 
 
 def add_outputs(parser: argparse.ArgumentParser, traces: str) -> None:
-    group = parser.add_argument_group("output")
-    options.add_output(group, _FORMATS)
-    group.add_argument("--picture", metavar="FILE.svg", help="also draw the result, for a slide")
-    group.add_argument("--traces", metavar="FILE", help=f"also write {traces}: .jsonl or .otlp")
+    group = options.add_output(parser, _FORMATS)
+    group.add_argument("--picture", metavar="FILE.svg", help="also draw the result as SVG")
+    options.add_traces(group, traces)
 
 
-def form_of(args: argparse.Namespace) -> str:
+def output(args: argparse.Namespace) -> Output:
     """Raises UsageError, before anything runs, for a file that cannot be written."""
     from spanproof.errors import UsageError
 
-    if args.traces and not args.traces.lower().endswith(_OF_TRACES):
+    if args.traces and not args.traces.lower().endswith(TRACE_EXTENSIONS):
         raise UsageError(
             f"{args.traces}: unknown file extension", "write .jsonl, .otlp or .parquet"
         )
     if args.picture and not args.picture.lower().endswith(".svg"):
         raise UsageError(f"{args.picture}: the picture is SVG", "end its name in .svg")
-    if not args.format and args.output.lower().endswith(_OF_TRACES[1:]):
+    if not args.format and args.output.lower().endswith(TRACE_EXTENSIONS[1:]):
         raise UsageError(
             f"{args.output}: -o takes the report", f"write --traces {shell_line(args.output)}"
         )
@@ -46,30 +54,18 @@ def form_of(args: argparse.Namespace) -> str:
             raise UsageError(f"{path} is named for two outputs", "give each its own file")
         if not Path(path).parent.is_dir():
             raise UsageError(f"{path}: there is no such directory", "check the path")
-    return options.output_form(args, _FORMATS, [])
+    return options.output(args)
 
 
-def write(
-    args: argparse.Namespace,
-    *,
-    text: Callable[[], str],
-    content: Callable[[], dict[str, Any]],
-    svg: Callable[[], str],
-    traces: Callable[[], Table],
+def write_extras(
+    args: argparse.Namespace, svg: Callable[[], str], traces: Callable[[], Table]
 ) -> None:
-    from spanproof.formats import writers
+    """Write the files that --picture and --traces ask for."""
+    from spanproof.recording.conversion import write_traces
     from spanproof.recording.output import written
-    from spanproof.table.mixed import Mixed
 
     if args.picture:
         with written(args.picture) as file:
             file.write(svg().encode())
     if args.traces:
-        with written(args.traces) as file:
-            writers.write(Mixed(traces=traces()), writers.by_ending(args.traces), file)
-    forms: dict[str, Callable[[], str]] = {
-        "text": text,
-        "svg": svg,
-        "json": lambda: json.dumps(content(), indent=2) + "\n",
-    }
-    options.write(args, forms[form_of(args)]())
+        write_traces(traces(), args.traces)

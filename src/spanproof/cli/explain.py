@@ -3,36 +3,58 @@
 from __future__ import annotations
 
 import argparse
-import sys
+from typing import TYPE_CHECKING
 
-from spanproof.cli import usage
-from spanproof.cli.terminal import fitting
+from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Styled
+
+if TYPE_CHECKING:
+    from rich.console import Console
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "explain", "Explain a finding's code: what it means, how sure it is, what to do."
     )
-    parser.add_argument("code", metavar="CODE", nargs="?", help="default: list all codes")
+    parser.add_argument(
+        "code",
+        metavar="CODE",
+        nargs="?",
+        help="a finding code, or a check to list its codes (default: list all codes)",
+    )
+    options.add_output(parser, ("text", "json"), color=True)
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
+    output = options.output(args)
+    return output.write(answer_of(args.code))
+
+
+def answer_of(name: str | None) -> Answer:
+    """The page of one code, or a list where the name fits several. Raises UsageError."""
     from spanproof.report.pages import page
     from spanproof.topics.registry import CODES
 
-    named = [code for code in CODES if args.code in (None, code, *code.split("."))]
-    if len(named) > 1:  # all codes, or those of a check
-        width = max(map(len, named))
-        rows = (f"{x:<{width}}  {CODES[x].severity.label:<7}  {CODES[x].title}\n" for x in named)
-        sys.stdout.write(fitting("".join(rows)))
-        return 0
-    text = page(named[0] if named else args.code)
-    if sys.stdout.isatty():
-        from rich.console import Console
+    codes = [code for code in CODES if name in (None, code, *code.split("."))]
+    rows = [
+        {"code": code, "severity": CODES[code].severity.label, "title": CODES[code].title}
+        for code in codes
+    ]
+    if len(codes) > 1:
+        width = max(map(len, codes))
+        lines = [f"{row['code']:<{width}}  {row['severity']:<7}  {row['title']}\n" for row in rows]
+        return Answer({"text": lambda: "".join(lines), "json": lambda: {"codes": rows}})
+    markdown = page(codes[0] if codes else name or "")
+
+    def draw(console: Console) -> None:
         from rich.markdown import Markdown
 
-        Console().print(Markdown(text))
-    else:
-        sys.stdout.write(text)
-    return 0
+        console.print(Markdown(markdown))
+
+    return Answer(
+        {
+            "text": lambda: Styled(draw, lambda: markdown),
+            "json": lambda: {"codes": [rows[0] | {"page": markdown}]},
+        }
+    )

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import argparse
-import json
 import sys
 import time
 from typing import Final
 
 from spanproof.cli import options, protocols, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 _EPILOG: Final = (
@@ -41,7 +41,7 @@ def parser() -> argparse.ArgumentParser:
         ("terms", "the highest term, or round of ballots (default: the protocol's)"),
         (
             "messages",
-            "messages in flight; of more, any may be the lost ones (default: the protocol's)",
+            "messages in flight; beyond that, any may be lost (default: the protocol's)",
         ),
         ("depth", "steps (default: the protocol's)"),
         ("crashes", "crashes, each with a restart (default: none)"),
@@ -59,8 +59,8 @@ def parser() -> argparse.ArgumentParser:
         nargs="?",
         const="exact",
         choices=("exact", "sorted"),
-        help="count states once that differ only in the nodes' names: all such (exact), or those "
-        "that sorting the nodes finds (sorted)",
+        help="count states that differ only in the nodes' names as one. exact: all such states; "
+        "sorted: those that sorting the nodes finds",
     )
     options.add_output(parser, ("text", "json"))
     return parser
@@ -72,7 +72,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.experiments.trials import trial
     from spanproof.simulation.exploration import STATES_MAX, Bounds, explored
 
-    form = options.output_form(args, ("text", "json"), [])
+    output = options.output(args)
     protocol = protocols.protocol_of(args.protocol)
     space = protocol.space
     settings = {**space.settings, **dict(args.set)}
@@ -98,9 +98,10 @@ def run(args: argparse.Namespace) -> int:
     failed, command = found.counterexample, None
     if failed and replay:
         command = protocols.saved(replay, failed.name, args.protocol, path)
-    if form == "json":
-        options.write(args, json.dumps(explorations.content(found, command), indent=2) + "\n")
-    else:
-        options.write(args, explorations.text(found, replay, command))
-    sys.stderr.write(f"{rate:,.0f} states/s\n")
-    return explorations.verdict_of(found).exit_status
+    forms: Forms = {
+        "text": lambda: explorations.text(found, replay, command),
+        "json": lambda: explorations.content(found, command),
+    }
+    status = output.write(Answer(forms, explorations.verdict_of(found).exit_status))
+    output.inform(f"{rate:,.0f} states/s")
+    return status

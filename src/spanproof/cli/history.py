@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import argparse
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.consistency import add_input
 
 if TYPE_CHECKING:
@@ -32,13 +34,13 @@ def parser() -> argparse.ArgumentParser:
         "a mapping is wrong more often than a store.",
         _EPILOG,
     )
-    parser.add_argument("paths", nargs="+", metavar="FILE", help="traces or histories, or -")
-    options.add_output(parser, FORMATS)
     parser.add_argument(
-        "--mapping",
+        "paths",
+        nargs="+",
         metavar="FILE",
-        help="a TOML file with [history.NAME] (default: spanproof.toml, if it is there)",
+        help="a file of traces or histories; - is standard input",
     )
+    options.add_output(parser, FORMATS)
     parser.add_argument(
         "--object", metavar="KIND", help="the type of object, such as register or queue"
     )
@@ -47,47 +49,55 @@ def parser() -> argparse.ArgumentParser:
         type=options.rows,
         metavar="N",
         default=0,
-        help="as text: N operations with their spans, and N spans of each rule that left some out",
+        help="in text, show N operations with their spans, and N spans that each rule left out",
     )
-    parser.add_argument("--id", metavar="NAME", help="only this history")
+    parser.add_argument("--id", metavar="NAME", help="use only this history")
     add_input(parser)
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
-    import sys
-
     from spanproof.errors import UsageError
     from spanproof.findings.printable import shell_line
     from spanproof.topics.stores.sources import histories_in
 
-    form = options.output_form(args, FORMATS, args.paths)
+    output = options.output(args, args.paths)
     with options.reading(args, *args.paths) as how:
         found = list(
             histories_in(
-                args.paths, kind=args.object, mapping=args.mapping, skip=args.skip or (), **how
+                args.paths,
+                kind=args.object,
+                mapping=args.mapping,
+                config=args.config,
+                skip=args.skip or (),
+                **how,
             )
         )
     if args.id is not None:
         found = [each for each in found if args.id in (each.id, each.path)]
-    several = len(found) > 1
+    several, form = len(found) > 1, output.format
     if not found or (several and form in _OF_ONE):
         raise UsageError(
             f"these are {len(found)} histories, and {form} holds one" if several
             else "there is no history" + f" {args.id!r}" * (args.id is not None),
             "--id NAME chooses one, --format ndjson holds several" * several,
         )  # fmt: skip
-    told = [_rendered(each, form, args.explain, several=several) for each in found]
-    options.write(args, ("\n" if form == "text" else "").join(told))
+    forms: Forms = {
+        "text": lambda: "\n".join(_as_text(each, args.explain) for each in found),
+        "otlp-jsonl": lambda: map(_as_spans, found),
+        "ndjson": lambda: map(_as_line, found) if several else _as_file(found[0], "ndjson"),
+        **{name: partial(_as_file, found[0], name) for name in _OF_ONE},
+    }
+    output.write(Answer(forms))
     if args.output != "-" and form in (*_OF_ONE, "ndjson") and not several:
         path = f"./{args.output}" if args.output.startswith("-") else args.output
-        sys.stderr.write(
-            f"judge it: spanproof consistency {shell_line(path, *_unsaid(found[0]))}\n"
+        output.inform(
+            f"judge it: spanproof consistency {shell_line(path, *_missing_flags(found[0]))}"
         )
     return 0
 
 
-def _unsaid(found: Found) -> list[str]:
+def _missing_flags(found: Found) -> list[str]:
     """The flags that `spanproof consistency` needs for what the written history lacks."""
     import json
 
@@ -102,25 +112,31 @@ def _unsaid(found: Found) -> list[str]:
     return flags + ["--incomplete"] * (not history.complete)
 
 
-def _rendered(found: Found, form: str, explain: int, *, several: bool) -> str:
-    if form == "text":
-        from spanproof.topics.stores.report.history import render
+def _as_text(found: Found, explain: int) -> str:
+    from spanproof.topics.stores.report.history import render
 
-        title = f"{found.path}, {found.id}" if found.id else found.path
-        return render(title, found.history, found.notes, found.recorded, found.name, explain)
-    if form == "otlp-jsonl":
-        from io import BytesIO
+    title = f"{found.path}, {found.id}" if found.id else found.path
+    return render(title, found.history, found.notes, found.recorded, found.name, explain)
 
-        from spanproof.formats.histories.spans_writer import spans_of
-        from spanproof.formats.otlp.json_writer import write_json_lines
 
-        lines = BytesIO()
-        write_json_lines(spans_of(found.history, id=found.id or ""), lines)
-        return lines.getvalue().decode()
-    if several:
-        from spanproof.formats.histories.lines_writer import whole
+def _as_spans(found: Found) -> str:
+    from io import BytesIO
 
-        return whole(found.history, found.id or found.path, spans=found.recorded is not None)
+    from spanproof.formats.histories.spans_writer import spans_of
+    from spanproof.formats.otlp.json_writer import write_json_lines
+
+    lines = BytesIO()
+    write_json_lines(spans_of(found.history, id=found.id or ""), lines)
+    return lines.getvalue().decode()
+
+
+def _as_line(found: Found) -> str:
+    from spanproof.formats.histories.lines_writer import whole
+
+    return whole(found.history, found.id or found.path, spans=found.recorded is not None)
+
+
+def _as_file(found: Found, form: str) -> str:
     from spanproof.formats.histories.writers import write
 
     return write(found.history, form, spans=found.recorded is not None)

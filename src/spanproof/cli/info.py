@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import argparse
-import sys
 
 from spanproof.cli import options, usage
-from spanproof.cli.terminal import fitting
+from spanproof.cli.answers import Answer
 
 
 def parser() -> argparse.ArgumentParser:
@@ -14,26 +13,21 @@ def parser() -> argparse.ArgumentParser:
         "info", "Count spans, services, missing parents and more. Nothing is repaired or checked.",
         usage.SEE_FORMATS,
     )  # fmt: skip
-    parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
-    parser.add_argument("--format", choices=("text", "json"), default="text")
+    options.add_paths(parser)
+    options.add_trace(parser)
+    options.add_output(parser, ("text", "json"))
     options.add_reading(parser)
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.findings.printable import inert
     from spanproof.recording.tables import inputs
+    from spanproof.report import json_report, text
 
+    output = options.output(args, args.paths)
     with options.reading(args, *args.paths) as how:
         how["warn"] = None  # the answer names what was skipped
-        read = inputs(args.paths, **how)
-    if args.format == "json":
-        from spanproof.report import json_report
-
-        said = json_report.inputs(read)
-    else:
-        from spanproof.report import text
-
-        said = fitting(text.inputs(read))
-    sys.stdout.buffer.write(inert(said).encode())
-    return 0
+        read = inputs(args.paths, trace=args.trace, **how)
+    return output.write(
+        Answer({"text": lambda: text.inputs(read), "json": lambda: json_report.inputs(read)})
+    )

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import argparse
 import json
-import sys
 import time
 from typing import Any, Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer
 from spanproof.cli.terminal import complain
 
 _REQUESTS: Final = {  # word: its type, the fields that its arguments fill, and others
@@ -41,12 +41,21 @@ may or may not have happened
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser("kv", "Read or write a key of a store of `spanproof node`.", _EPILOG)
-    parser.add_argument("nodes", metavar="[HOST:]PORT,…", help="one node, or several")
-    parser.add_argument("request", choices=_REQUESTS, metavar="REQUEST", help="one of those below")
-    parser.add_argument("arguments", nargs="*", metavar="ARGUMENT", help="its key and values")
     parser.add_argument(
-        "--timeout", type=options.seconds, default=10.0, metavar="SECONDS", help="default: 10"
+        "nodes", metavar="[HOST:]PORT,…", help="the address of one node, or of several"
     )
+    parser.add_argument("request", choices=_REQUESTS, metavar="REQUEST", help="one of those below")
+    parser.add_argument(
+        "arguments", nargs="*", metavar="ARGUMENT", help="the request's key and values"
+    )
+    parser.add_argument(
+        "--timeout",
+        type=options.seconds,
+        default=10.0,
+        metavar="SECONDS",
+        help="how long to wait for an answer (default: 10)",
+    )
+    options.add_output(parser, ("text", "json"))
     return parser
 
 
@@ -68,6 +77,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.runtime.stores.connection import LostError, RefusedError
     from spanproof.vocabulary.maelstrom import DEFINITE, Error
 
+    output = options.output(args)
     kind, fields, more = _REQUESTS[args.request]
     if len(args.arguments) != len(fields):
         raise UsageError(f"{args.request} takes {' '.join(fields).upper() or 'no arguments'}")
@@ -79,19 +89,21 @@ def run(args: argparse.Namespace) -> int:
                 answer = client.ask(body, *DEFINITE)
             break
         except (RefusedError, LostError) as error:
-            is_late, said = time.monotonic() >= deadline, printable(str(error), 300)
+            is_late, reason = time.monotonic() >= deadline, printable(str(error), 300)
             if isinstance(error, RefusedError) and is_late:
-                raise UsageError(said, "start the node: spanproof node --help") from None
+                raise UsageError(reason, "start the node: spanproof node --help") from None
             if isinstance(error, LostError) and (is_late or kind not in ("read", "status")):
                 doubt = "" if kind in ("read", "status") else "; it may or may not have happened"
-                complain(f"spanproof: {said}{doubt}\n")
+                complain(f"spanproof: {reason}{doubt}\n")
                 return 3
             time.sleep(_PAUSE_S)
     if answer["type"] == "error":
         complain(f"spanproof: {printable(str(answer.get('text')), 300)}\n")
         return 1 if answer["code"] in (Error.KEY_DOES_NOT_EXIST, Error.PRECONDITION_FAILED) else 2
+    if kind not in ("read", "status"):
+        return output.write(Answer({"text": lambda: "ok\n", "json": lambda: '"ok"\n'}))
     status = {name: answer.get(name) for name in ("id", "leader")}
-    shown = status if kind == "status" else answer.get("value")
-    said = json.dumps(shown, ensure_ascii=False) if kind in ("read", "status") else "ok"
-    sys.stdout.write(f"{said if said.isprintable() else json.dumps(shown)}\n")
-    return 0
+    value = status if kind == "status" else answer.get("value")
+    line = json.dumps(value, ensure_ascii=False)  # at any depth, unlike `as_json`
+    line = line if line.isprintable() else json.dumps(value)
+    return output._replace(format="json").write(Answer({"json": lambda: f"{line}\n"}))

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from spanproof.cli import options, protocols, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 WORKLOADS: Final = {  # as in `experiments/maelstrom/workloads.py`, which --help does not load
@@ -73,21 +74,35 @@ def parser() -> argparse.ArgumentParser:
     )
 
     def add(group: Any, name: str, kind: Any, default: Any, metavar: str, what: str) -> None:
-        told = f"{what} (default: {default})" if default is not None else what
-        group.add_argument(*name.split(), type=kind, default=default, metavar=metavar, help=told)
+        text = f"{what} (default: {default})" if default is not None else what
+        group.add_argument(*name.split(), type=kind, default=default, metavar=metavar, help=text)
 
     load, seconds, rows = parser.add_argument_group("load"), options.seconds, options.rows
-    add(load, "--node-count --nodes", rows, 3, "N", "nodes")
-    add(load, "--concurrency", _clients, "2n", "N", "clients; 2n is two for each node")
-    add(load, "--rate", _positive, 50, "N", "requests per second, in all")
-    add(load, "--time-limit", seconds, 10, "SECONDS", "how long clients ask")
-    add(load, "--timeout", seconds, None, "SECONDS", "of a request (default: 1, or 10 latencies)")
+    add(load, "--node-count --nodes", rows, 3, "N", "the number of nodes")
+    add(load, "--concurrency", _clients, "2n", "N", "the number of clients; 2n is two per node")
+    add(load, "--rate", _positive, 50, "N", "requests per second of all clients together")
+    add(load, "--time-limit", seconds, 10, "SECONDS", "how long clients send requests")
+    add(
+        load,
+        "--timeout",
+        seconds,
+        None,
+        "SECONDS",
+        "time limit of a request (default: 1, or 10 times the latency)",
+    )
     add(load, "--key-count", rows, 4, "N", "keys in use at a time")
-    add(load, "--max-txn-length", rows, 4, "N", "steps of a transaction")
-    add(load, "--max-writes-per-key", rows, 16, "N", "in transactions and logs")
-    add(load, "--seed", protocols.seed, 0, "S", "for requests, latencies and faults")
+    add(load, "--max-txn-length", rows, 4, "N", "the most steps in a transaction")
+    add(
+        load,
+        "--max-writes-per-key",
+        rows,
+        16,
+        "N",
+        "the most writes to a key in transactions and logs",
+    )
+    add(load, "--seed", protocols.seed, 0, "S", "random seed for requests, latencies and faults")
     network = parser.add_argument_group("network and faults")
-    add(network, "--latency", _milliseconds, 0, "MS", "the mean, between servers")
+    add(network, "--latency", _milliseconds, 0, "MS", "the mean latency between nodes")
     network.add_argument(
         "--latency-dist", choices=("constant", "uniform", "exponential"), default="constant"
     )
@@ -97,23 +112,49 @@ def parser() -> argparse.ArgumentParser:
         default="grid",
         help="the neighbours that broadcast suggests (default: grid)",
     )
-    add(network, "--nemesis", _faults, None, "FAULT,…", ", ".join(_FAULTS))
+    add(network, "--nemesis", _faults, None, "FAULT,…", "faults to inject: " + ", ".join(_FAULTS))
     add(
         network,
         "--nemesis-interval",
         seconds,
         1,
         "SECONDS",
-        "how long a fault lasts, and its pause",
+        "how long each fault lasts, and the pause after it",
     )
-    add(network, "--recovery", seconds, 10, "SECONDS", "before the last reads of sets and counters")
+    add(
+        network,
+        "--recovery",
+        seconds,
+        10,
+        "SECONDS",
+        "the wait before the final reads of sets and counters",
+    )
     verdict = parser.add_argument_group("verdict")
     add(
-        verdict, "--consistency-models --levels", str, None, "LEVEL,…", "in place of the workload's"
+        verdict,
+        "--consistency-models --levels",
+        str,
+        None,
+        "LEVEL,…",
+        "check these levels instead of the workload's",
     )
-    add(verdict, "--availability", _share, None, "SHARE", "that must succeed: 0 to 1, or total")
-    add(verdict, "--store", str, None, "DIR", "for history and logs (default: store/WORKLOAD)")
-    options.add_output(verdict, ("text", "json"))
+    add(
+        verdict,
+        "--availability",
+        _share,
+        None,
+        "SHARE",
+        "the share of requests that must succeed: 0 to 1, or total",
+    )
+    add(
+        verdict,
+        "--store",
+        str,
+        None,
+        "DIR",
+        "the directory for the history and logs (default: store/WORKLOAD)",
+    )
+    options.add_output(parser, ("text", "json"))
     return parser
 
 
@@ -153,17 +194,13 @@ def _faults(text: str) -> tuple[str, ...]:
 def run(args: argparse.Namespace) -> int:
     from pathlib import Path
 
-    from spanproof.drawing.json_text import written
     from spanproof.errors import UsageError
     from spanproof.experiments.maelstrom import host, report, workloads
     from spanproof.topics.stores.levels import levels_of, no_level
 
     if os.name != "posix":
         raise UsageError("spanproof maelstrom needs Linux or macOS")
-    form, workload = (
-        options.output_form(args, ("text", "json"), []),
-        workloads.WORKLOADS[args.workload],
-    )
+    output, workload = options.output(args), workloads.WORKLOADS[args.workload]
     levels = tuple(filter(None, map(str.strip, (args.consistency_models or "").split(","))))
     if strange := [level for level in levels if level not in levels_of(workload.object)]:
         hint = f"levels: {', '.join(levels_of(workload.object))}"
@@ -201,7 +238,7 @@ def run(args: argparse.Namespace) -> int:
         record = host.run(test, doing)
     finally:
         signal.signal(signal.SIGHUP, hung_up)
-    doing("judging the history")
+    doing("checking the history")
     result = report.result_of(test, record, levels or workload.levels, args.availability or 0)
-    options.write(args, written(report.content(result)) if form == "json" else report.text(result))
-    return result.verdict.exit_status
+    forms: Forms = {"text": lambda: report.text(result), "json": lambda: report.content(result)}
+    return output.write(Answer(forms, result.verdict.exit_status))

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import argparse
-import sys
-from shutil import get_terminal_size
 from typing import Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json", "svg")
 
@@ -32,23 +31,23 @@ def parser() -> argparse.ArgumentParser:
         "exit status: 0; 2 usage or unreadable input. For a verdict: spanproof check --only "
         "metric.",
     )
-    parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
+    options.add_paths(parser)
     options.add_output(parser, FORMATS)
     parser.add_argument(
         "--metric",
         action="append",
         default=[],
         metavar="NAME",
-        help="only these, by name or pattern such as 'http.*'; may be given several times",
+        help="use only this metric, by name or by a pattern such as 'http.*'; may be repeated",
     )
     rows = parser.add_mutually_exclusive_group()
     rows.add_argument(
         "--by",
         default="",
         metavar="KEY,…",
-        help="a row for each combination of values of these attributes, of points or resources",
+        help="show a row for each combination of values of these point or resource attributes",
     )
-    rows.add_argument("--series", action="store_true", help="a row for each series")
+    rows.add_argument("--series", action="store_true", help="show a row for each series")
     parser.add_argument(
         "--quantiles",
         type=_quantiles,
@@ -61,13 +60,13 @@ def parser() -> argparse.ArgumentParser:
         type=options.rows,
         default=50,
         metavar="N",
-        help="rows of each table of text, metrics in a picture (default: 50)",
+        help="rows in each table, or metrics in a picture (default: 50)",
     )
     parser.add_argument(
         "--traces",
         metavar="FILE",
-        help="aggregate the numbers of each metric with and without vector instructions, and keep "
-        "a trace of it: OTLP, by the extension .jsonl or .otlp",
+        help="aggregate each metric with and without vector instructions, and write a trace of "
+        "that work to FILE as OTLP: .jsonl or .otlp",
     )
     group = parser.add_argument_group("reading")
     options.add_limits(group)
@@ -80,26 +79,23 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.metrics.answer import metric_report
     from spanproof.topics.metrics.summaries import STEPS_MAX
 
-    form = options.output_form(args, FORMATS, args.paths)
+    output = options.output(args, args.paths)
     with options.reading(args, *args.paths) as how:
         report = metric_report(
             args.paths,
             by=None if args.series else [key for key in args.by.split(",") if key],
             names=args.metric,
             quantiles=args.quantiles,
-            steps_max=metrics_svg.STEPS_MAX if form == "svg" else STEPS_MAX,
+            steps_max=metrics_svg.STEPS_MAX if output.format == "svg" else STEPS_MAX,
             traces=args.traces,
             **how,
         )
-    if form == "json":
-        options.write(args, metrics.json(report))
-        return 0
-    if form == "svg":
-        options.write(args, metrics_svg.svg(report, top=args.top))
-        return 0
-    width = get_terminal_size().columns if sys.stdout.isatty() else metrics.WIDTH_PIPED
-    options.write(args, metrics.text(report, width=width, top=args.top))
-    return 0
+    forms: Forms = {
+        "text": lambda: metrics.text(report, width=output.width(metrics.WIDTH_PIPED), top=args.top),
+        "json": lambda: metrics.json(report),
+        "svg": lambda: metrics_svg.svg(report, top=args.top),
+    }
+    return output.write(Answer(forms))
 
 
 def _quantiles(text: str) -> tuple[float, ...]:

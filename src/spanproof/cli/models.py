@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import options
+from spanproof.cli.answers import Output
 from spanproof.cli.progress import doing
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
@@ -22,19 +23,20 @@ _NOTE_MAX: Final = 1000  # characters
 
 def add_bounds(parser: argparse.ArgumentParser) -> None:
     """How far a search may go before the answer is unknown."""
-    group = parser.add_argument_group("bounds; past one, the answer is unknown")
+    group = parser.add_argument_group("limits (if one is reached, the answer is unknown)")
     group.add_argument(
         "--max-states",
         type=options.rows,
         metavar="N",
-        help=f"states of one search (default: {PACKED_STATES} packed states, {TERM_STATES} terms)",
+        help=f"the most states in one search (default: {PACKED_STATES} packed states, "
+        f"{TERM_STATES} terms)",
     )
     group.add_argument(
         "--max-memory",
         type=options.byte_count,
         default=MEMORY,
         metavar="N",
-        help=f"memory, such as 500M (default: {MEMORY >> 30}G)",
+        help=f"the memory limit, such as 500M (default: {MEMORY >> 30}G)",
     )
 
 
@@ -89,4 +91,4 @@ def emit_trace(args: argparse.Namespace, runs: Sequence[Run]) -> None:
     from spanproof.topics.processes.spans import table_of
 
     write_traces(table_of(runs), args.emit_trace)
-    sys.stderr.write(f"wrote {plural(len(runs), 'trace')} to {args.emit_trace}\n")
+    Output(quiet=args.quiet).inform(f"wrote {plural(len(runs), 'trace')} to {args.emit_trace}")

@@ -42,36 +42,49 @@ def parser() -> argparse.ArgumentParser:
         _EPILOG,
     )
     parser.add_argument("protocol", choices=STORES, metavar="PROTOCOL", help="one of those below")
-    parser.add_argument("--id", type=options.rows, metavar="N", help="which of the peers it is")
+    parser.add_argument(
+        "--id", type=options.rows, metavar="N", help="this node's id among the peers"
+    )
     parser.add_argument(
         "--peers",
         metavar="[ID=][HOST:]PORT,…",
-        help="all nodes, this one too (default ids: 1, 2, …; default host: 127.0.0.1)",
+        help="all nodes, including this one (default ids: 1, 2, …; default host: 127.0.0.1)",
     )
-    parser.add_argument("--data", metavar="DIR", help="its log, and its process id in DIR/pid")
     parser.add_argument(
-        "--listen", metavar="[HOST:]PORT", help="if not at its own address in --peers"
+        "--data",
+        metavar="DIR",
+        help="the directory for the node's log; its process id goes to DIR/pid",
+    )
+    parser.add_argument(
+        "--listen",
+        metavar="[HOST:]PORT",
+        help="listen here instead of at the node's own address in --peers",
     )
     parser.add_argument(
         "--timeout",
         default="150ms",
         metavar="TIME",
-        help="the shortest election time-out; several round trips and fsyncs (default: 150ms)",
+        help="the shortest election timeout; allow for several round trips and fsyncs (default: "
+        "150ms)",
     )
     protocols.add_variant(parser)
     parser.add_argument(
-        "--traces", metavar="FILE", help="append its events, for `spanproof check`: .jsonl or .otlp"
+        "--traces",
+        metavar="FILE",
+        help="append the node's events to FILE, for `spanproof check`: .jsonl or .otlp",
     )
     group = parser.add_argument_group("Maelstrom")
     group.add_argument(
         "--maelstrom",
         action="store_true",
-        help="speak it on standard input and output; {node} in --data and --traces is its name",
+        help="use Maelstrom's protocol on standard input and output; {node} in --data and "
+        "--traces is replaced by the node's name",
     )
     group.add_argument(
         "--object",
         choices=("set", "counter"),
-        help="what a read without a key is about (crdt; default: by the workload, else set)",
+        help="the object that a read without a key refers to (crdt; default: by the workload, "
+        "else set)",
     )
     return parser
 

@@ -6,101 +6,177 @@ import argparse
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
+from spanproof.cli import progress
+from spanproof.cli.answers import Output, format_of
 from spanproof.cli.progress import doing
-from spanproof.cli.terminal import fitting
+from spanproof.cli.terminal import speaks_unicode
 
 if TYPE_CHECKING:
     from spanproof.recording import Options
 
-ENDINGS: Final = {  # of an output file: the format that it asks for
-    ".json": "json", ".ndjson": "ndjson", ".svg": "svg", ".dot": "dot", ".gv": "dot",
-    ".sarif": "sarif", ".xml": "junit", ".html": "html", ".htm": "html", ".edn": "edn",
-    ".aut": "aut", ".parquet": "parquet",
-    "": "text", ".txt": "text", ".text": "text", ".log": "text", ".md": "text",
-}  # fmt: skip
 _SECONDS_MAX: Final = 1e9  # 30 years; clocks of some systems have room for no more
 _UNITS: Final = {"": 1, "k": 2**10, "m": 2**20, "g": 2**30}
 
 
-def add_output(parser: argparse._ActionsContainer, formats: Sequence[str], more: str = "") -> None:
-    """Where the answer goes, and in which of these formats; text unless something says more."""
-    told = "default: by the extension of -o FILE, else text"
-    parser.add_argument("--format", choices=formats, help=f"{told}; {more}" if more else told)
+def add_output(
+    parser: argparse.ArgumentParser,
+    formats: Sequence[str],
+    more: str = "",
+    *,
+    color: bool = False,
+    by_extension: bool = True,
+) -> argparse._ArgumentGroup:
+    """Add -o, --format, --json, --color and -q; return their group, for further options.
+
+    The first format is the default. `more` explains formats. Without `by_extension`, -o takes any
+    name and only --format chooses.
+    """
+    group = parser.add_argument_group("output")
+    parser.set_defaults(formats=formats, by_extension=by_extension, color="auto")
+    add_output_file(group)
+    default = f"by the extension of -o FILE, else {formats[0]}" if by_extension else formats[0]
+    group.add_argument(
+        "--format",
+        choices=formats,
+        help=f"the format of the answer (default: {default})" + f"; {more}" * bool(more),
+    )
+    if "json" in formats:
+        group.add_argument(
+            "--json", dest="format", action="store_const", const="json", help="--format json"
+        )
+    if color:
+        group.add_argument(
+            "--color",
+            choices=("auto", "always", "never"),
+            help="when text has colours (default: auto, on a terminal unless NO_COLOR is set)",
+        )
+    add_quiet(group)
+    return group
+
+
+def add_output_file(
+    parser: argparse._ActionsContainer,
+    text: str = "write the answer to FILE (default: -, standard output)",
+    default: str | None = "-",
+) -> None:
+    parser.add_argument("-o", "--output", metavar="FILE", default=default, help=text)
+
+
+class _Quiet(argparse.Action):
+    """Progress starts before the options are parsed, so parsing -q has to hide it."""
+
+    def __call__(self, _parser: object, namespace: Any, *_values: object, **_more: object) -> None:  # type: ignore[override]
+        namespace.quiet = True
+        progress.hide()
+
+
+def add_quiet(parser: argparse._ActionsContainer) -> None:
     parser.add_argument(
-        "-o", "--output", metavar="FILE", default="-", help="write to a file (-: stdout)"
+        "-q",
+        "--quiet",
+        action=_Quiet,
+        nargs=0,
+        default=False,
+        help="print no progress and no status messages such as 'wrote FILE'; the answer, warnings "
+        "and errors are still printed",
+    )
+
+
+def output(
+    args: argparse.Namespace, inputs: str | Sequence[str] = (), formats: Sequence[str] = ()
+) -> Output:
+    """The output that the options of `add_output` ask for; `formats` narrows the choice.
+
+    Raises UsageError, before anything is read, for a format that is not available and for an
+    output file that is also an input.
+    """
+    from spanproof.errors import UsageError
+
+    formats = formats or args.formats
+    if args.output != "-":  # a command that reads no traces need not load Arrow
+        from spanproof.recording.output import refuse_inputs
+
+        refuse_inputs(args.output, inputs)
+    chosen = args.format or (format_of(args.output, formats) if args.by_extension else formats[0])
+    if chosen not in formats:
+        raise UsageError(
+            f"--format {chosen} is not available with these options",
+            "use --format " + "|".join(formats),
+        )
+    return Output(chosen, args.output, args.color, args.quiet)
+
+
+def add_ascii(parser: argparse._ActionsContainer) -> None:
+    parser.add_argument("--ascii", action="store_true", help="use only ASCII characters in text")
+
+
+def ascii_only(args: argparse.Namespace) -> bool:
+    """Whether --ascii was given, or standard output cannot encode the characters of drawings."""
+    return args.ascii or (args.output == "-" and not speaks_unicode())
+
+
+def add_config(parser: argparse._ActionsContainer, *older_names: str) -> None:
+    parser.add_argument(
+        "--config",
+        *older_names,
+        metavar="FILE",
+        help="read the project's settings from this TOML file (default: spanproof.toml, or "
+        "[tool.spanproof] in the nearest pyproject.toml)",
+    )
+
+
+def add_paths(parser: argparse.ArgumentParser, metavar: str = "PATH") -> None:
+    parser.add_argument(
+        "paths", nargs="+", metavar=metavar, help="a file, directory or glob; - is standard input"
+    )
+
+
+def add_trace(parser: argparse._ActionsContainer) -> None:
+    parser.add_argument(
+        "--trace",
+        default="",
+        metavar="ID",
+        help="use only this trace; the first digits of its id are enough",
+    )
+
+
+def add_file_and_trace(parser: argparse.ArgumentParser) -> None:
+    """FILE [TRACE], for a picture of one trace; `chosen_trace` reads it."""
+    parser.add_argument("path", metavar="FILE", help="a file of traces; - is standard input")
+    parser.add_argument(
+        "trace_id", metavar="TRACE", nargs="?", default="", help="the same as --trace TRACE"
+    )
+    add_trace(parser)
+
+
+def chosen_trace(args: argparse.Namespace) -> str:
+    from spanproof.errors import UsageError
+
+    if args.trace and args.trace_id not in ("", args.trace):
+        raise UsageError("TRACE and --trace name different traces", "remove one of them")
+    return args.trace or args.trace_id
+
+
+def add_traces(parser: argparse._ActionsContainer, what: str) -> None:
+    parser.add_argument(
+        "--traces",
+        metavar="FILE",
+        help=f"write {what} to FILE as OTLP traces: .jsonl for JSON lines, .otlp for protobuf",
     )
 
 
 def add_configurations(parser: argparse.ArgumentParser, title: str) -> None:
     """Where the spans of a Turing machine's run go, and how many there are."""
     traced = parser.add_argument_group(title)
-    traced.add_argument(
-        "--traces", metavar="FILE", help="a span for each configuration, as OTLP: .jsonl or .otlp"
-    )
+    add_traces(traced, "a span for each configuration")
     traced.add_argument(
         "--every",
         type=rows,
         metavar="N",
         help="record every N-th configuration, and the first and last 100 (default: all, sampled "
         "down to 100000 in longer runs)",
-    )
-
-
-def output_form(
-    args: argparse.Namespace, formats: Sequence[str], inputs: str | Sequence[str]
-) -> str:
-    """The format that was asked for, by name or by the file's ending.
-
-    Raises UsageError, before anything is read, for an ending that no format goes by and for
-    an output that is one of the inputs.
-    """
-    from spanproof.errors import UsageError
-
-    if args.output != "-":  # a command that reads no traces need not load Arrow
-        from spanproof.recording.output import refuse_inputs
-
-        refuse_inputs(args.output, inputs)
-    form: str = args.format or ENDINGS.get(Path(args.output).suffix.lower(), "")
-    if form not in formats:
-        raise UsageError(
-            f"{args.output}: unknown file extension",
-            "name it: --format " + "|".join(formats),
-        )
-    return form
-
-
-def encoded(args: argparse.Namespace, answer: str) -> bytes:
-    """The answer as it is written: text for a terminal is folded to its width."""
-    from spanproof.findings.printable import inert
-
-    answer = inert(answer)
-    is_text = args.output == "-" and getattr(args, "format", "") in (None, "text")
-    return (fitting(answer) if is_text else answer).encode()
-
-
-def write(args: argparse.Namespace, said: str, verdict: str = "") -> None:
-    """The answer to its file or to standard output; of a file, standard error hears."""
-    if args.output == "-":
-        sys.stdout.buffer.write(encoded(args, said))
-        sys.stdout.buffer.flush()
-        return
-    from spanproof.recording.output import written
-
-    with written(args.output) as file:
-        file.write(encoded(args, said))
-    sys.stderr.write(f"{verdict}; wrote {args.output}\n" if verdict else f"wrote {args.output}\n")
-
-
-def add_trace(parser: argparse.ArgumentParser) -> None:
-    """The option that asks for one trace among many."""
-    parser.add_argument(
-        "--trace",
-        default="",
-        metavar="ID",
-        help="only this trace, by its id or the id's first digits",
     )
 
 
@@ -132,14 +208,15 @@ def add_reading(parser: argparse.ArgumentParser) -> argparse._ArgumentGroup:
     group.add_argument(
         "--log-regex",
         metavar="REGEX",
-        help="read the files as logs with vector clocks: a Python regular expression with the "
-        "groups host, clock and event, and optionally date or timestamp, for one event",
+        help="read the files as logs with vector clocks; REGEX is a Python regular expression "
+        "that matches one event, with the groups host, clock, event and optionally date or "
+        "timestamp",
     )
     group.add_argument(
         "--log-map",
         metavar="FILE",
-        help="read the files as logs of Raft, Paxos or the like: a TOML file that says which lines "
-        "are which events",
+        help="read the files as logs of a consensus protocol; the TOML file FILE maps log lines "
+        "to events",
     )
     return group
 
@@ -149,7 +226,7 @@ def add_limits(group: argparse._ArgumentGroup) -> None:
     group.add_argument(
         "--keep-going",
         action="store_true",
-        help="check the readable rest of broken input, and list what was left out",
+        help="use the readable part of broken input, and list what was left out",
     )
     group.add_argument(
         "--max-bytes",
@@ -167,24 +244,24 @@ def add_vouching(parser: argparse.ArgumentParser) -> None:
         "--trust",
         metavar="KIND,…",
         default="",
-        help="these assumptions hold here, so a conflict with them is an error: sync-end (a server "
-        "ends before its caller), link-start (links are given as a span starts), service-clock (a "
-        "service that names no host runs on one machine), fresh-start (each of several runs began "
+        help="treat a conflict with these assumptions as an error: sync-end (a server ends before "
+        "its caller), link-start (links are added when a span starts), service-clock (a "
+        "service that names no host runs on one machine), fresh-start (each run began "
         "without stored state)",
     )
     group.add_argument(
         "--distrust",
         metavar="KIND,…",
         default="",
-        help="these assumptions do not hold here: do not use them, and do not warn of them",
+        help="do not use these assumptions, and do not warn about conflicts with them",
     )
     group.add_argument(
         "--same-clock",
         metavar="NAME,NAME,…",
         action="append",
         default=[],
-        help="these are names of one clock, such as containers of one machine (spanproof skew "
-        "lists the clocks); may be given several times",
+        help="treat these clocks as one, such as containers on one machine (spanproof skew lists "
+        "the clocks); may be repeated",
     )
 
 
@@ -194,8 +271,8 @@ def add_model(parser: argparse.ArgumentParser) -> None:
         "--model",
         choices=("constant", "drift"),
         default="constant",
-        help="constant: each clock stands off by a constant (default); drift: it may gain or lose "
-        "up to 500 parts in a million as well",
+        help="constant: each clock has a fixed offset (default); drift: each clock may also gain "
+        "or lose up to 500 parts per million",
     )
 
 

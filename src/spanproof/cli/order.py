@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json", "dot")
 
@@ -26,13 +27,13 @@ def parser() -> argparse.ArgumentParser:
         + usage.SEE_FORMATS
         + "\nexit status: 0 done, 2 usage or unreadable input",
     )
-    parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
-    options.add_output(parser, FORMATS, "dot: the transitive reduction for Graphviz")
+    options.add_paths(parser)
+    options.add_output(parser, FORMATS, "dot is the transitive reduction, for Graphviz")
     parser.add_argument(
         "--edges",
         default="usual",
         metavar="KIND,…",
-        help="the kinds of parents and links that make the order (default: usual)",
+        help="the kinds of parents and links that define the order (default: usual)",
     )
     options.add_trace(parser)
     parser.add_argument(
@@ -58,7 +59,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.causality.order import report as order
     from spanproof.topics.causality.order.answer import causal_order
 
-    form = options.output_form(args, FORMATS, args.paths)
+    output = options.output(args, args.paths)
     with options.reading(args, *args.paths) as how:
         report = causal_order(
             args.paths,
@@ -66,9 +67,12 @@ def run(args: argparse.Namespace) -> int:
             trace=args.trace,
             span=args.span,
             why=args.why,
-            draw=form == "dot",
+            draw=output.format == "dot",
             **how,
         )
-    rendered = {"json": order.json, "dot": order.dot}.get(form)
-    options.write(args, (rendered(report) if rendered else order.text(report, top=args.top)))
-    return 0
+    forms: Forms = {
+        "text": lambda: order.text(report, top=args.top),
+        "json": lambda: order.json(report),
+        "dot": lambda: order.dot(report),
+    }
+    return output.write(Answer(forms))

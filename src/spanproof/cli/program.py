@@ -47,7 +47,11 @@ SPANS_MAX: Final = 1_000_000
 
 
 def prepared(
-    output: str, deadlock_after: float | None, memory: list[str], program: list[str]
+    output: str,
+    deadlock_after: float | None,
+    memory: list[str],
+    program: list[str],
+    quiet: bool = False,
 ) -> tuple[CodeType, ModuleType, Recorder, File]:
     """The program, its name and arguments being `program`, ready to run and be recorded.
 
@@ -60,7 +64,7 @@ def prepared(
     if os.name == "posix":  # `record` has held Ctrl-C back while all this was loading
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])
     file = _file(output)
-    atexit.register(_tell, output, file, os.getpid())
+    atexit.register(_report_file, output, file, os.getpid(), quiet)
     service = {"service.name": Path(program[0]).stem if script else program[1]}
     resource = service | named_by(os.environ)  # the file's name is only a default
     recorder = Recorder(
@@ -98,12 +102,12 @@ def _rehearse(write: Callable[[Table, Table], bytes]) -> None:
     write(recorder.table(), recorder.table())
 
 
-def _tell(output: str, file: File, pid: int) -> None:
+def _report_file(output: str, file: File, pid: int, quiet: bool) -> None:
     if os.getpid() != pid:  # a forked child writes to the same file, and says nothing
         return
     if file.failure:
         Inert(sys.stderr).write(f"spanproof: cannot write {output}: {file.failure}\n")
-    elif not file.replaces:
+    elif not (file.replaces or quiet):
         Inert(sys.stderr).write(f"spanproof: wrote {output}\n")
 
 
@@ -194,7 +198,7 @@ if __name__ == "__main__":
     try:
         ready = prepared(**json.loads(sys.argv[1]), program=sys.argv[2:])
     except SpanproofError as error:
-        atexit.unregister(_tell)
+        atexit.unregister(_report_file)
         complain(f"spanproof: {error}\n")
         sys.exit(2)
     except KeyboardInterrupt:

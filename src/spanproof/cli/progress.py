@@ -1,7 +1,7 @@
 """Long work shows life on standard error: what a command is doing, and for how long it has run.
 
 On a terminal one line, from the first second on, which gives way to any output. Elsewhere, as in
-CI, a line after two seconds and then one every ten. SPANPROOF_PROGRESS=off silences both.
+CI, a line after two seconds and then one every ten. -q or SPANPROOF_PROGRESS=off hides both.
 """
 
 from __future__ import annotations
@@ -24,10 +24,15 @@ def doing(what: str) -> None:
     _Line.what = what
 
 
+def hide() -> None:
+    """Show no progress for the rest of this command."""
+    _Line.hidden = True
+
+
 @contextmanager
 def shown(what: str) -> Iterator[None]:
     """Show life while the block runs; `what` until somebody says better."""
-    doing(what)
+    _Line.what, _Line.hidden = what, False
     with ExitStack() as stack:
         if os.environ.get("SPANPROOF_PROGRESS", "").lower() not in _OFF:
             line = _Line()
@@ -46,7 +51,7 @@ def _in_background() -> bool:
 
 
 class _Line:
-    what = ""
+    what, hidden = "", False
 
     def __init__(self) -> None:
         self._terminal = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
@@ -56,7 +61,7 @@ class _Line:
 
     def keep_up(self) -> None:
         wait_s, again_s = _ON_TERMINAL_S if self._terminal else _IN_LOG_S
-        while not self._over.wait(wait_s):
+        while not (self._over.wait(wait_s) or self.hidden):
             wait_s = again_s
             with self._writing, suppress(OSError):
                 if not self._over.is_set() and self._unfinished in (None, sys.stderr):

@@ -43,18 +43,22 @@ def protocol_of(name: str) -> Protocol:
 
 
 def add_setup(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--nodes", type=options.rows, metavar="N", help="how many (default: 3)")
+    parser.add_argument(
+        "--nodes", type=options.rows, metavar="N", help="the number of nodes (default: 3)"
+    )
     add_variant(parser)
     parser.add_argument(
         "--save",
         metavar="FILE",
-        help="where a failing schedule goes (default: a name from protocol, mutant and seed)",
+        help="write a failing schedule to FILE (default: a name made of protocol, mutant and seed)",
     )
 
 
 def add_variant(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
-        "--mutant", metavar="NAME", help="plant a bug: `spanproof run mutants --list`"
+        "--mutant",
+        metavar="NAME",
+        help="inject a known bug; `spanproof run mutants --list` shows them",
     )
     parser.add_argument(
         "--set",
@@ -62,7 +66,7 @@ def add_variant(parser: argparse.ArgumentParser) -> None:
         type=_settings,
         default=[],
         metavar="NAME=VALUE,…",
-        help="fix settings of the protocol, such as pre_vote=false",
+        help="set options of the protocol, such as pre_vote=false",
     )
 
 

@@ -20,27 +20,27 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof record --memory balance --memory Account.total shop.py\n\n"
         "exit status: the program's; 2 if it cannot be started",
     )
-    parser.add_argument(
-        "-o",
-        "--output",
-        metavar="FILE",
-        help="OTLP/JSON lines (.jsonl) or protobuf (.pb); replaced if it is there "
+    options.add_output_file(
+        parser,
+        "write the recording to FILE, replacing it: .jsonl for OTLP/JSON lines, .pb for protobuf "
         "(default: PROGRAM.spans.jsonl)",
+        None,
     )
+    options.add_quiet(parser)
     parser.add_argument(
         "--deadlock-after",
         type=options.seconds,
         metavar="SECONDS",
-        help="how long nothing must move to count as a hang, which is then reported (default: 1, "
-        "not reported)",
+        help="report a hang when no thread has made progress for this long (default: record a "
+        "hang after 1 second, but do not report it)",
     )
     parser.add_argument(
         "--memory",
         action="append",
         default=[],
         metavar="NAME",
-        help="trace this global variable of the program's file, or this CLASS.ATTRIBUTE; may be "
-        "given several times",
+        help="record accesses to this global variable of the program's file, or to this "
+        "CLASS.ATTRIBUTE; may be repeated",
     )
     parser.add_argument(
         "-m",
@@ -50,7 +50,10 @@ def parser() -> argparse.ArgumentParser:
         help="run a module, as `python -m` does; the rest is its arguments",
     )
     parser.add_argument(
-        "program", nargs=argparse.REMAINDER, metavar="PROGRAM", help="a Python file, and arguments"
+        "program",
+        nargs=argparse.REMAINDER,
+        metavar="PROGRAM",
+        help="a Python file and its arguments, or a whole command such as `python3 -u app.py`",
     )
     return parser
 
@@ -63,21 +66,23 @@ def run(args: argparse.Namespace) -> int:
     import sys
 
     from spanproof import cli
+    from spanproof.cli.interpreters import split_command
     from spanproof.errors import UsageError
 
-    program = ["-m", *args.module] if args.module else args.program
-    if not program:
+    python, program = split_command(["-m", *args.module] if args.module else args.program)
+    if program in ([], ["-m"]):
         raise UsageError("there is nothing to run", "name a Python file, or -m MODULE")
-    name = args.module[0] if args.module else PurePath(program[0]).stem
-    asked = {
+    name = program[1] if program[0] == "-m" else PurePath(program[0]).stem
+    settings = {
         "output": args.output or f"{name}.spans.jsonl",
         "deadlock_after": args.deadlock_after,
         "memory": args.memory,
+        "quiet": args.quiet,
     }
-    command = [sys.executable, "-m", "spanproof.cli.program", json.dumps(asked), *program]
+    command = [*python, "-m", "spanproof.cli.program", json.dumps(settings), *program]
     ours = getattr(sys.modules["__main__"], "command", None) is cli.command  # else a caller's
     if ours and os.name == "posix":  # signals and the exit status need nobody in between
         sys.stdout.flush()
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])  # until program.py has loaded
-        os.execv(sys.executable, command)  # noqa: S606 - the user's own program
+        os.execv(python[0], command)  # noqa: S606 - the user's own program
     return subprocess.run(command, check=False).returncode  # noqa: S603 - the same

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import argparse
-import json
-from functools import partial
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import models, options, usage
+from spanproof.cli.answers import Answer, as_json
 from spanproof.cli.progress import doing
 from spanproof.cli.terminal import complain
 
@@ -48,10 +48,10 @@ def parser() -> argparse.ArgumentParser:
         metavar="TEXT",
         action="append",
         default=[],
-        help="check this too; may be given several times",
+        help="also check this assertion; may be repeated",
     )
     parser.add_argument("--only", action="store_true", help="skip the script's own assertions")
-    parser.add_argument("--brief", action="store_true", help="one line for each assertion")
+    parser.add_argument("--brief", action="store_true", help="print one line for each assertion")
     parser.add_argument(
         "--reveal-taus", action="store_true", help="show hidden events as [event], not as τ"
     )
@@ -71,26 +71,39 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.processes.csp import report
     from spanproof.topics.processes.csp.checking import Checker, Result
 
-    form = options.output_form(args, _FORMATS, args.path)
+    output = options.output(args, args.path)
     models.check_emit_trace(args, [args.path])
     assertions = _assertions(args)
     checker = Checker(models.bounds(args), compress=not args.no_compression)
     answers: list[Result | Mistake] = []
-    kept: list[str] = []  # for a file, which is replaced only when all is there
-    show = partial(options.write, args) if args.output == "-" else kept.append
     errors = set[str]()
-    for number, assertion in enumerate(assertions, 1):
-        doing(f"checking assertion {number} of {len(assertions)}")
-        answers.append(answer := checker.answer(assertion))
-        show(_rendered(answer, form, args, first=number == 1, last=number == len(assertions)))
-        if not isinstance(answer, Result) and str(answer.error) not in errors:
-            errors.add(str(answer.error))
-            complain(f"spanproof: {answer.error}\n")
-    summary = report.summary(answers)
-    if form == "text":
-        show(summary + "\n")
-    if kept:
-        options.write(args, "".join(kept), summary)
+
+    def check_each() -> Iterator[Result | Mistake]:
+        for number, assertion in enumerate(assertions, 1):
+            doing(f"checking assertion {number} of {len(assertions)}")
+            answers.append(answer := checker.answer(assertion))
+            yield answer
+            if not isinstance(answer, Result) and str(answer.error) not in errors:
+                errors.add(str(answer.error))
+                complain(f"spanproof: {answer.error}\n")
+
+    def text() -> Iterator[str]:
+        for answer in check_each():
+            yield (
+                report.brief(answer)
+                if args.brief
+                else report.text(answer, reveal=args.reveal_taus) + "\n"
+            )
+        yield report.summary(answers) + "\n"
+
+    def json() -> Iterator[str]:
+        """One document, written assertion by assertion."""
+        yield '{\n  "assertions": [\n'
+        for answer in check_each():
+            entry = as_json(report.document(answer)).rstrip().replace("\n", "\n    ")
+            yield f"    {entry}" + (",\n" if len(answers) < len(assertions) else "\n  ]\n}\n")
+
+    output.write(Answer({"text": text, "json": json}, summary=lambda: report.summary(answers)))
     results = [answer for answer in answers if isinstance(answer, Result)]
     models.emit_trace(args, report.runs(results))
     return 2 if errors else Verdict.of([result.verdict for result in results]).exit_status
@@ -115,19 +128,3 @@ def _assertions(args: argparse.Namespace) -> list[Assertion | Mistake]:
             f"{args.path}: no assertion to check", "give one: --assert 'P :[deadlock free]'"
         )
     return found
-
-
-def _rendered(
-    answer: Result | Mistake, form: str, args: argparse.Namespace, *, first: bool, last: bool
-) -> str:
-    """The part of the output for one assertion; the parts in JSON add up to one document."""
-    from textwrap import indent
-
-    from spanproof.topics.processes.csp import report
-
-    if form == "json":
-        entry = indent(json.dumps(report.document(answer), indent=2), "    ")
-        return '{\n  "assertions": [\n' * first + entry + ("\n  ]\n}\n" if last else ",\n")
-    if args.brief:
-        return report.brief(answer)
-    return report.text(answer, reveal=args.reveal_taus) + "\n"

@@ -6,6 +6,7 @@ import argparse
 from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms
 
 if TYPE_CHECKING:
     from spanproof.topics.speed.scaling.report import ScalingReport
@@ -32,13 +33,15 @@ def parser() -> argparse.ArgumentParser:
         + usage.SEE_FORMATS
         + "\nexit status: 0 there are runs, 2 usage or unreadable input, 3 unknown: there are none",
     )
-    parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
-    parser.add_argument("--run", default="", metavar="NAME", help="the spans of this name are runs")
+    options.add_paths(parser)
+    parser.add_argument(
+        "--run", default="", metavar="NAME", help="treat the spans with this name as runs"
+    )
     parser.add_argument(
         "--workers",
         default="",
         metavar="N|ATTRIBUTE",
-        help="how many workers each run had, or the attribute of its span or resource that says it "
+        help="the number of workers in each run, or the span or resource attribute that holds it "
         "(default: spanproof.workers)",
     )
     parser.add_argument(
@@ -55,22 +58,22 @@ def parser() -> argparse.ArgumentParser:
 
 
 def add_output(parser: argparse.ArgumentParser) -> None:
-    """What `write` goes by."""
-    options.add_output(parser, FORMATS)
-    parser.add_argument(
+    """The output options of a report on scaling."""
+    group = options.add_output(parser, FORMATS)
+    group.add_argument(
         "--top",
         type=options.rows,
         default=20,
         metavar="N",
         help="groups of runs to show (default: 20)",
     )
-    parser.add_argument("--ascii", action="store_true", help="text with ASCII characters only")
+    options.add_ascii(group)
 
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.topics.speed.scaling.answer import scaling
 
-    form = options.output_form(args, FORMATS, args.paths)
+    output = options.output(args, args.paths)
     with options.reading(args, *args.paths) as how:
         report = scaling(
             args.paths,
@@ -80,24 +83,17 @@ def run(args: argparse.Namespace) -> int:
             trace=args.trace,
             **how,
         )
-    write(report, form, args)
-    return report.exit_status
+    return output.write(answer_of(report, top=args.top, ascii_only=options.ascii_only(args)))
 
 
-def write(report: ScalingReport, form: str, args: argparse.Namespace) -> None:
-    """The report in one of the formats, to where the options say."""
-    from spanproof.cli import terminal
+def answer_of(report: ScalingReport, *, top: int, ascii_only: bool) -> Answer:
+    from spanproof.topics.speed.scaling.report import json
+    from spanproof.topics.speed.scaling.svg import svg
+    from spanproof.topics.speed.scaling.text import text
 
-    if form == "svg":
-        from spanproof.topics.speed.scaling.svg import svg
-
-        options.write(args, svg(report))
-    elif form == "json":
-        from spanproof.topics.speed.scaling.report import json
-
-        options.write(args, json(report))
-    else:
-        from spanproof.topics.speed.scaling.text import text
-
-        ascii_only = args.ascii or (args.output == "-" and not terminal.speaks_unicode())
-        options.write(args, text(report, top=args.top, ascii_only=ascii_only))
+    forms: Forms = {
+        "text": lambda: text(report, top=top, ascii_only=ascii_only),
+        "json": lambda: json(report),
+        "svg": lambda: svg(report),
+    }
+    return Answer(forms, report.exit_status)

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import argparse
-import json
-import sys
 
-from spanproof.cli import usage
+from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer
 
 
 def parser() -> argparse.ArgumentParser:
@@ -19,14 +18,14 @@ def parser() -> argparse.ArgumentParser:
         nargs="?",
         choices=NAMES,
         default="report",
-        help="report: of `spanproof check` (default); consistency: of `spanproof consistency`",
+        help="report: the JSON of `spanproof check` (default); consistency: the JSON of "
+        "`spanproof consistency`",
     )
+    options.add_output(parser, ("json",))
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.report.schema import schema
 
-    json.dump(schema(args.name), sys.stdout, indent=2, ensure_ascii=False)
-    sys.stdout.write("\n")
-    return 0
+    return options.output(args).write(Answer({"json": lambda: schema(args.name)}))

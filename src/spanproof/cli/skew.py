@@ -3,14 +3,10 @@
 from __future__ import annotations
 
 import argparse
-import sys
-from shutil import get_terminal_size
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from spanproof.cli import options, usage
-
-if TYPE_CHECKING:
-    from spanproof.topics.clocks.report import SkewReport
+from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json", "svg")
 
@@ -32,15 +28,16 @@ def parser() -> argparse.ArgumentParser:
         + "\nexit status: 0 passed, 1 no clock offset or drift explains the order of the spans,\n"
         "2 usage or unreadable input, 3 unknown",
     )
-    parser.add_argument("paths", nargs="+", metavar="PATH", help="a file, directory, glob, or -")
+    options.add_paths(parser)
+    options.add_trace(parser)
     options.add_output(parser, FORMATS)
     options.add_model(parser)
     parser.add_argument(
         "--resolution",
         choices=("auto", "off"),
         default="auto",
-        help="auto: times are as coarse as they look or their SDK has them (default); off: read "
-        "them at face value",
+        help="auto: allow for timestamps that are rounded, judging by their digits and their SDK "
+        "(default); off: take timestamps as exact",
     )
     parser.add_argument(
         "--reference",
@@ -48,7 +45,7 @@ def parser() -> argparse.ArgumentParser:
         help="the clock whose offset is 0 (default: the one that timed the most spans)",
     )
     parser.add_argument(
-        "--all", action="store_true", help="list every clock of the text's table, not the first 50"
+        "--all", action="store_true", help="list every clock, not only the first 50"
     )
     options.add_vouching(parser)
     options.add_reading(parser)
@@ -56,32 +53,25 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
+    from spanproof.recording import Recording
     from spanproof.topics.clocks.answer import skew
+    from spanproof.topics.clocks.report import WIDTH_PIPED, json, text
+    from spanproof.topics.clocks.svg import svg
 
-    form = options.output_form(args, FORMATS, args.paths)
+    output = options.output(args, args.paths)
     with options.reading(args, *args.paths) as how:
         report = skew(
-            args.paths,
+            Recording(args.paths, names=False, trace=args.trace, **how),
             model=args.model,
             resolution=args.resolution,
             reference=args.reference,
             trust=args.trust,
             distrust=args.distrust,
             same_clock=args.same_clock,
-            **how,
         )
-    options.write(args, _rendered(report, form, every=args.all), report.verdict.word)
-    return report.exit_status
-
-
-def _rendered(report: SkewReport, form: str, *, every: bool) -> str:
-    if form == "svg":
-        from spanproof.topics.clocks.svg import svg
-
-        return svg(report)
-    from spanproof.topics.clocks import report as skew
-
-    if form == "json":
-        return skew.json(report)
-    width = get_terminal_size().columns if sys.stdout.isatty() else skew.WIDTH_PIPED
-    return skew.text(report, width=width, every=every)
+    forms: Forms = {
+        "text": lambda: text(report, width=output.width(WIDTH_PIPED), every=args.all),
+        "json": lambda: json(report),
+        "svg": lambda: svg(report),
+    }
+    return output.write(Answer(forms, report.exit_status, report.verdict.word))

@@ -38,10 +38,11 @@ def unfiltered(stream: TextIO | Inert) -> TextIO:
     return stream.stream if isinstance(stream, Inert) else stream
 
 
-def console() -> Console:
-    """Standard output as rich writes to it; plain where it is no terminal."""
+def console(color: str = "auto", file: TextIO | None = None) -> Console:
+    """Standard output, or the file, as rich writes to it. With "auto", a terminal gets colours."""
     from rich.console import Console
 
+    from spanproof.drawing.characters import WIDTH_PIPED
     from spanproof.findings.printable import inert
 
     class _Console(Console):
@@ -54,7 +55,12 @@ def console() -> Console:
             for part in super().render(*what, **how):
                 yield part if part.control else part._replace(text=inert(part.text))
 
-    return _Console(file=unfiltered(sys.stdout))
+    settings: dict[str, Any] = {"file": unfiltered(sys.stdout)}
+    if file is not None:
+        settings = {"file": file, "width": WIDTH_PIPED, "force_terminal": False}
+    if color != "auto":
+        settings |= {"color_system": "standard" if color == "always" else None, "no_color": False}
+    return _Console(**settings)
 
 
 def fitting(text: str) -> str:

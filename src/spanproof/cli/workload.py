@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import argparse
+from functools import partial
 from typing import Final
 
 from spanproof.cli import options, usage
-from spanproof.cli.consistency import FORMATS, add_telling, report
+from spanproof.cli.consistency import add_output, answer_of
 from spanproof.cli.progress import doing
 
 STORES: Final = ("sqlite", "postgresql", "redis", "replicas")
@@ -38,8 +39,10 @@ def parser() -> argparse.ArgumentParser:
         _EPILOG,
     )
     parser.add_argument("store", choices=STORES, metavar="STORE", help=", ".join(STORES))
-    parser.add_argument("--url", default="", help="where the store listens, or the file of SQLite")
-    parser.add_argument("--replica", default="", metavar="URL", help="read from there (redis)")
+    parser.add_argument("--url", default="", help="the store's URL, or the SQLite file")
+    parser.add_argument(
+        "--replica", default="", metavar="URL", help="read from this replica (redis)"
+    )
     parser.add_argument(
         "--object", default="", metavar="KIND", help="the type of object that clients use"
     )
@@ -50,36 +53,48 @@ def parser() -> argparse.ArgumentParser:
         help="the isolation level that transactions request",
     )
     parser.add_argument(
-        "--level", default="", help="the level to check (default: what its documentation promises)"
+        "--level",
+        default="",
+        help="the level to check (default: the one that the store's documentation promises)",
     )
     parser.add_argument(
         "--interleaved",
         action="store_true",
-        help="instead of random operations, try the anomalies that isolation prevents one by one",
-    )
-    parser.add_argument("--clients", type=options.rows, default=8, metavar="N", help="default: 8")
-    parser.add_argument(
-        "--operations", type=options.rows, default=2000, metavar="N", help="default: 2000, in all"
+        help="instead of random operations, try to provoke each isolation anomaly in turn",
     )
     parser.add_argument(
-        "--keys", type=options.rows, default=4, metavar="N", help="objects at once (default: 4)"
+        "--clients",
+        type=options.rows,
+        default=8,
+        metavar="N",
+        help="concurrent clients (default: 8)",
+    )
+    parser.add_argument(
+        "--operations",
+        type=options.rows,
+        default=2000,
+        metavar="N",
+        help="operations of all clients together (default: 2000)",
+    )
+    parser.add_argument(
+        "--keys",
+        type=options.rows,
+        default=4,
+        metavar="N",
+        help="objects in use at a time (default: 4)",
     )
     parser.add_argument(
         "--faults", default="", metavar="NAME,…", help="faults to inject during the run"
     )
     parser.add_argument("--seed", type=int, default=0, metavar="N", help="random seed (default: 0)")
-    parser.add_argument(
-        "--traces", metavar="FILE", help="keep the traces: OTLP, by the extension .jsonl or .otlp"
-    )
-    options.add_output(parser, FORMATS)
-    add_telling(parser)
+    options.add_traces(add_output(parser), "the clients' requests")
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.topics.stores.workload import workload
 
-    form = options.output_form(args, FORMATS, args.traces or [])
+    output = options.output(args, args.traces or [])
     histories = workload(
         args.store,
         url=args.url,
@@ -96,12 +111,12 @@ def run(args: argparse.Namespace) -> int:
         output=args.traces,
         progress=doing,
     )
-    if args.interleaved and form == "text" and not args.why:
+    answer = answer_of(histories, args.why, args.around, options.ascii_only(args))
+    if args.interleaved and not args.why:
         from spanproof.runtime.stores.interleavings import INTERLEAVINGS
         from spanproof.topics.stores.report import interleaved
-        from spanproof.topics.stores.report.sentences import overall
 
         forbidden_by = {name: tried.forbidden_by for name, tried in INTERLEAVINGS.items()}
-        options.write(args, "\n".join(interleaved.lines(histories, forbidden_by)) + "\n")
-        return overall(histories).exit_status
-    return report(histories, form, args)
+        lines = partial(interleaved.lines, histories, forbidden_by)
+        answer = answer._replace(forms={**answer.forms, "text": lambda: "\n".join(lines()) + "\n"})
+    return output.write(answer)

@@ -18,9 +18,13 @@ _DEPTH_MAX: Final = 64  # of evidence; JSON's own encoder gives up far deeper
 _SURROGATE: Final = re.compile("[\ud800-\udfff]")
 
 
-def written(value: Any, *, indent: int | None = 2) -> str:
-    """Plain data as JSON that every parser reads and every file can hold."""
-    text = json.dumps(plain(value), ensure_ascii=False, allow_nan=False, indent=indent)
+def written(value: Any, *, indent: int | None = 2, compact: bool = False) -> str:
+    """Plain data as JSON that every parser reads and every file can hold.
+
+    `compact`: one line, without spaces.
+    """
+    layout: dict[str, Any] = {"separators": (",", ":")} if compact else {"indent": indent}
+    text = json.dumps(plain(value), ensure_ascii=False, allow_nan=False, **layout)
     return _SURROGATE.sub(lambda m: f"\\u{ord(m[0]):04x}", text) + "\n"
 
 

@@ -106,7 +106,10 @@ class Contents:
 
 
 def readings_of(
-    source: Paths | Document | InColumns, names: str | Literal[False] | None, how: How
+    source: Paths | Document | InColumns,
+    names: str | Literal[False] | None,
+    how: How,
+    trace: str = "",
 ) -> list[Reading]:
     """Each input, under our names where the file `names` maps others to them."""
     if isinstance(source, Order):
@@ -122,6 +125,10 @@ def readings_of(
         readings = [read_bytes(source.name, source.data, how, source.format)]
     else:
         readings = [Reading.of(source)] if isinstance(source, Mixed) else read_files(source, how)
+    if trace:
+        from spanproof.recording.selection import keep_trace
+
+        readings = keep_trace(readings, trace)
     if not ours:
         return readings
     if traced := [k for k, reading in enumerate(readings) if len(reading.table)]:

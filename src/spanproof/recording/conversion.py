@@ -18,6 +18,7 @@ from spanproof.recording.assumptions import Groups, vouched_for
 from spanproof.recording.correction import without_skew
 from spanproof.recording.files import Paths, read_files
 from spanproof.recording.output import refuse_inputs, written
+from spanproof.recording.selection import keep_trace
 from spanproof.table import Table
 from spanproof.table.mixed import Mixed
 
@@ -27,6 +28,7 @@ def convert(
     out: str,
     *,
     format: str | None = None,  # noqa: A002 - the option's name
+    trace: str = "",
     normalise: bool = False,
     correct_skew: bool = False,
     vector_clocks: bool = False,
@@ -44,6 +46,7 @@ def convert(
     off its times and said on each of its spans; `reference`, `trust`, `distrust` and `same_clock`
     are as in `skew`.
     `vector_clocks` writes each span's clock in its trace, of the normalised table.
+    With `trace`, the first digits of a trace id, only that trace and its log records are written.
     The file appears when it is complete.
     Returns the tables, and what a reader of the file should know: what was not written, which
     clocks were moved; a sentence each. Raises TraceError where no offsets fit any clock.
@@ -60,7 +63,7 @@ def convert(
         raise UsageError("Parquet cannot be written to standard output", "name a file")
     refuse_inputs(out, paths)
     how = replace(How(**options), warn=None)  # the notes say it
-    readings = read_files(paths, how)
+    readings = keep_trace(read_files(paths, how), trace)
     notes = _not_written(readings, name)
     mixed = Mixed.concat(r.in_spans().mixed for r in readings)
     table = mixed.traces

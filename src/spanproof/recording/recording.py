@@ -51,13 +51,14 @@ _NAMES: Final = (
 
 
 class Recording:
-    """One run, opened once: `Recording(source, *, names=None, **options)`.
+    """One run, opened once: `Recording(source, *, names=None, trace="", **options)`.
 
     The source is files, directories and globs; a file's bytes or its parsed JSON; the finished
     spans of OpenTelemetry's SDK, or their `InMemorySpanExporter`; a table of any signal, a `Mixed`
     (such as one window of a stream) or an `Order`, which is taken as it is. `names` is the TOML
     file that maps names and describes histories: by default `spanproof.toml` if it is there, with
-    False none.
+    False none. With `trace`, the first digits of a trace id, the recording holds only the spans and
+    log records of that trace.
     Each part is made when it is first asked for, and that is when reading may raise TraceError.
     `check`, `skew`, `draw` and the other questions take a recording in place of paths;
     `convert` and `read`, which repair nothing, do not. Files of histories go to `consistency`.
@@ -68,6 +69,7 @@ class Recording:
         source: Held,
         *,
         names: str | Literal[False] | None = None,
+        trace: str = "",
         **options: Unpack[Options],
     ) -> None:
         if not (isinstance(source, InColumns | Document) or plainly_paths(source)):
@@ -78,7 +80,10 @@ class Recording:
         given = source if isinstance(source, Order) else None
         self.vouched, self.threads = given.vouched if given else NOTHING, NOTHING_KNOWN
         self.thresholds = DEFAULT_THRESHOLDS
-        read = partial(readings_of, source, names, self.how)
+        self.trace = trace
+        if trace and given:
+            raise UsageError("an Order cannot be restricted to one trace", "pass its table instead")
+        read = partial(readings_of, source, names, self.how, trace)
         self._contents = Contents(read, given.identity if given else None)
 
     @staticmethod
@@ -109,7 +114,7 @@ class Recording:
         return other
 
     def _with(self, contents: Contents, vouched: Vouched, threads: Threads) -> Recording:
-        other = Recording(self.source, names=self.names)
+        other = Recording(self.source, names=self.names, trace=self.trace)
         other.how, other._contents = self.how, contents
         other.vouched, other.threads, other.thresholds = vouched, threads, self.thresholds
         return other

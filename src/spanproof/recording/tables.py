@@ -7,6 +7,7 @@ from typing import Unpack
 from spanproof.formats.how import How, Options
 from spanproof.recording.files import OnePath, Paths, read_files
 from spanproof.recording.inputs import Input, in_full
+from spanproof.recording.selection import keep_trace
 from spanproof.table import Table
 from spanproof.table.mixed import Mixed
 
@@ -35,6 +36,6 @@ def read_mixed(*paths: OnePath, **options: Unpack[Options]) -> Mixed:
     return Mixed.concat(read.in_spans().mixed for read in read_files(paths, How(**options)))
 
 
-def inputs(paths: Paths, **options: Unpack[Options]) -> tuple[Input, ...]:
-    """What each file of the paths holds: `spanproof info`."""
-    return tuple(map(in_full, read_files(paths, How(**options))))
+def inputs(paths: Paths, *, trace: str = "", **options: Unpack[Options]) -> tuple[Input, ...]:
+    """What each file of the paths holds, or holds of one trace: `spanproof info`."""
+    return tuple(map(in_full, keep_trace(read_files(paths, How(**options)), trace)))

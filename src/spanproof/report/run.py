@@ -7,11 +7,12 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import Literal, Unpack
+from typing import Final, Literal, Unpack
 
 import numpy as np
 
 from spanproof.drawing.spans import SpanLines
+from spanproof.errors import UsageError
 from spanproof.findings import FINDINGS_MAX, Finding, Judgement, Severity, Verdict
 from spanproof.order.clocks import clocks_of
 from spanproof.order.vouched import Vouched
@@ -32,6 +33,8 @@ from spanproof.report.model import LazyText, NamedFinding, Pictures, Report
 from spanproof.report.options import Settled, settled
 from spanproof.report.results import result_of, severity_of
 from spanproof.topics.registry import CHECKS, Check, about, check_of, chosen
+
+_NEED_WHOLE_RUN: Final = ("threads", "messages", "stores", "consensus", "monitors")
 
 
 def check(
@@ -81,6 +84,8 @@ def check(
     recording = recording.with_thresholds(usual.thresholds)
     identity = recording.identity  # what cannot be read or repaired is no fault of one check
     checks = checks or [name for name, row in CHECKS.items() if concerns(row, recording)]
+    if recording.trace:
+        _expect_one_trace_suffices(checks)
     judgements = [_restricted(each, codes) for each in judged(recording, checks, limit)]
     name = partial(_named, recording, SpanLines(recording.order))
     left_out: dict[str, Counter[str]] = {"ignored": Counter(), "known": Counter()}
@@ -123,6 +128,16 @@ def check(
         report = replace(report, most_time=LazyText(partial(_most_time, recording)))
     drawn = partial(_drawn, recording, findings)
     return drawn(report) if draw else replace(report, pictures=Pictures(drawn))
+
+
+def _expect_one_trace_suffices(checks: Iterable[str]) -> None:
+    """Raises UsageError for a check that would take the absence of other traces for a fault."""
+    for name in checks:
+        if CHECKS[name].home.partition(".")[0] in _NEED_WHOLE_RUN:
+            raise UsageError(
+                f"the {name} check needs the whole run, not one trace",
+                "remove --trace, or choose other checks with --only",
+            )
 
 
 def _with_usual_clocks(vouched: Vouched, usual: Settled, recording: Recording) -> Vouched:

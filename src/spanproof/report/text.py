@@ -267,14 +267,15 @@ def _left_out(read: Input) -> Iterator[Line]:
 
 
 def inputs(read: Iterable[Input]) -> str:
-    """What `spanproof info` says: each input with every fact, a line each."""
+    """The text of `spanproof info`: each input, with a line for each counter that is not 0."""
     lines = []
     for one in read:
         lines += [line.plain for line in _input(one)]
         if not one.format:
             continue
-        width = max(len(name) for name in one.facts)
-        for name, value in one.facts.items():
+        facts = {name: value for name, value in one.facts.items() if value != 0}
+        width = max(map(len, facts), default=0)
+        for name, value in facts.items():
             lines.append(
                 f"  {name:<{width}}  {words(value) if type(value) is list else count(value)}"
             )

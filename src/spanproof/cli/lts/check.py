@@ -47,21 +47,21 @@ def parser() -> argparse.ArgumentParser:
 def run(args: argparse.Namespace) -> int:
     from spanproof.topics.processes.lts.runs import Run
 
-    form = options.output_form(args, common.ANSWERS, common.inputs(args))
+    output = options.output(args, common.inputs(args))
     models.check_emit_trace(args, common.inputs(args))
     if args.witness and len(args.systems) > 1:
         raise UsageError("a file holds one witness", "name one system")
-    witness_form = args.witness and common.system_form(args.witness, args)
+    witness_output = args.witness and common.system_output(args.witness, args)
     answers = list(zip(args.systems, _checked(args), strict=True))
     lines = (line for answer in answers for line in _lines(*answer))
-    common.answer(args, form, {"answers": [_data(*answer) for answer in answers]}, lines)
+    output.write(common.answer_of({"answers": [_data(*answer) for answer in answers]}, lines))
     runs = []
     for system, (verdict, witness, _) in answers:
         if witness:
             fault = f"not satisfied: {args.formula}" * (verdict is Verdict.VIOLATED)
             runs.append(Run(f"check {system}", witness.steps, fault))
-            if witness_form:
-                common.write_system(witness.part, "witness", witness_form, args.witness)
+            if witness_output:
+                witness_output.write(common.answer_of_system(witness.part, "witness"))
     models.emit_trace(args, runs)
     return Verdict.of([checked.verdict for _, checked in answers]).exit_status
 

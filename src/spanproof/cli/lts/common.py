@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import argparse
-import json
 import sys
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
-from spanproof.cli import models, options, usage
+from spanproof.cli import models, usage
+from spanproof.cli.answers import EXTENSIONS, Answer, Binary, Forms, Output, as_text
 from spanproof.cli.progress import doing
 from spanproof.errors import UsageError
 from spanproof.findings.durations import plural
@@ -40,7 +40,7 @@ def parser(
     group.add_argument(
         "--language",
         choices=("ccs", "cspm", "pi", "aut"),
-        help="of a term, or of a file with another extension",
+        help="the language of a term, or of a file with another extension",
     )
     group.add_argument(
         "--semantics",
@@ -60,7 +60,7 @@ def parser(
 
 def add_formula(parser: argparse.ArgumentParser, *, required: bool) -> None:
     parser.add_argument("--formula", metavar="F", required=required, help="a formula, or @FILE")
-    parser.add_argument("--variable", metavar="X", help="the equation to ask (default: the last)")
+    parser.add_argument("--variable", metavar="X", help="the equation to check (default: the last)")
 
 
 def formula(args: argparse.Namespace) -> Property:
@@ -96,12 +96,9 @@ def load(args: argparse.Namespace, system: str) -> AnyProcess:
     return process
 
 
-def answer(args: argparse.Namespace, form: str, data: dict[str, Any], lines: Iterable[str]) -> None:
-    """Write the data as JSON, or the lines, made safe to show."""
-    if form == "json":
-        options.write(args, json.dumps(data, indent=2) + "\n")
-    else:
-        options.write(args, "".join(printable(line, _LINE_MAX) + "\n" for line in lines))
+def answer_of(data: dict[str, Any], lines: Iterable[str], status: int = 0) -> Answer:
+    """The data as JSON, or the lines as text."""
+    return Answer({"text": lambda: as_text(lines, _LINE_MAX), "json": lambda: data}, status)
 
 
 def counts(lts: Lts | None) -> dict[str, Any]:
@@ -112,37 +109,38 @@ def size(data: dict[str, Any]) -> str:
     return f"{plural(data['states'], 'state')}, {plural(data['transitions'], 'transition')}"
 
 
-def system_form(out: str, args: argparse.Namespace) -> str:
-    """The format that a file's ending asks for. Raises UsageError, also for an input."""
+def system_output(path: str, args: argparse.Namespace) -> Output:
+    """A second file, for a system. Raises UsageError for an unknown extension or an input."""
     from spanproof.recording.output import refuse_inputs
 
-    refuse_inputs(out, inputs(args))
-    if (form := options.ENDINGS.get(Path(out).suffix.lower(), "")) not in SYSTEMS:
-        raise UsageError(f"{out}: unknown file extension", f"use .{', .'.join(SYSTEMS)}")
-    return form
+    refuse_inputs(path, inputs(args))
+    if (form := EXTENSIONS.get(Path(path).suffix.lower(), "")) not in SYSTEMS:
+        raise UsageError(f"{path}: unknown file extension", f"use .{', .'.join(SYSTEMS)}")
+    return Output(form, path, quiet=args.quiet)
 
 
-def write_system(lts: Lts, name: str, form: str, out: str) -> None:
-    from spanproof.recording.output import written
+def answer_of_system(lts: Lts, name: str) -> Answer:
+    """The system itself, in the formats of SYSTEMS."""
     from spanproof.topics.processes.lts import aut, parquet
     from spanproof.topics.processes.lts.process import Stored
 
-    doing(f"writing {out}")
-    with written(out) as file:
-        if form == "aut":
-            aut.write_aut(lts, file)
-        elif form == "parquet":
-            parquet.write_parquet(lts, file)
-        else:
-            file.write(picture(Stored(lts, name), form).encode())
-    if form == "aut" and "i" in lts.ids:
-        sys.stderr.write("note: `i` is a visible action here; read the file with --tau tau\n")
-    if form == "aut" and any("\n" in label or "\r" in label for label in lts.labels):
-        sys.stderr.write(
-            "note: line breaks in labels are written as \\n and \\r; .parquet keeps them\n"
-        )
-    if out != "-":
-        sys.stderr.write(f"wrote {out}: {size(counts(lts))}\n")
+    def write_aut(file: BinaryIO) -> None:
+        aut.write_aut(lts, file)
+        if "i" in lts.ids:
+            sys.stderr.write("note: `i` is a visible action here; read the file with --tau tau\n")
+        if any("\n" in label or "\r" in label for label in lts.labels):
+            sys.stderr.write(
+                "note: line breaks in labels are written as \\n and \\r; .parquet keeps them\n"
+            )
+
+    doing("writing the system")
+    forms: Forms = {
+        "aut": lambda: Binary(write_aut),
+        "parquet": lambda: Binary(lambda file: parquet.write_parquet(lts, file)),
+        "svg": lambda: picture(Stored(lts, name), "svg"),
+        "dot": lambda: picture(Stored(lts, name), "dot"),
+    }
+    return Answer(forms, contents=size(counts(lts)))
 
 
 def picture(process: AnyProcess, form: str, n_states: int | None = None) -> str:
@@ -153,7 +151,7 @@ def picture(process: AnyProcess, form: str, n_states: int | None = None) -> str:
 
 
 def say(text: str) -> None:
-    sys.stdout.write("".join(printable(line, _LINE_MAX) + "\n" for line in text.split("\n")))
+    sys.stdout.write(as_text(text.split("\n"), _LINE_MAX))
 
 
 def choose(offers: Sequence[str]) -> int | None:

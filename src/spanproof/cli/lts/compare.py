@@ -34,16 +34,21 @@ def parser() -> argparse.ArgumentParser:
         _EPILOG,
         2,
     )
-    parser.add_argument("--relation", metavar="R,…", action="append", help="are they equivalent?")
+    parser.add_argument(
+        "--relation",
+        metavar="R,…",
+        action="append",
+        help="check whether the systems are equivalent under these relations",
+    )
     parser.add_argument(
         "--preorder",
         metavar="R,…",
         action="append",
-        help="does the second allow all that the first does?",
+        help="check whether the second system allows everything that the first does",
     )
-    told = parser.add_mutually_exclusive_group()
-    told.add_argument("--show-relation", action="store_true", help="list the related states")
-    told.add_argument("--no-explain", action="store_true", help="give verdicts without evidence")
+    detail = parser.add_mutually_exclusive_group()
+    detail.add_argument("--show-relation", action="store_true", help="list the related states")
+    detail.add_argument("--no-explain", action="store_true", help="give verdicts without evidence")
     models.add_emit_trace(parser)
     options.add_output(parser, common.ANSWERS)
     return parser
@@ -54,7 +59,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.processes.lts.runs import Run
     from spanproof.topics.processes.relations import evidence
 
-    form = options.output_form(args, common.ANSWERS, common.inputs(args))
+    output = options.output(args, common.inputs(args))
     models.check_emit_trace(args, common.inputs(args))
     questions, explain = _questions(args), bool(args.emit_trace or not args.no_explain)
     left, right = (common.load(args, system) for system in args.systems)
@@ -64,9 +69,8 @@ def run(args: argparse.Namespace) -> int:
     if left.name == right.name or any(" " in name or len(name) > _SHORT for name in names):
         names = ["left", "right"]
     data = {"answers": [evidence.as_data(answer, rows=args.show_relation) for answer in answers]}
-    common.answer(
-        args, form, data, (line for each in answers for line in _lines(args, each, names))
-    )
+    lines = (line for each in answers for line in _lines(args, each, names))
+    output.write(common.answer_of(data, lines))
     failed = [each for each in answers if args.emit_trace and each.side]
     models.emit_trace(
         args,
@@ -96,6 +100,6 @@ def _lines(args: argparse.Namespace, answer: Answer, names: list[str]) -> Iterat
     from spanproof.topics.processes.relations.evidence import sentence
 
     yield f"{answer.verdict.word}: {_title(answer)}"
-    yield from (f"  {said}" for said in (sentence(answer, names), answer.reason) if said)
+    yield from (f"  {line}" for line in (sentence(answer, names), answer.reason) if line)
     for row in answer.related.rows() if answer.related and args.show_relation else ():
         yield "    " + "  ~  ".join(", ".join(map(str, states)) or "none" for states in row)

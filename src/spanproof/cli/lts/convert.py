@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 
-from spanproof.cli import models
+from spanproof.cli import models, options
 from spanproof.cli.lts import common
 
 
@@ -13,14 +13,11 @@ def parser() -> argparse.ArgumentParser:
         "lts convert",
         "Write the whole state space: .aut for mCRL2 and CADP, Parquet for DuckDB and Polars.",
     )
-    parser.add_argument(
-        "-o", "--output", metavar="FILE", default="-", help=".aut or .parquet (-: .aut on stdout)"
-    )
+    options.add_output(parser, common.SYSTEMS)
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
-    form = "aut" if args.output == "-" else common.system_form(args.output, args)
+    output = options.output(args, common.inputs(args))
     process = common.load(args, *args.systems)
-    common.write_system(process.lts(models.bounds(args)), process.name, form, args.output)
-    return 0
+    return output.write(common.answer_of_system(process.lts(models.bounds(args)), process.name))

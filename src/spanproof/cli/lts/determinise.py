@@ -18,27 +18,25 @@ def parser() -> argparse.ArgumentParser:
         "Find a deterministic system with the same traces, by the subset construction.",
         "`spanproof lts minimise --relation trace` finds the smallest one.",
     )
-    parser.add_argument("--weak", action="store_true", help="erase tau (default: it is an action)")
-    options.add_output(parser, _FORMS, "text and json count the result, the others write it")
+    parser.add_argument(
+        "--weak", action="store_true", help="treat tau as invisible (default: as an action)"
+    )
+    options.add_output(parser, _FORMS, "text and json give its size, the others the system")
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.topics.processes.refinement.subsets import determinise
 
-    form, bounds = options.output_form(args, _FORMS, common.inputs(args)), models.bounds(args)
+    output, bounds = options.output(args, common.inputs(args)), models.bounds(args)
     try:
         process = common.load(args, *args.systems)
         lts = determinise(process.lts(bounds), weak=args.weak, bounds=bounds)
     except BoundError as error:
-        if form in common.SYSTEMS:
+        if output.format in common.SYSTEMS:
             raise
-        common.answer(
-            args, form, common.counts(None) | {"reason": str(error)}, [f"unknown: {error}"]
-        )
-        return 3
-    if form in common.SYSTEMS:
-        common.write_system(lts, f"{process.name}, determinised", form, args.output)
-    else:
-        common.answer(args, form, common.counts(lts), [common.size(common.counts(lts))])
-    return 0
+        unknown = common.counts(None) | {"reason": str(error)}
+        return output.write(common.answer_of(unknown, [f"unknown: {error}"], 3))
+    if output.format in common.SYSTEMS:
+        return output.write(common.answer_of_system(lts, f"{process.name}, determinised"))
+    return output.write(common.answer_of(common.counts(lts), [common.size(common.counts(lts))]))

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import argparse
+from functools import partial
 from typing import Final
 
 from spanproof.cli import models, options
+from spanproof.cli.answers import Answer
 from spanproof.cli.lts import common
 
 _FORMS: Final = ("text", "svg", "dot")
@@ -19,14 +21,18 @@ def parser() -> argparse.ArgumentParser:
         "  spanproof lts minimise SYSTEM --relation branching -o minimal.svg",
     )
     parser.add_argument(
-        "--states", type=options.rows, metavar="N", help="how many (default: 50; for DOT 1000)"
+        "--states",
+        type=options.rows,
+        metavar="N",
+        help="states to show (default: 50; for DOT 1000)",
     )
     options.add_output(parser, _FORMS)
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
-    form = options.output_form(args, _FORMS, common.inputs(args))
+    output = options.output(args, common.inputs(args))
     models.bounds(args).check("drawing", args.states or 0, terms=True)
-    options.write(args, common.picture(common.load(args, *args.systems), form, args.states))
-    return 0
+    process = common.load(args, *args.systems)
+    forms = {form: partial(common.picture, process, form, args.states) for form in _FORMS}
+    return output.write(Answer(forms))

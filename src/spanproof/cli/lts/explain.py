@@ -30,7 +30,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.processes.ccs.process import CcsProcess
     from spanproof.topics.processes.lts.walks import paths
 
-    form = options.output_form(args, common.ANSWERS, common.inputs(args))
+    output = options.output(args, common.inputs(args))
     process, trace = common.load(args, *args.systems), args.after.replace(",", " ").split()
     if not isinstance(process, CcsProcess):
         raise UsageError(
@@ -55,8 +55,7 @@ def run(args: argparse.Namespace) -> int:
         for move in process.moves(state)
     ]
     lines = [text for proof in proofs for text in ("", *map(_line, proof))]
-    common.answer(args, form, {"derivations": proofs}, lines[1:] or ["no transitions"])
-    return 0
+    return output.write(common.answer_of({"derivations": proofs}, lines[1:] or ["no transitions"]))
 
 
 def _line(line: dict[str, Any]) -> str:

@@ -24,10 +24,10 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    form = options.output_form(args, common.ANSWERS, common.inputs(args))
+    output = options.output(args, common.inputs(args))
     systems = [{"system": system} | _facts(args, system) for system in args.systems]
-    common.answer(args, form, {"systems": systems}, map(_line, systems))
-    return 3 if any("reason" in facts for facts in systems) else 0
+    status = 3 if any("reason" in facts for facts in systems) else 0
+    return output.write(common.answer_of({"systems": systems}, map(_line, systems), status))
 
 
 def _facts(args: argparse.Namespace, system: str) -> dict[str, Any]:
@@ -51,8 +51,8 @@ def _facts(args: argparse.Namespace, system: str) -> dict[str, Any]:
 def _line(facts: dict[str, Any]) -> str:
     if "reason" in facts:
         return f"{facts['system']}: unknown: {facts['reason']}"
-    said = [common.size(facts), plural(facts["deadlocks"], "deadlock")]
+    parts = [common.size(facts), plural(facts["deadlocks"], "deadlock")]
     if n := facts["states"] - facts["reachable"]:
-        said.append(plural(n, "unreachable state"))
-    said.append("deterministic" if facts["deterministic"] else "nondeterministic")
-    return f"{facts['system']}: {', '.join(said)}" + ", can do tau for ever" * facts["divergent"]
+        parts.append(plural(n, "unreachable state"))
+    parts.append("deterministic" if facts["deterministic"] else "nondeterministic")
+    return f"{facts['system']}: {', '.join(parts)}" + ", can do tau for ever" * facts["divergent"]

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import models, options
+from spanproof.cli.answers import Answer
 from spanproof.cli.lts import common
 from spanproof.errors import UsageError
 from spanproof.topics.processes.lts.bounds import BoundError
@@ -25,34 +26,38 @@ def parser() -> argparse.ArgumentParser:
         f"relations:\n{catalogue.listed(catalogue.MINIMISED)}\n"
         "Classes are counted over all states, reachable or not.",
     )
-    parser.add_argument("--relation", metavar="R,…", action="append", help="default: strong")
-    options.add_output(parser, _FORMS, "text and json count the result, the others write it")
+    parser.add_argument(
+        "--relation",
+        metavar="R,…",
+        action="append",
+        help="the equivalences to minimise by (default: strong)",
+    )
+    options.add_output(parser, _FORMS, "text and json give its size, the others the system")
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
     relations = catalogue.several(args.relation or ["strong"], catalogue.MINIMISED)
-    form = options.output_form(args, _FORMS, common.inputs(args))
-    if form in common.SYSTEMS:
-        return _write(args, relations, form)
+    output = options.output(args, common.inputs(args))
+    if output.format in common.SYSTEMS:
+        return output.write(_minimal_system(args, relations))
     try:
         lts = common.load(args, *args.systems).lts(models.bounds(args))
         data = common.counts(lts) | {"answers": [_sizes(args, lts, name) for name in relations]}
     except BoundError as error:
         data = common.counts(None) | {"answers": [_unknown(name, error) for name in relations]}
-    common.answer(args, form, data, _lines(args.systems[0], data))
-    return 3 if any("reason" in answer for answer in data["answers"]) else 0
+    status = 3 if any("reason" in answer for answer in data["answers"]) else 0
+    return output.write(common.answer_of(data, _lines(args.systems[0], data), status))
 
 
-def _write(args: argparse.Namespace, relations: list[str], form: str) -> int:
+def _minimal_system(args: argparse.Namespace, relations: list[str]) -> Answer:
     from spanproof.topics.processes.relations.minimisation import minimal
 
     if len(relations) > 1:
         raise UsageError("a file holds one system", "name one relation")
     process, bounds = common.load(args, *args.systems), models.bounds(args)
     result = minimal(process.lts(bounds), relations[0], bounds).lts
-    common.write_system(result, f"{process.name}, {relations[0]}", form, args.output)
-    return 0
+    return common.answer_of_system(result, f"{process.name}, {relations[0]}")
 
 
 def _sizes(args: argparse.Namespace, lts: Lts, relation: str) -> dict[str, Any]:
@@ -72,7 +77,7 @@ def _unknown(relation: str, error: BoundError) -> dict[str, Any]:
 def _lines(system: str, data: dict[str, Any]) -> Iterator[str]:
     yield f"{system}: {common.size(data)}" if data["states"] else system
     for answer in data["answers"]:
-        said = f"unknown: {answer['reason']}" if "reason" in answer else common.size(answer)
+        result = f"unknown: {answer['reason']}" if "reason" in answer else common.size(answer)
         if answer["classes"] not in (None, answer["states"]):
-            said += f" (classes: {answer['classes']:,})"
-        yield f"  {answer['relation']}: {said}"
+            result += f" (classes: {answer['classes']:,})"
+        yield f"  {answer['relation']}: {result}"

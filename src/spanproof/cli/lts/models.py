@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 
 from spanproof.cli import options, usage
-from spanproof.cli.terminal import fitting
+from spanproof.cli.answers import Answer, Binary, Forms, as_text
 from spanproof.errors import UsageError, suggestion
 
 
@@ -16,7 +16,7 @@ def parser() -> argparse.ArgumentParser:
         "try:\n  spanproof lts models philosophers.csp > dining.csp\n  spanproof refine dining.csp",
     )
     parser.add_argument("name", metavar="NAME", nargs="?", help="the model to print")
-    parser.add_argument("-o", "--output", metavar="FILE", default="-", help="write to a file")
+    options.add_output(parser, ("text", "json"), by_extension=False)
     return parser
 
 
@@ -28,10 +28,16 @@ def run(args: argparse.Namespace) -> int:
     if args.name and args.name not in texts:
         hint = suggestion(args.name, texts, "list them with spanproof lts models")
         raise UsageError(f"there is no model {args.name!r}", hint)
+    titles = {name: text.splitlines()[0].lstrip("-*# ") for name, text in texts.items()}
+    rows = {name: {"name": name, "description": title} for name, title in titles.items()}
     width = max(map(len, texts))
-    rows = (
-        f"{name:<{width}}  {text.splitlines()[0].lstrip('-*# ')}\n" for name, text in texts.items()
-    )
-    listed = fitting("".join(rows)) if args.output == "-" else "".join(rows)
-    options.write(args, texts.get(args.name) or listed)
-    return 0
+    forms: Forms = {
+        "text": lambda: as_text(f"{name:<{width}}  {title}" for name, title in titles.items()),
+        "json": lambda: {"models": list(rows.values())},
+    }
+    if args.name:
+        forms = {
+            "text": lambda: Binary(lambda file: file.write(texts[args.name].encode())),
+            "json": lambda: {"models": [rows[args.name] | {"source": texts[args.name]}]},
+        }
+    return options.output(args).write(Answer(forms))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import TYPE_CHECKING, Any, Final
 
-from spanproof.cli import models
+from spanproof.cli import models, options
 from spanproof.cli.lts import common
 from spanproof.errors import UsageError
 from spanproof.topics.processes.relations import catalogue
@@ -29,16 +29,25 @@ def parser() -> argparse.ArgumentParser:
         "lts play", "Doubt a verdict? Play the losing side, and see why it loses.", _EPILOG, "+"
     )
     game = parser.add_mutually_exclusive_group()
-    game.add_argument("--relation", metavar="R", default="strong", help="default: strong")
+    game.add_argument(
+        "--relation",
+        metavar="R",
+        default="strong",
+        help="the equivalence to play for (default: strong)",
+    )
     game.add_argument(
         "--preorder",
         choices=("simulation", "ready-simulation"),
-        help="the attacker keeps to the left",
+        help="play for this preorder: the attacker moves only in the first system",
     )
     common.add_formula(parser, required=False)
     parser.add_argument(
-        "--as", dest="role", choices=("attacker", "defender"), help="default: the side that loses"
+        "--as",
+        dest="role",
+        choices=("attacker", "defender"),
+        help="the side that you play (default: the side that loses)",
     )
+    options.add_quiet(parser)
     return parser
 
 

@@ -7,6 +7,7 @@ import re
 from typing import Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
@@ -37,9 +38,9 @@ def parser() -> argparse.ArgumentParser:
         type=options.rows,
         default=200,
         metavar="N",
-        help="how long each may run; one that halts later stays undecided (default: 200)",
+        help="the step limit of each machine; one that halts later stays undecided (default: 200)",
     )
-    options.add_output(parser, FORMATS, "json: one object")
+    options.add_output(parser, FORMATS)
     return parser
 
 
@@ -54,13 +55,11 @@ def size(text: str) -> tuple[int, int]:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.recording.output import written
     from spanproof.topics.machines.deciders import report
     from spanproof.topics.machines.deciders.census import take
 
-    form = options.output_form(args, FORMATS, [])
+    output = options.output(args)
     n_states, n_symbols = args.size
     census = take(n_states, n_symbols, args.max_steps, doing)
-    with written(args.output) as file:
-        file.write(options.encoded(args, (report.text if form == "text" else report.json)(census)))
-    return 3 if census.undecided else 0
+    forms: Forms = {"text": lambda: report.text(census), "json": lambda: report.json(census)}
+    return output.write(Answer(forms, 3 if census.undecided else 0))

@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import experiments, options, protocols, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 _N_MAX, _RATE_MAX = 9, 2000
@@ -32,7 +33,11 @@ def parser() -> argparse.ArgumentParser:
         "Measure that from the spans of clients on both sides.",
         _EPILOG,
     )
-    parser.add_argument("--stores", metavar="STORE,…", help="default: seven, of every kind")
+    parser.add_argument(
+        "--stores",
+        metavar="STORE,…",
+        help="the stores to compare (default: seven, covering every kind)",
+    )
     parser.add_argument(
         "--n", "--nodes", type=options.rows, default=5, metavar="N", help="nodes (default: 5)"
     )
@@ -41,7 +46,7 @@ def parser() -> argparse.ArgumentParser:
         type=options.rows,
         default=300,
         metavar="N",
-        help="requests a second (default: 300)",
+        help="requests per second (default: 300)",
     )
     parser.add_argument(
         "--deadline",
@@ -49,15 +54,19 @@ def parser() -> argparse.ArgumentParser:
         metavar="TIME",
         help="how long a client waits (default: 500ms)",
     )
-    parser.add_argument("--seed", type=protocols.seed, default=0, metavar="S", help="default: 0")
+    parser.add_argument(
+        "--seed", type=protocols.seed, default=0, metavar="S", help="random seed (default: 0)"
+    )
     parser.add_argument(
         "--pipeline",
         choices=("spanproof", "sdk", "none"),
         default="spanproof",
-        help="whose exporter the pipeline uses: our recorder (default), OpenTelemetry's SDK if "
-        "that is installed, or no pipeline",
+        help="the exporter of the OTLP pipeline. spanproof: its recorder (default); sdk: "
+        "OpenTelemetry's SDK, if installed; none: skip the pipeline",
     )
-    parser.add_argument("--verbose", action="store_true", help="every window, and the levels")
+    parser.add_argument(
+        "--verbose", action="store_true", help="show every window, and the consistency levels"
+    )
     experiments.add_outputs(parser, "the clients' spans")
     return parser
 
@@ -72,7 +81,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.simulation.conditions import MS, SECOND, nanoseconds
     from spanproof.table import Table
 
-    experiments.form_of(args)
+    output = experiments.output(args)
     deadline_ns = nanoseconds(args.deadline, "--deadline")
     if not (3 <= args.n <= _N_MAX and 10 <= args.rate <= _RATE_MAX):
         raise UsageError(f"--n goes from 3 to {_N_MAX}, and --rate from 10 to {_RATE_MAX}")
@@ -90,14 +99,15 @@ def run(args: argparse.Namespace) -> int:
     result = report.Result(
         schedule, stores, None if args.pipeline == "none" else pipeline(args.pipeline)
     )
-    experiments.write(
-        args,
-        text=lambda: report.text(result, verbose=args.verbose),
-        content=lambda: report.content(result),
-        svg=lambda: svg(result),
-        traces=lambda: Table.concat([each.spans for each in stores]),
+    experiments.write_extras(
+        args, lambda: svg(result), lambda: Table.concat([each.spans for each in stores])
     )
-    return int(bool(result.broken))
+    forms: Forms = {
+        "text": lambda: report.text(result, verbose=args.verbose),
+        "json": lambda: report.content(result),
+        "svg": lambda: svg(result),
+    }
+    return output.write(Answer(forms, int(bool(result.broken))))
 
 
 def _expect_sdk() -> None:

@@ -7,6 +7,7 @@ from contextlib import ExitStack
 from typing import Final
 
 from spanproof.cli import experiments, options, protocols, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 _EPILOG: Final = """\
@@ -35,17 +36,23 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--protocols",
         metavar="NAME,…",
-        help="those of `spanproof run`, or FILE.py:NAME (default: all)",
+        help="protocols of `spanproof run`, or FILE.py:NAME (default: all)",
     )
-    parser.add_argument("--models", metavar="NAME,…", help="those below (default: all)")
+    parser.add_argument(
+        "--models", metavar="NAME,…", help="the failure models to use (default: all)"
+    )
     parser.add_argument(
         "--n", "--nodes", type=options.rows, default=3, metavar="N", help="nodes (default: 3)"
     )
     parser.add_argument(
-        "--runs", type=options.rows, default=20, metavar="N", help="for each cell (default: 20)"
+        "--runs",
+        type=options.rows,
+        default=20,
+        metavar="N",
+        help="runs for each cell (default: 20)",
     )
     parser.add_argument(
-        "--seed", type=protocols.seed, default=0, metavar="S", help="the first (default: 0)"
+        "--seed", type=protocols.seed, default=0, metavar="S", help="the first seed (default: 0)"
     )
     experiments.add_outputs(parser, "the runs that failed")
     return parser
@@ -56,7 +63,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.errors import UsageError, suggestion
     from spanproof.experiments import failures
 
-    experiments.form_of(args)
+    output = experiments.output(args)
     names = args.protocols.split(",") if args.protocols else protocols.PROTOCOLS
     chosen = {name: protocols.protocol_of(name) for name in names}
     models = list(dict.fromkeys(args.models.split(",") if args.models else failures.MODELS))
@@ -69,11 +76,10 @@ def run(args: argparse.Namespace) -> int:
         found = failures.matrix(
             chosen, models, args.n, range(args.seed, args.seed + args.runs), doing
         )
-    experiments.write(
-        args,
-        text=lambda: failures.text(found),
-        content=lambda: failures.content(found),
-        svg=lambda: failures.svg(found),
-        traces=lambda: failures.traces(found),
-    )
-    return 0
+    experiments.write_extras(args, lambda: failures.svg(found), lambda: failures.traces(found))
+    forms: Forms = {
+        "text": lambda: failures.text(found),
+        "json": lambda: failures.content(found),
+        "svg": lambda: failures.svg(found),
+    }
+    return output.write(Answer(forms))

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import argparse
 import json
-import sys
 import time
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import experiments, options, protocols, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 from spanproof.findings.printable import shell_line
 
@@ -59,18 +60,27 @@ def parser() -> argparse.ArgumentParser:
         "--max-configurations",
         type=options.rows,
         metavar="N",
-        help="refuse a larger graph (default: 1000000)",
+        help="refuse a graph with more than N configurations (default: 1000000)",
     )
     parser.add_argument(
-        "--runs", type=options.rows, metavar="N", help="of each escape (default: 100)"
+        "--runs",
+        type=options.rows,
+        metavar="N",
+        help="runs of each way around the impossibility (default: 100)",
     )
-    parser.add_argument("--seed", type=protocols.seed, metavar="S", help="the first (default: 0)")
     parser.add_argument(
-        "--save", metavar="FILE", help="the certificate (default: PROTOCOL-N.certificate.json)"
+        "--seed", type=protocols.seed, metavar="S", help="the first seed (default: 0)"
     )
-    parser.add_argument("--replay", metavar="CERTIFICATE", help="check one, and search nothing")
     parser.add_argument(
-        "--steps", type=options.rows, metavar="N", help="of a replay, at least (default: 1000000)"
+        "--save",
+        metavar="FILE",
+        help="write the certificate to FILE (default: PROTOCOL-N.certificate.json)",
+    )
+    parser.add_argument(
+        "--replay", metavar="CERTIFICATE", help="check this certificate instead of searching"
+    )
+    parser.add_argument(
+        "--steps", type=options.rows, metavar="N", help="replay at least N steps (default: 1000000)"
     )
     experiments.add_outputs(parser, "the adversary's run")
     return parser
@@ -106,7 +116,7 @@ def run(args: argparse.Namespace) -> int:
 
     if args.replay:
         return _replay(args)
-    experiments.form_of(args)
+    output = experiments.output(args)
     name, n_nodes, seed = args.protocol or "paxos", args.n or 3, args.seed or 0
     if args.steps:
         raise UsageError("--steps is the length of a replay", "add --replay CERTIFICATE")
@@ -120,9 +130,9 @@ def run(args: argparse.Namespace) -> int:
         proof = proved(setup, args.window or 1, most, lambda n: doing(f"{n:,} configurations"))
         rate = len(proof.graph.rows) / (time.perf_counter() - began)
         if proof.endless:
-            said = certificate(proof)
+            saved = certificate(proof)
             try:
-                replayer.replayed(json.loads(said), protocol, _SELF_CHECK)
+                replayer.replayed(json.loads(saved), protocol, _SELF_CHECK)
             except replayer.RefusedError as error:
                 hint = "check what the protocol's Binary says of rounds and of messages' use"
                 raise UsageError(f"the run that was found does not replay: {error}", hint) from None
@@ -130,20 +140,23 @@ def run(args: argparse.Namespace) -> int:
     if proof.endless:
         path = args.save or protocols.file_name(protocol.name, n_nodes, ending="certificate")
         with written(path) as file:
-            file.write(said.encode())
+            file.write(saved.encode())
         own = ["--protocol", name] if ".py:" in name else []
         replay = shell_line("spanproof", "run", "flp", *own, "--replay", path)
     shown = proof.wrong or proof.endless
     moments = [*shown.prefix, *shown.cycle] if shown else []
-    experiments.write(
-        args,
-        text=lambda: report.text(proof, ways_out, replay),
-        content=lambda: report.content(proof, ways_out, path),
-        svg=lambda: svg(proof, ways_out),
-        traces=lambda: table_of(played(setup, moments).world, setup.digest("flp")),
+    picture = partial(svg, proof, ways_out)
+    experiments.write_extras(
+        args, picture, lambda: table_of(played(setup, moments).world, setup.digest("flp"))
     )
-    sys.stderr.write(f"{rate:,.0f} configurations/s\n")
-    return 0 if proof.lacks else 3
+    forms: Forms = {
+        "text": lambda: report.text(proof, ways_out, replay),
+        "json": lambda: report.content(proof, ways_out, path),
+        "svg": picture,
+    }
+    status = output.write(Answer(forms, 0 if proof.lacks else 3))
+    output.inform(f"{rate:,.0f} configurations/s")
+    return status
 
 
 def _replay(args: argparse.Namespace) -> int:
@@ -157,12 +170,12 @@ def _replay(args: argparse.Namespace) -> int:
             raise UsageError(
                 f"--{name.replace('_', '-')} does not go with --replay", "leave it out"
             )
-    form = options.output_form(args, ("text", "json"), args.replay)
-    said = replayer.read(args.replay)
-    protocol = _protocol(args.protocol or said["protocol"], from_file=not args.protocol)
-    if (protocol.name, args.n or said["nodes"]) != (said["protocol"], said["nodes"]):
+    output = options.output(args, args.replay, ("text", "json"))
+    saved = replayer.read(args.replay)
+    protocol = _protocol(args.protocol or saved["protocol"], from_file=not args.protocol)
+    if (protocol.name, args.n or saved["nodes"]) != (saved["protocol"], saved["nodes"]):
         raise UsageError(
-            f"{args.replay} is a certificate of {said['protocol']!r:.40} on {said['nodes']} nodes"
+            f"{args.replay} is a certificate of {saved['protocol']!r:.40} on {saved['nodes']} nodes"
         )
     if protocol.binary is None:
         raise UsageError(f"{protocol.name} does not say how it decides on a bit")
@@ -170,18 +183,18 @@ def _replay(args: argparse.Namespace) -> int:
     try:
         with owned(args.protocol or ""):
             n_steps = args.steps or replayer.STEPS
-            done = replayer.replayed(said, protocol, n_steps, lambda n: doing(f"step {n:,}"))
+            done = replayer.replayed(saved, protocol, n_steps, lambda n: doing(f"step {n:,}"))
     except replayer.RefusedError as error:
         content |= {"accepted": False, "reason": str(error)}
-        told = f"refused: {printable(str(error), 400)}\n"
+        text = f"refused: {printable(str(error), 400)}\n"
     else:
         content |= {"accepted": True, **done._asdict()}
-        stopped = said.get("stopped") in protocol.ids(said["nodes"])
-        who = f"every node but {said['stopped']}" if stopped else "every node"
-        told = (
+        stopped = saved.get("stopped") in protocol.ids(saved["nodes"])
+        who = f"every node but {saved['stopped']}" if stopped else "every node"
+        text = (
             f"accepted: no node decides in {done.steps:,} steps of {printable(protocol.name)}\n"
             f"  {who} steps in each of {done.laps:,} laps; {done.delivered:,} messages arrive, and "
             f"none waits for more than {done.longest_wait:,} steps\n"
         )
-    options.write(args, json.dumps(content, indent=2) + "\n" if form == "json" else told)
-    return int(not content["accepted"])
+    forms: Forms = {"text": lambda: text, "json": lambda: content}
+    return output.write(Answer(forms, int(not content["accepted"])))

@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms, as_json_lines, as_text
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
@@ -25,26 +26,29 @@ def parser() -> argparse.ArgumentParser:
         _EPILOG,
     )
     parser.add_argument(
-        "--depth", type=options.rows, default=3, metavar="N", help="levels, 10 at most (default: 3)"
+        "--depth",
+        type=options.rows,
+        default=3,
+        metavar="N",
+        help="levels of tracing, at most 10 (default: 3)",
     )
     parser.add_argument(
-        "--repeats", type=options.rows, default=15, metavar="N", help="measurements (default: 15)"
+        "--repeats",
+        type=options.rows,
+        default=15,
+        metavar="N",
+        help="measurements of each level (default: 15)",
     )
     options.add_output(parser, FORMATS)
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
-    import json
-
     from spanproof.drawing.tables import table
     from spanproof.runtime.meta.costs import costs
 
-    form = options.output_form(args, FORMATS, [])
+    output = options.output(args)
     found = costs(args.depth, max(args.repeats, 2), doing)
-    if form == "json":
-        options.write(args, "".join(json.dumps(cost._asdict()) + "\n" for cost in found))
-        return 0
     rows = [("level", "spans", "µs a span", "quartiles", "× level 0")]
     rows += [
         (
@@ -56,5 +60,8 @@ def run(args: argparse.Namespace) -> int:
         )
         for cost in found
     ]
-    options.write(args, "\n".join(table(rows)) + "\n")
-    return 0
+    forms: Forms = {
+        "text": lambda: as_text(table(rows)),
+        "json": lambda: as_json_lines(cost._asdict() for cost in found),
+    }
+    return output.write(Answer(forms))

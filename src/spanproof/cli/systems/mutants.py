@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import argparse
-import json
-import sys
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import options, protocols, usage
+from spanproof.cli.answers import Answer, Forms, as_json
 from spanproof.cli.progress import doing
-from spanproof.cli.terminal import fitting
 
 if TYPE_CHECKING:
     from spanproof.experiments.mutants import Hunt
@@ -36,17 +34,25 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "names", nargs="*", metavar="NAME", help="mutants, protocols or FILE.py:NAME (default: all)"
     )
-    parser.add_argument("--list", action="store_true", help="say what each does, and run nothing")
+    parser.add_argument(
+        "--list", action="store_true", help="describe each mutant instead of running it"
+    )
     parser.add_argument(
         "--seed", type=protocols.seed, default=0, metavar="S", help="the first seed (default: 0)"
     )
     parser.add_argument(
-        "--runs", type=options.rows, metavar="N", help="the most runs for one (default: 100000)"
+        "--runs",
+        type=options.rows,
+        metavar="N",
+        help="the most runs for each mutant (default: 100000)",
     )
     parser.add_argument(
-        "--save", default="mutants", metavar="DIR", help="where the schedules go (default: mutants)"
+        "--save",
+        default="mutants",
+        metavar="DIR",
+        help="the directory for the schedules (default: mutants)",
     )
-    parser.add_argument("--format", choices=("text", "json"), default="text")
+    options.add_output(parser, ("text", "json"))
     return parser
 
 
@@ -58,6 +64,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.experiments.mutants import SCHEMA, hunted
     from spanproof.experiments.report import table
 
+    output = options.output(args)
     known = {
         name: protocols.protocol_of(name)
         for name in (*protocols.PROTOCOLS, *(n for n in args.names if ".py" in n))
@@ -75,11 +82,11 @@ def run(args: argparse.Namespace) -> int:
     if args.list:
         listed = [(name, mutant, known[name].mutants[mutant].what) for name, mutant in chosen]
         heads = ("protocol", "mutant", "bug")
-        as_json = (
-            json.dumps([dict(zip(heads, row, strict=True)) for row in listed], indent=2) + "\n"
-        )
-        sys.stdout.write(as_json if args.format == "json" else fitting(table([heads, *listed])))
-        return 0
+        forms: Forms = {
+            "text": lambda: table([heads, *listed]),
+            "json": lambda: as_json([dict(zip(heads, row, strict=True)) for row in listed]),
+        }
+        return output.write(Answer(forms))
     Path(args.save).mkdir(parents=True, exist_ok=True)
     rows = []
     for name, mutant in chosen:
@@ -89,12 +96,9 @@ def run(args: argparse.Namespace) -> int:
         shrunk, caught = hunt.shrunk, hunt.caught
         command = protocols.saved(shrunk, caught.code, name, path) if shrunk and caught else None
         rows.append(_row(hunt, command))
-    sys.stdout.write(
-        json.dumps({"schema": SCHEMA, "mutants": rows}, indent=2) + "\n"
-        if args.format == "json"
-        else fitting(_text(rows))
-    )
-    return int(any(row["false_alarms"] or not row["caught_by"] for row in rows))
+    forms = {"text": lambda: _text(rows), "json": lambda: {"schema": SCHEMA, "mutants": rows}}
+    failed = any(row["false_alarms"] or not row["caught_by"] for row in rows)
+    return output.write(Answer(forms, int(failed)))
 
 
 def _row(hunt: Hunt, replay: str | None) -> dict[str, Any]:

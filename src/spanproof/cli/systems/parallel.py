@@ -7,7 +7,7 @@ from typing import Final
 
 from spanproof.cli import options, usage
 from spanproof.cli.progress import doing
-from spanproof.cli.scaling import FORMATS, add_output, write
+from spanproof.cli.scaling import add_output, answer_of
 
 EXECUTORS: Final = ("threads", "processes", "asyncio", "free-threads")
 _EPILOG: Final = """\
@@ -41,31 +41,39 @@ def parser() -> argparse.ArgumentParser:
     )
     parser.add_argument("workload", metavar="WORKLOAD", help="one of those below")
     parser.add_argument(
-        "--on", choices=EXECUTORS, default="threads", help="what runs them (default: threads)"
+        "--on", choices=EXECUTORS, default="threads", help="what runs the tasks (default: threads)"
     )
     parser.add_argument(
         "--workers",
         type=options.numbers,
         default=(1, 2, 4, 8),
         metavar="N,…",
-        help="how many at once, one number after another (default: 1,2,4,8)",
+        help="the numbers of workers to try (default: 1,2,4,8)",
     )
     parser.add_argument(
-        "--tasks", type=options.rows, default=32, metavar="N", help="of each run (default: 32)"
+        "--tasks",
+        type=options.rows,
+        default=32,
+        metavar="N",
+        help="tasks in each run (default: 32)",
     )
     parser.add_argument(
         "--grow",
         action="store_true",
-        help="so many tasks for each worker, instead of in all: Gustafson's question, not Amdahl's",
+        help="run --tasks tasks per worker instead of in total (Gustafson's law, not Amdahl's)",
     )
     parser.add_argument(
-        "--repeats", type=options.rows, default=5, metavar="N", help="of all runs (default: 5)"
+        "--repeats",
+        type=options.rows,
+        default=5,
+        metavar="N",
+        help="how often to repeat each run (default: 5)",
     )
     parser.add_argument(
         "--timeout",
         type=options.seconds,
         metavar="SECONDS",
-        help="time limit of each run (default: never)",
+        help="time limit of each run (default: none)",
     )
     parser.add_argument(
         "--seed",
@@ -74,9 +82,7 @@ def parser() -> argparse.ArgumentParser:
         metavar="N",
         help="random seed for the order of the runs (default: 0)",
     )
-    parser.add_argument(
-        "--traces", metavar="FILE", help="keep the traces: OTLP, by the extension .jsonl or .otlp"
-    )
+    options.add_traces(parser, "the runs")
     add_output(parser)
     return parser
 
@@ -85,7 +91,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.cli.loading import aside
     from spanproof.topics.speed.scaling.experiment import run_parallel
 
-    form = options.output_form(args, FORMATS, [])
+    output = options.output(args)
     with aside():
         report = run_parallel(
             args.workload,
@@ -99,5 +105,4 @@ def run(args: argparse.Namespace) -> int:
             seed=args.seed,
             progress=doing,
         )
-    write(report, form, args)
-    return report.exit_status
+    return output.write(answer_of(report, top=args.top, ascii_only=options.ascii_only(args)))

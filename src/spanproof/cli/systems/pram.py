@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json", "svg")
@@ -53,10 +54,11 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--model",
         choices=MODELS,
-        help="what may happen to a cell in one step (default: the strictest the program is for)",
+        help="which concurrent accesses to a cell are allowed (default: the strictest model that "
+        "the program supports)",
     )
     parser.add_argument(
-        "--size", default="8", metavar="N,…", help="how much input, once each (default: 8)"
+        "--size", default="8", metavar="N,…", help="the input sizes, one run each (default: 8)"
     )
     parser.add_argument(
         "--seed",
@@ -65,9 +67,7 @@ def parser() -> argparse.ArgumentParser:
         metavar="N",
         help="random seed for inputs, and for winners on crcw-arbitrary (default: 0)",
     )
-    parser.add_argument(
-        "--traces", metavar="FILE", help="keep the traces: OTLP or Parquet, by the file's extension"
-    )
+    options.add_traces(parser, "the runs")
     options.add_output(parser, FORMATS)
     return parser
 
@@ -81,8 +81,9 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.machines.pram.machine import Model
     from spanproof.topics.machines.pram.program import Program
     from spanproof.topics.machines.pram.programs import PROGRAMS as KNOWN
+    from spanproof.topics.machines.pram.svg import svg
 
-    form = options.output_form(args, FORMATS, [])
+    output = options.output(args)
     program = KNOWN.get(args.program) or loaded(args.program, Program, "a program", KNOWN)
     sizes = args.size.split(",")
     if not all(size.isdecimal() and int(size) for size in sizes):
@@ -99,10 +100,9 @@ def run(args: argparse.Namespace) -> int:
         )
     if args.traces:
         write_traces(table, args.traces)
-    if form == "svg":
-        from spanproof.topics.machines.pram.svg import svg
-
-        options.write(args, svg(runs))
-    else:
-        options.write(args, report.json(runs) if form == "json" else report.text(runs))
-    return int(any(run.n_conflicts for run in runs))
+    forms: Forms = {
+        "text": lambda: report.text(runs),
+        "json": lambda: report.json(runs),
+        "svg": lambda: svg(runs),
+    }
+    return output.write(Answer(forms, int(any(run.n_conflicts for run in runs))))

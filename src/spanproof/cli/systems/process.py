@@ -39,7 +39,7 @@ def parser() -> argparse.ArgumentParser:
         "--steps",
         type=options.rows,
         metavar="N",
-        help=f"stop after N (default: {_STEPS}, unless by hand)",
+        help=f"stop after N steps (default: {_STEPS}; {_STEPS_MAX} with --by-hand)",
     )
     models.add_emit_trace(parser, "the run")
     options.add_output(parser, common.ANSWERS)
@@ -51,7 +51,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.processes.lts.runs import Run
     from spanproof.topics.processes.lts.walks import walk
 
-    form = options.output_form(args, common.ANSWERS, common.inputs(args))
+    output = options.output(args, common.inputs(args))
     models.check_emit_trace(args, common.inputs(args))
     if (n_steps := args.steps or (_STEPS_MAX if args.by_hand else _STEPS)) > _STEPS_MAX:
         raise UsageError(f"a run may have {_STEPS_MAX:,} steps at most", "lower --steps")
@@ -68,13 +68,9 @@ def run(args: argparse.Namespace) -> int:
         for label, parties, hidden in steps
     ]
     data = {"process": process.name, "seed": seed, "steps": rows, "end": end, "state": state}
-    lines = [f"{i:>4}  {_told(step)}" for i, step in enumerate(steps, 1)]
-    common.answer(
-        args,
-        form,
-        data,
-        [title, *lines, f"after {plural(len(steps), 'step')}: {end}", f"state: {state}"],
-    )
+    lines = [f"{i:>4}  {_describe(step)}" for i, step in enumerate(steps, 1)]
+    ending = [f"after {plural(len(steps), 'step')}: {end}", f"state: {state}"]
+    output.write(common.answer_of(data, [title, *lines, *ending]))
     models.emit_trace(args, [Run(title, steps, end * (end == "deadlock"))])
     return 0
 
@@ -91,5 +87,5 @@ def _chooser(
     return by_hand if seed is None else lambda _, steps: int(dice.random() * len(steps))
 
 
-def _told(step: Step) -> str:
+def _describe(step: Step) -> str:
     return f"{step!s:<22}  {', '.join(party.process for party in step.parties)}".rstrip()

@@ -5,11 +5,13 @@ from __future__ import annotations
 import argparse
 import json
 import sys
-from typing import TYPE_CHECKING, Final
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import options, protocols, usage
+from spanproof.cli.answers import Answer, Forms, as_json
+from spanproof.cli.experiments import TRACE_EXTENSIONS
 from spanproof.cli.progress import doing
-from spanproof.cli.terminal import fitting
 from spanproof.findings.printable import printable, shell_line
 
 if TYPE_CHECKING:
@@ -36,7 +38,6 @@ try:
 
 exit status: 0 passed, 1 failed, 2 usage, 3 unknown
 """
-_ENDINGS: Final = (".json", ".jsonl", ".ndjson", ".otlp", ".pb", ".binpb", ".bin", ".parquet")
 _OF_A_SEARCH: Final = (
     "nodes",
     "set",
@@ -63,26 +64,30 @@ def parser(name: str) -> argparse.ArgumentParser:
             "cases",
             nargs="?",
             metavar="CASES.ndjson",
-            help="in place of a run: questions to the quorum and membership functions, one a line",
+            help="instead of a run, answer questions to Raft's quorum and membership functions, "
+            "one per line",
         )
     protocols.add_setup(parser)
     seeds = parser.add_mutually_exclusive_group()
-    seeds.add_argument("--seed", type=protocols.seed, metavar="S", help="default: 0")
-    seeds.add_argument("--seeds", type=_seeds, metavar="A..B", help="each of these, B included")
-    parser.add_argument("--faults", metavar="FILE|RATES", help="see below (default: random)")
+    seeds.add_argument("--seed", type=protocols.seed, metavar="S", help="random seed (default: 0)")
+    seeds.add_argument(
+        "--seeds", type=_seeds, metavar="A..B", help="run every seed from A to B, inclusive"
+    )
+    parser.add_argument(
+        "--faults", metavar="FILE|RATES", help="the faults to inject (default: random)"
+    )
     parser.add_argument(
         "--strategy",
         metavar="NAME",
         help="the scheduler. random: by time (default); pct:D: random priorities, for bugs of "
-        "depth D; delay:D: in order, but for D delays; guided: many short runs towards rare "
-        "states; "
-        "FILE.py:NAME: your adversary",
+        "depth D; delay:D: in order, except for D delays; guided: many short runs towards "
+        "rare states; FILE.py:NAME: your own adversary",
     )
     parser.add_argument(
         "--runs",
         type=options.rows,
         metavar="N",
-        help="the most runs of a guided search (default: 2000; of a mutant 100000)",
+        help="the most runs of a guided search (default: 2000; with --mutant, 100000)",
     )
     parser.add_argument(
         "--until",
@@ -92,22 +97,17 @@ def parser(name: str) -> argparse.ArgumentParser:
     parser.add_argument(
         "--replay",
         metavar="FILE",
-        help="take the steps of a saved schedule; with --mutant none, without its bug",
+        help="replay a saved schedule; add --mutant none to replay it without its bug",
     )
-    parser.add_argument(
-        "--format",
-        choices=("text", "json"),
-        default="text",
-        help="of the report; json with --seeds: a line each",
+    group = options.add_output(parser, ("text", "json"), "with --seeds, json has one line per seed")
+    group.add_argument(
+        "--traces",
+        metavar="FILE",
+        help="write the run's trace to FILE, as OTLP or Parquet by the extension; with --seeds, "
+        "put {seed} in the name. Without --traces, -o FILE does this if FILE has such an "
+        "extension, including .json",
     )
-    parser.add_argument(
-        "-o",
-        "--output",
-        metavar="OUT",
-        help="write the trace: OTLP or Parquet, by the extension; with --seeds, name it with "
-        "{seed}",
-    )
-    parser.add_argument(
+    group.add_argument(
         "--picture",
         metavar="FILE.svg",
         help="draw the shrunk schedule, or else the run's first 300 steps, as a sequence diagram",
@@ -133,23 +133,29 @@ def run(args: argparse.Namespace) -> int:
             "leave it out",
         )
     if args.cases:
-        return _cases(args.cases, args.output or "-")
-    if args.output:
-        if not args.output.lower().endswith(_ENDINGS):
+        return _cases(args)
+    if args.traces is None and args.output.lower().endswith(TRACE_EXTENSIONS):
+        args.traces, args.output = args.output, "-"  # the meaning of -o in release 0.2.0
+    if args.traces:
+        if not args.traces.lower().endswith(TRACE_EXTENSIONS):
             raise UsageError(
-                f"{args.output}: unknown file extension", f"write {', '.join(_ENDINGS)}"
+                f"{args.traces}: unknown file extension", f"write {', '.join(TRACE_EXTENSIONS)}"
             )
-        if args.seeds and "{seed}" not in args.output:
+        if args.seeds and "{seed}" not in args.traces:
             raise UsageError(
                 "--seeds makes a trace for each seed", "write such as -o 'run-{seed}.jsonl'"
             )
+        if Path(args.traces).resolve() == Path(args.output).resolve():
+            raise UsageError(f"{args.traces} is named for two outputs", "give each its own file")
+    output = options.output(args, args.replay or ())
+    args.format = output.format
     with owned(args.protocol), owned(args.strategy or ""):
-        said, status = _replay(args) if args.replay else _search(args)
-    sys.stdout.write(said if args.format == "json" or args.cases else fitting(said))
-    return status
+        answer = _replay(args) if args.replay else _search(args)
+        content = answer.forms[output.format]()  # it may run the user's code, too
+    return output.write(answer._replace(forms={output.format: lambda: content}))
 
 
-def _replay(args: argparse.Namespace) -> tuple[str, int]:
+def _replay(args: argparse.Namespace) -> Answer:
     from spanproof.experiments import report
     from spanproof.experiments.trials import Run
     from spanproof.experiments.verdicts import judged
@@ -177,15 +183,18 @@ def _replay(args: argparse.Namespace) -> tuple[str, int]:
     sought = outcome.first_of(protocol.mutants[setup.mutant].breaks if setup.mutant else ())
     result = _traced(args, Run(setup.seed, replay.world, outcome, sought), "replay")
     _drawn(args, replay.world)
-    if args.format == "json":
-        if outcome.violations:
-            again = ["spanproof", "run", args.protocol, "--replay", args.replay]
-            again += ["--mutant", args.mutant] if args.mutant else []
-            result = result._replace(
-                shrunk=replay, replay=shell_line(*again), replay_file=args.replay
-            )
-        return json.dumps(report.content(result), indent=2) + "\n", outcome.verdict.exit_status
-    return report.text(result, with_story=True), outcome.verdict.exit_status
+
+    def content() -> dict[str, Any]:
+        if not outcome.violations:
+            return report.content(result)
+        again = ["spanproof", "run", args.protocol, "--replay", args.replay]
+        again += ["--mutant", args.mutant] if args.mutant else []
+        return report.content(
+            result._replace(shrunk=replay, replay=shell_line(*again), replay_file=args.replay)
+        )
+
+    forms: Forms = {"text": lambda: report.text(result, with_story=True), "json": content}
+    return Answer(forms, outcome.verdict.exit_status)
 
 
 def _few(names: list[str]) -> str:
@@ -225,7 +234,7 @@ def _trial(args: argparse.Namespace) -> Trial:
     )
 
 
-def _search(args: argparse.Namespace) -> tuple[str, int]:
+def _search(args: argparse.Namespace) -> Answer:
     from spanproof.experiments import report
 
     trial, sweep, lines = _trial(args), report.Sweep(), []
@@ -240,13 +249,14 @@ def _search(args: argparse.Namespace) -> tuple[str, int]:
             shrunk_any, shrunk_sought = True, shrunk_sought or found.sought is not None
         sweep.add(result)
         if args.format == "json":
-            lines.append(
-                json.dumps(report.content(result), indent=None if args.seeds else 2) + "\n"
-            )
+            lines.append(as_json(report.content(result), indent=None if args.seeds else 2))
     if sweep.shown:
         _drawn(args, (sweep.shown.shrunk or sweep.shown.run).world)
-    said = "".join(lines) or (sweep.text() if args.seeds else report.text(result))
-    return said, sweep.verdict.exit_status
+    forms: Forms = {
+        "text": lambda: sweep.text() if args.seeds else report.text(result),
+        "json": lambda: "".join(lines),
+    }
+    return Answer(forms, sweep.verdict.exit_status)
 
 
 def _traced(args: argparse.Namespace, found: Run, strategy: str) -> Result:
@@ -261,9 +271,9 @@ def _traced(args: argparse.Namespace, found: Run, strategy: str) -> Result:
     from spanproof.table.mixed import Mixed
 
     result = Result(found, found.world.setup.digest(strategy))
-    if not args.output and args.format != "json":
+    if not args.traces and args.format != "json":
         return result
-    path, data = args.output and args.output.replace("{seed}", str(found.seed)), BytesIO()
+    path, data = args.traces and args.traces.replace("{seed}", str(found.seed)), BytesIO()
     write(Mixed(traces=table_of(found.world, result.config_hash)), by_ending(path or ".otlp"), data)
     if path:
         with written(path) as file:
@@ -299,18 +309,18 @@ def _repeatable(args: argparse.Namespace, result: Result, *, shrink: bool) -> Re
     return result._replace(replay=shell_line(*words))
 
 
-def _cases(path: str, out: str) -> int:
+def _cases(args: argparse.Namespace) -> int:
     from spanproof.errors import TraceError
     from spanproof.formats.journals.lines import Lines
     from spanproof.formats.source import open_source
     from spanproof.protocols.raft.cases import answer
-    from spanproof.recording.output import refuse_inputs, written
 
-    refuse_inputs(out, path)
+    args.format, path = "json", args.cases  # JSON lines, whatever the file is called
+    output = options.output(args, path)
     answers = []
     for number, line in Lines(open_source(path), keep_going=False):
         try:
-            answers.append(json.dumps(answer(json.loads(line))) + "\n")
+            answers.append(as_json(answer(json.loads(line)), indent=None))
         except (
             ValueError,
             KeyError,
@@ -326,6 +336,4 @@ def _cases(path: str, out: str) -> int:
             )
             hint = 'write {"question": "vote", "cfg": [1, 2, 3], "values": {"1": "y"}}'
             raise TraceError(found, f"line {number}", hint, path) from None
-    with written(out) as file:
-        file.write("".join(answers).encode())
-    return 0
+    return output.write(Answer({"json": lambda: "".join(answers)}))

@@ -6,6 +6,7 @@ import argparse
 from typing import Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms, as_json
 
 FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
@@ -33,15 +34,12 @@ def parser() -> argparse.ArgumentParser:
         metavar="SECONDS",
         help="time limit for each answer (default: 5)",
     )
-    parser.add_argument(
-        "--traces", metavar="FILE", help="keep the trace: OTLP or Parquet, by the file's extension"
-    )
+    options.add_traces(parser, "the run")
     options.add_output(parser, FORMATS)
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
-    import json
     from collections.abc import Callable
     from typing import Any
 
@@ -49,7 +47,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.recording.conversion import write_traces
     from spanproof.runtime.meta.self_reference import PROGRAM, refute
 
-    form = options.output_form(args, FORMATS, [])
+    output = options.output(args)
     function: Any = Callable
     predicate = loaded(args.predicate, function, "a predicate")
     name = getattr(predicate, "__name__", args.predicate.rpartition(":")[2])
@@ -58,16 +56,13 @@ def run(args: argparse.Namespace) -> int:
     spans = found.trace.spans.column("name").to_pylist()
     if args.traces:
         write_traces(found.trace, args.traces)
-    if form == "json":
-        told = {
-            "predicate": name,
-            "refuted": found.refuted.name.lower(),
-            "answer": found.answer,
-            "said": found.said,
-            "spans": spans,
-        }
-        options.write(args, json.dumps(told) + "\n")
-        return 0
+    data = {
+        "predicate": name,
+        "refuted": found.refuted.name.lower(),
+        "answer": found.answer,
+        "said": found.said,
+        "spans": spans,
+    }
     lines = [f"{name} knows nothing: {found.refuted.value}"]
     if found.said:
         lines.append(f"  {found.said}")
@@ -76,5 +71,8 @@ def run(args: argparse.Namespace) -> int:
         lines.append(f"  asked whether the span `contrary` will be traced, it says {found.answer}")
         lines.append(f"  the span {'was' if traced else 'was not'} traced, by this program:")
         lines += [f"    {line}" for line in PROGRAM.splitlines()[1:]]
-    options.write(args, "\n".join(lines) + "\n")
-    return 0
+    forms: Forms = {
+        "text": lambda: "\n".join(lines) + "\n",
+        "json": lambda: as_json(data, indent=None),
+    }
+    return output.write(Answer(forms))

@@ -5,7 +5,8 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from spanproof.cli import usage
+from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer
 
 _EPILOG: Final = """\
 A scenario is a JSON object on one line:
@@ -32,16 +33,12 @@ def parser() -> argparse.ArgumentParser:
         _EPILOG,
     )
     parser.add_argument("path", metavar="SCENARIOS", help="a file, or - for standard input")
-    parser.add_argument("-o", "--output", metavar="FILE", default="-", help="write to a file")
+    options.add_output(parser, ("json",), "one line per scenario", by_extension=False)
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.findings.printable import inert
-    from spanproof.recording.output import refuse_inputs, written
     from spanproof.topics.messages.actor.scenarios import supervise
 
-    refuse_inputs(args.output, args.path)
-    with written(args.output) as file:
-        file.writelines(inert(line.decode()).encode() for line in supervise(args.path))
-    return 0
+    output = options.output(args, args.path)
+    return output.write(Answer({"json": lambda: (line.decode() for line in supervise(args.path))}))

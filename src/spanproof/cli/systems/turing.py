@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json", "svg")
@@ -52,31 +55,35 @@ def parser() -> argparse.ArgumentParser:
         "--max-steps",
         type=options.rows,
         metavar="N",
-        help="when to give up (default: 100000000; with --accelerate, 10 to the power of 100)",
+        help="give up after N steps (default: 100000000; with --accelerate, 10 to the power of "
+        "100)",
     )
     parser.add_argument(
         "--accelerate",
         action="store_true",
-        help="take runs of equal cells at once, and rules that are proved: the exact end of "
-        "machines that no engine could follow, without configurations",
+        help="skip over runs of equal cells and apply proved rules, to find the exact end of "
+        "machines that are too slow to simulate; records no configurations",
     )
-    options.add_output(parser, FORMATS, "json: a line a machine; svg: of --complexity")
+    options.add_output(parser, FORMATS, "json has one line per machine; svg needs --complexity")
     drawn = parser.add_argument_group("pictures, of one machine")
     drawn.add_argument(
-        "--diagram", metavar="FILE", help="its states and transitions: .svg, or .dot for Graphviz"
+        "--diagram",
+        metavar="FILE",
+        help="draw its states and transitions: .svg, or .dot for Graphviz",
     )
-    drawn.add_argument("--picture", metavar="FILE", help="its tape over time: .png, or .svg")
+    drawn.add_argument("--picture", metavar="FILE", help="draw its tape over time: .png or .svg")
     growing = parser.add_argument_group("time and space over many inputs")
     growing.add_argument(
         "--inputs",
         type=_lengths,
         metavar="A..B",
-        help="run on words of these lengths, the worst of each (default with --complexity: 1..40)",
+        help="run on words of these lengths and keep the worst case of each (default with "
+        "--complexity: 1..40)",
     )
     growing.add_argument(
         "--complexity",
         action="store_true",
-        help="measure T(n) and S(n) in the traces, and say how they grow; also as SVG",
+        help="measure time T(n) and space S(n) from the traces, and fit their growth",
     )
     options.add_configurations(parser, "traces of the runs")
     return parser
@@ -97,8 +104,7 @@ def _complexity(args: argparse.Namespace) -> int:
     from spanproof.topics.machines.complexity.answer import complexity
     from spanproof.topics.machines.turing.answer import machines
 
-    form = options.output_form(args, FORMATS, _files(args))
-    told_as = {"text": report.text, "json": report.json, "svg": report.svg}[form]
+    output = options.output(args, _files(args))
     found = [
         complexity(
             name, machine, args.inputs or range(1, 41), max_steps=args.max_steps, progress=doing
@@ -106,29 +112,34 @@ def _complexity(args: argparse.Namespace) -> int:
         for source in args.machines
         for name, machine in machines(source)
     ]
-    options.write(args, ("" if form == "json" else "\n").join(map(told_as, found)))
-    return 0
+    forms: Forms = {
+        "text": lambda: "\n".join(map(report.text, found)),
+        "json": lambda: map(report.json, found),
+        "svg": lambda: "\n".join(map(report.svg, found)),
+    }
+    return output.write(Answer(forms))
 
 
 def _accelerated(args: argparse.Namespace) -> int:
     from spanproof.errors import UsageError
-    from spanproof.recording.output import written
     from spanproof.topics.machines.turing import report
     from spanproof.topics.machines.turing.acceleration import accelerate
     from spanproof.topics.machines.turing.answer import machines
 
     if args.complexity or args.inputs or args.traces or args.picture or args.diagram:
         raise UsageError("--accelerate sees no configurations", "leave it out for traces, pictures")
-    form = options.output_form(args, FORMATS[:2], _files(args))
-    undecided = False
-    with written(args.output) as file:
+    output = options.output(args, _files(args), FORMATS[:2])
+    statuses = {0}
+
+    def run_each(form: str) -> Iterator[str]:
         for source in args.machines:
             for name, machine in machines(source):
-                word = machine.read(args.input)
-                found = accelerate(machine, word, args.max_steps or 10**100)
-                undecided |= found.result == "timeout"
-                file.write(options.encoded(args, report.accelerated(name, found, form)))
-    return 3 if undecided else 0
+                found = accelerate(machine, machine.read(args.input), args.max_steps or 10**100)
+                statuses.add(3 if found.result == "timeout" else 0)
+                yield report.accelerated(name, found, form)
+
+    forms = {form: partial(run_each, form) for form in FORMATS[:2]}
+    return output.write(Answer(forms, lambda: max(statuses)))
 
 
 def _files(args: argparse.Namespace) -> list[str]:
@@ -145,29 +156,31 @@ def run(args: argparse.Namespace) -> int:
         return _complexity(args)
     from itertools import chain, islice
 
-    from spanproof.recording.output import written
     from spanproof.topics.machines.turing import report
     from spanproof.topics.machines.turing.answer import answers, keep_traces, traced
     from spanproof.topics.machines.turing.pictures import diagram, picture
 
     files = _files(args)
-    form = options.output_form(args, FORMATS[:2], files)
+    output = options.output(args, files, FORMATS[:2])
     pictures = [diagram(args.diagram)] if args.diagram else []
     pictures += [picture(args.picture)] if args.picture else []
-    undecided, traces = False, []
-    with written(args.output) as file:
-        found = answers(args.machines, tape=args.input, max_steps=args.max_steps, progress=doing)
-        first = list(islice(found, 2))
-        one = form == "text" and len(first) == 1
+    found = answers(args.machines, tape=args.input, max_steps=args.max_steps, progress=doing)
+    first, statuses = list(islice(found, 2)), {0}
+
+    def run_each(render: Callable[..., str]) -> Iterator[str]:
+        traces = []
         for answer in chain(first, found):
-            undecided |= answer.open
+            statuses.add(3 if answer.open else 0)
             if args.traces:
                 traces.append(traced(answer, max_steps=args.max_steps, every=args.every))
-            said = report.story if one else report.row if form == "text" else report.line
-            file.write(options.encoded(args, said(answer)))
-        file.flush()
+            yield render(answer)
         for draw in pictures:
             draw(first)
         if args.traces:
             keep_traces(traces, args.traces, files)
-    return 3 if undecided else 0
+
+    forms: Forms = {
+        "text": lambda: run_each(report.story if len(first) == 1 else report.row),
+        "json": lambda: run_each(report.line),
+    }
+    return output.write(Answer(forms, lambda: max(statuses)))

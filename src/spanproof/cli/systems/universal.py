@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from spanproof.cli import options, usage
+from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
@@ -42,12 +44,14 @@ def parser() -> argparse.ArgumentParser:
         type=options.rows,
         default=10_000,
         metavar="N",
-        help="when to give up, in steps of the machine that is run (default: 10000)",
+        help="give up after N steps of the simulated machine (default: 10000)",
     )
     parser.add_argument(
-        "--encode", action="store_true", help="run nothing; print the universal machine's input"
+        "--encode",
+        action="store_true",
+        help="print the universal machine's input instead of running it",
     )
-    options.add_output(parser, FORMATS, "json: a line a machine")
+    options.add_output(parser, FORMATS, "json has one line per machine")
     options.add_configurations(parser, "traces of the universal machine")
     return parser
 
@@ -56,32 +60,34 @@ def run(args: argparse.Namespace) -> int:
     from itertools import chain, islice
     from pathlib import Path
 
-    from spanproof.recording.output import written
     from spanproof.topics.machines.turing.answer import keep_traces
     from spanproof.topics.machines.turing.engine import Result
     from spanproof.topics.machines.universal import report
     from spanproof.topics.machines.universal.answer import encoded, simulated, traced
 
     files = [path for path in args.machines if path == "-" or Path(path).exists()]
-    form = options.output_form(args, FORMATS, files)
+    output = options.output(args, files)
     if args.encode:
         lines = [line + "\n" for source in args.machines for line in encoded(source, args.input)]
-        options.write(args, "".join(lines))
-        return 0
-    status, traces = 0, []
-    with written(args.output) as file:
-        found = simulated(args.machines, tape=args.input, max_steps=args.max_steps, progress=doing)
-        first = list(islice(found, 2))
-        one = form == "text" and len(first) == 1
+        return output.write(Answer(dict.fromkeys(FORMATS, lambda: "".join(lines))))
+    found = simulated(args.machines, tape=args.input, max_steps=args.max_steps, progress=doing)
+    first, status, traces = list(islice(found, 2)), 0, []
+
+    def run_each(render: Callable[..., str]) -> Iterator[str]:
+        nonlocal status
         for answer in chain(first, found):
             if answer.differs is not None:
                 status = 1
             elif answer.simulation.result is Result.TIMEOUT:
                 status = status or 3
-            said = report.story if one else report.row if form == "text" else report.line
-            file.write(options.encoded(args, said(answer)))
+            yield render(answer)
             if args.traces:
                 traces.append(traced(answer, args.input, every=args.every))
-    if args.traces:
-        keep_traces(traces, args.traces, files)
-    return status
+        if args.traces:
+            keep_traces(traces, args.traces, files)
+
+    forms: Forms = {
+        "text": lambda: run_each(report.story if len(first) == 1 else report.row),
+        "json": lambda: run_each(report.line),
+    }
+    return output.write(Answer(forms, lambda: status))

@@ -38,6 +38,7 @@ def consistency(
     kind: str | None = None,
     initial: Any = ...,
     mapping: str | None = None,
+    config: str | None = None,
     levels: Collection[str] = (),
     ids: Collection[str] = (),
     complete: bool | None = None,
@@ -54,6 +55,7 @@ def consistency(
     The source is a file of histories or several, or one history in memory. `kind` and `initial`
     say what the file does not: a name in OBJECTS or "module:attribute" of a `Spec`, and what each
     key holds at first. `mapping` is a file that says which spans of a trace are operations.
+    `config` is the settings file to use for traces instead of the project's.
     `levels` are the only ones to be decided, as promised together; `ids` the only histories.
     `complete=False`: not every operation was recorded, and a missing one may explain an answer.
     `settling`: so long after the last write all replicas should agree, in the history's unit.
@@ -76,6 +78,7 @@ def consistency(
         kind=kind,
         initial=initial,
         mapping=mapping,
+        config=config,
         complete=complete,
         settling=settling,
         nil=nil,

@@ -92,6 +92,7 @@ def histories_in(
     kind: str | None = None,
     initial: Any = ...,
     mapping: str | None = None,
+    config: str | None = None,
     complete: bool | None = None,
     settling: int | None = None,
     nil: str | None = None,
@@ -116,6 +117,8 @@ def histories_in(
         yield _found("history", None, known.of(source))
         return
     mappings = read_mappings(mapping) if mapping else []
+    if config:
+        read_mappings(config)  # a mistake in it is reported even if no input is a trace
     if mapping and not mappings:
         raise UsageError(f"{mapping} describes no history", "add a table [history.NAME]")
     mappings = [_changed(each, kind, initial) for each in mappings]
@@ -123,7 +126,7 @@ def histories_in(
     if not plainly_paths(given):
         recording = Recording.of(given, **options).in_spans
         if not mappings:
-            mappings = given.mappings if isinstance(given, Recording) else read_mappings()
+            mappings = given.mappings if isinstance(given, Recording) else read_mappings(config)
         path = ", ".join(read.path for read in recording.inputs)
         yield from _recorded(path, recording, mappings, initial, known, runs)
         return
@@ -145,7 +148,7 @@ def histories_in(
         read = _trace(traces, options) if traces else None
     if read:
         yield from _recorded(
-            ", ".join(traces), read, mappings or read_mappings(), initial, known, runs
+            ", ".join(traces), read, mappings or read_mappings(config), initial, known, runs
         )
 
 

@@ -6,8 +6,7 @@ import math
 from collections.abc import Iterator
 from typing import Any, Final
 
-import msgspec
-
+from spanproof.drawing.json_text import written
 from spanproof.drawing.tables import table
 from spanproof.findings.printable import escaped, printable
 from spanproof.topics.machines.complexity.growth import Complexity, Growth
@@ -82,18 +81,16 @@ def json(found: Complexity) -> str:
             "lacking": grown.lacking,
         }
 
-    return (
-        msgspec.json.encode(
-            {
-                "machine": found.name,
-                "lengths": [each._asdict() for each in found.lengths],
-                "time": told(found.time),
-                "space": told(found.space),
-                "stopped": found.stopped,
-                "max_steps": found.max_steps,
-            }
-        ).decode()
-        + "\n"
+    return written(
+        {
+            "machine": found.name,
+            "lengths": [each._asdict() for each in found.lengths],
+            "time": told(found.time),
+            "space": told(found.space),
+            "stopped": found.stopped,
+            "max_steps": found.max_steps,
+        },
+        compact=True,
     )
 
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import Final
 
-import msgspec
-
+from spanproof.drawing.json_text import written
 from spanproof.findings.durations import plural
 from spanproof.topics.machines.deciders.census import Census
 from spanproof.topics.machines.deciders.tree import Halting
@@ -15,7 +15,7 @@ _UNDECIDED_SHOWN: Final = 20
 
 def json(census: Census) -> str:
     """One object."""
-    return msgspec.json.encode(census).decode() + "\n"
+    return written(asdict(census), compact=True)
 
 
 def text(census: Census) -> str:

@@ -5,11 +5,11 @@ Decides words and the picture. Refuses to know how anything was measured.
 
 from __future__ import annotations
 
-import json as json_text
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
+from spanproof.drawing.json_text import written
 from spanproof.drawing.tables import table
 
 CELLS_MAX: Final = 96  # of a picture
@@ -120,7 +120,7 @@ def _faults(run: Played) -> Iterator[str]:
 def json(runs: Sequence[Played]) -> str:
     """An object a run, on a line each."""
     return "".join(
-        json_text.dumps(
+        written(
             {
                 "program": run.program,
                 "model": run.model,
@@ -137,8 +137,7 @@ def json(runs: Sequence[Played]) -> str:
                 "n_conflicts": run.n_conflicts,
                 "conflicts": [evidence for _message, evidence in run.conflicts],
             },
-            ensure_ascii=False,
+            indent=None,
         )
-        + "\n"
         for run in runs
     )

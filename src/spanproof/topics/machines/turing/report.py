@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
+from spanproof.drawing.json_text import written
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.topics.machines.turing.acceleration import Accelerated
@@ -39,7 +39,7 @@ def _line(name: str, found: Run | Accelerated, **more: Any) -> str:
         "cells": found.cells,
         **more,
     }
-    return json.dumps(told, ensure_ascii=False, separators=(",", ":")) + "\n"
+    return written(told, compact=True)
 
 
 def accelerated(name: str, found: Accelerated, form: str) -> str:

@@ -6,8 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-import msgspec
-
+from spanproof.drawing.json_text import written
 from spanproof.drawing.tables import table
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
@@ -57,7 +56,7 @@ def line(found: Simulated) -> str:
         "universal_steps": run.universal_steps,
         "description": run.description,
     }
-    return msgspec.json.encode(told).decode() + "\n"
+    return written(told, compact=True)
 
 
 def row(found: Simulated) -> str:
