@@ -15,7 +15,7 @@ import spanproof
 from spanproof.cli.answers import EXTENSIONS
 
 PARSERS = dict(parsers())
-ALL = set(PARSERS)
+ALL = set(PARSERS) - {"help", "completion"}  # these two only describe spanproof itself
 NO_ANSWER = {"node", "lts play"}  # a server and a game
 HAVE = {
     "--output": ALL - NO_ANSWER,
