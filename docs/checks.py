@@ -33,6 +33,7 @@ def finding(name: str) -> str:
     from spanproof.topics.registry import CODES
 
     body = page(name).strip().partition("\n")[2]
+    body = body.replace("\n| | |\n", "\n| Property | Value |\n", 1)
     return (
         f"# {name}: {CODES[name].title}\n{body}\n\n"
         "See also [all finding codes](../reference/findings.md).\n"
@@ -42,15 +43,23 @@ def finding(name: str) -> str:
 def page() -> str:
     from spanproof.topics.registry import CHECKS
 
-    text = "# Checks\n"
+    text = """\
+# Checks
+
+`spanproof check` runs every check that applies to its input. Each section describes one check:
+
+- **Sound** states whether every finding is true of the data, and under which conditions.
+- **Complete** states which problems the check is guaranteed to find.
+- **Checked together** lists what connects records. If you split the input, keep all records that
+  share one of these in the same part.
+"""
     for check in CHECKS.values():
         rows = [
-            ("question", check.question),
             ("sound", check.sound),
             ("complete", check.complete),
             ("cost", check.cost),
             (
-                "must be judged together",
+                "checked together",
                 ", ".join(key.value for key in check.partition) or "all input",
             ),
             ("source", check.source),
@@ -59,8 +68,12 @@ def page() -> str:
                 ", ".join(map(link, check.codes)),
             ),
         ]
-        text += f"\n## {check.name}\n\n" + table(("", ""), rows)
-    text += "\n## What a check covered\n\n"
+        text += f"\n## {check.name}\n\n{check.question}\n\n"
+        text += "".join(f"- **{label.capitalize()}:** {value}\n" for label, value in rows)
+    text += (
+        "\n## What a check covered\n\nIn [the JSON report](report.md), the member `covered` of "
+        "each check has some of these counts.\n\n"
+    )
     return text + table(("name", "meaning"), named(wording.COVERED))
 
 

@@ -12,20 +12,20 @@ if TYPE_CHECKING:
 _INTRODUCTION: Final = """\
 # Collector components
 
-What `spanproof collector` knows of each type; [the
-model](../collector.md) explains the behaviours. T, M, L and P are
-traces, metrics, logs and profiles. Old names still work.
+This page lists the component types that [`spanproof collector`](../collector.md) knows, and how it
+models each one. T, M, L and P stand for traces, metrics, logs and profiles. A component's former
+name is accepted too.
 
-The tables hold the whole core distribution, the forty most used types of contrib, and some more.
-Use was counted by repository, in 589 configurations from 36 public repositories. Of the forty,
-only `receiver_creator` is not modelled: it behaves as the receivers that it starts.
+The tables cover the whole core distribution, the forty most used types of contrib, and some others.
+Usage was counted per repository, in 589 configurations from 36 public repositories. Of the forty,
+only `receiver_creator` is not modelled, because its behaviour is that of the receivers it starts.
 
 Names, signals and keys are those of
 [core](https://github.com/open-telemetry/opentelemetry-collector) v0.159.0 and
 [contrib](https://github.com/open-telemetry/opentelemetry-collector-contrib) v0.158.0, the latter
 as [otelcol-config-schemas](https://github.com/minuk-dev/otelcol-config-schemas) extracts them.
-Behaviour and defaults were read in the version that each row names; "a later revision" is after
-v0.106.1.
+Behaviour and defaults come from the source code of the version in each row. "A later revision"
+means a revision after v0.106.1.
 """
 
 
@@ -40,13 +40,13 @@ def page() -> str:
         text += f"\n## {role.title()}s\n\n" + table(
             ("type", "signals", "behaviour", "source"), cells
         )
-        text += f"\nNot modelled, but checked for their signals: {listed}.\n"
+        text += f"\nThese types are not modelled, but their signals are checked: {listed}.\n"
     removed = ((f"{r.role} {code(r.type)}", r.last, r.successor) for r in ROWS if r.last)
     return f"{text}\n## Removed\n\n" + table(("component", "last release", "successor"), removed)
 
 
 def _name(row: Facts) -> str:
-    return code(row.type) + (f", was {code(row.was)}" if row.was else "")
+    return code(row.type) + (f", formerly {code(row.was)}" if row.was else "")
 
 
 def _signals(row: Facts) -> str:

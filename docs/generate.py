@@ -19,10 +19,10 @@ import commands
 import components
 import conventions
 import distributed
-import interface
 import json_report
 import pictures
 import public
+import python_pages
 import rooms
 import speed
 import vocabulary
@@ -55,7 +55,7 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
     "reference/findings.md": checks.index,
     "reference/normalisation.md": columns.rules,
     "reference/protocols.md": distributed.page,
-    **{f"reference/{file}": partial(interface.page, file) for file in public.PAGES},
+    **{f"reference/{file}": partial(python_pages.page, file) for file in public.PAGES},
     "reference/report.md": json_report.page,
     "reference/semantic-conventions.md": conventions.page,
     "reference/speed.md": speed.page,

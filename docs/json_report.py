@@ -14,7 +14,7 @@ def page() -> str:
     text = "# The JSON report\n\n"
     whole = published()
     text += f"{whole['description']} `spanproof schema` prints the JSON Schema.\n\n"
-    text += "## The whole\n\n" + _properties(whole)
+    text += "## Top level\n\n" + _properties(whole)
     for name, part in whole["$defs"].items():
         if "properties" in part:
             text += f"\n## {name}\n\n" + _properties(part)
@@ -31,6 +31,6 @@ def _properties(part: dict[str, Any]) -> str:
             kind = f"array of {item.get('$ref', '').rpartition('/')[2] or item.get('type', '')}"
         if "const" in value or "enum" in value:
             kind = ", ".join(code(v) for v in value.get("enum", [value.get("const")]))
-        always = "always" if name in part.get("required", ()) else ""
-        rows.append((code(name), kind, always, value.get("description", "")))
-    return table(("member", "type", "", "meaning"), rows)
+        present = "always" if name in part.get("required", ()) else "optional"
+        rows.append((code(name), kind, present, value.get("description", "")))
+    return table(("member", "type", "present", "meaning"), rows)

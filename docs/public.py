@@ -1,7 +1,7 @@
-"""Which modules and names are public, and on which page of the reference they stand.
+"""Which modules and names are public, and which page of the reference describes them.
 
-Public is what the manual or an example imports, and every released path;
-tests/whole/test_reference.py holds this table against them.
+Everything that the manual or an example imports is public, and so is every released path.
+tests/whole/test_reference.py checks this table against them.
 A module's names are its `__all__`, unless they are listed here.
 """
 
@@ -21,13 +21,13 @@ class Page(NamedTuple):
 
 
 PAGES: Final = {
-    "python.md": Page("Python", {"": ALL}),
+    "python.md": Page("Python API", {"": ALL}),
     "python-recording.md": Page(
-        "Python: recording threads and tasks",
+        "Python API: Threads and tasks",
         {"runtime.locks": ALL, "runtime.aio": ALL, "runtime.parallel": ALL, "emit": ALL},
     ),
     "python-messages.md": Page(
-        "Python: channels and actors",
+        "Python API: Channels and actors",
         {
             "runtime.channels": ALL,
             "runtime.channels.threads": ALL,
@@ -36,11 +36,11 @@ PAGES: Final = {
         },
     ),
     "python-runtime.md": Page(
-        "Python: the rest of the runtime, and the framework document's classes",
+        "Python API: Runtime and framework classes",
         {"runtime": ALL, "framework": ALL},
     ),
     "python-traces.md": Page(
-        "Python: order, clocks, critical paths and metrics",
+        "Python API: Order, clocks and metrics",
         {
             "order": ALL,
             "order.edges": "Edges",
@@ -55,7 +55,7 @@ PAGES: Final = {
         },
     ),
     "python-checks.md": Page(
-        "Python: histories and single checks",
+        "Python API: Histories and single checks",
         {
             "history": ALL,
             "check.consistency": "Budget decide",
@@ -67,7 +67,7 @@ PAGES: Final = {
         },
     ),
     "python-machines.md": Page(
-        "Python: machines, and tracers of tracers",
+        "Python API: Machines and meta-tracing",
         {
             "machines.turing": ALL,
             "runtime.turing": "TuringMachineTracer",
@@ -82,7 +82,7 @@ PAGES: Final = {
         },
     ),
     "python-processes.md": Page(
-        "Python: processes",
+        "Python API: Process algebra",
         {
             "processes": ALL,
             "topics.processes.cspm.script": "Script",
@@ -93,7 +93,7 @@ PAGES: Final = {
         },
     ),
     "python-protocols.md": Page(
-        "Python: protocols and nodes",
+        "Python API: Protocols and nodes",
         {
             "protocols": ALL,
             "protocols.paxos.synod": "Accept Accepted Nack Prepare Promise",

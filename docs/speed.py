@@ -1,144 +1,193 @@
-"""The figures that benchmarks/run.py kept, as a page and as the README's few lines.
-
-Decides what stands where. Refuses to know how anything is measured.
-"""
+"""The speed page: a selection of the rows in benchmarks/figures.json, in plain words."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+import re
+import textwrap
 from pathlib import Path
+from string import ascii_uppercase
 from typing import Final, NamedTuple
 
+from cells import code, table
+
 FIGURES: Final = Path(__file__).parents[1] / "benchmarks/figures.json"
+FASTER: Final = "as fast"
+LONGER: Final = "as long"
 
 
-class Chapter(NamedTuple):
+class Row(NamedTuple):
+    """One row of a benchmark. `{0}`, `{1}`, … stand for its figures, which semicolons separate."""
+
+    benchmark: str
+    index: int
+    task: str  # its numbers must be those that were measured
+    baseline: str
+    ratio: str = FASTER  # what the stored ratio means; empty if it does not compare these two
+    result: str = "{0}"
+
+
+class Section(NamedTuple):
     title: str
-    parts: tuple[str, ...]  # of benchmarks/run.py
-    says: str = ""
+    rows: tuple[Row, ...]
+    note: str
 
 
-CHAPTERS: Final = (
-    Chapter(
-        "Reading, and starting",
+SECTIONS: Final = (
+    Section(
+        "Reading and checking traces",
         (
-            "protobuf",
-            "json",
-            "signals",
-            "clickhouse",
-            "memory",
-            "start",
-            "first_run",
-            "large",
-            "kernel_call",
+            Row("start", 0, "`spanproof check` on 1,000 spans, including start-up",
+                "starting Python and importing NumPy and PyArrow: {1}", LONGER),
+            Row("large", 0, "`spanproof check` on 1,000,000 spans (265 MB of protobuf)",
+                "only parsing the file with the official protobuf classes: {1}", LONGER),
+            Row("requests", 1, "`spanproof check` on 1,000,000 spans of HTTP services and "
+                "databases, with faults in 5% of the requests",
+                "only `causality`, `structure`, `skew` and `status.origin`: {1}", LONGER),
+            Row("protobuf", 0, "Read OTLP protobuf",
+                "the official protobuf classes and a Python loop: {1} spans/s"),
+            Row("json", 0, "Read OTLP/JSON", "orjson and a Python loop: {1} spans/s"),
+            Row("clickhouse", 2, "Read a Parquet export from ClickHouse",
+                "a Python loop over the rows: {1} spans/s"),
+            Row("memory", 0, "Peak memory while reading 111 MB of protobuf",
+                "the size of the input", "as large"),
+            Row("critical_path", 1, "Find critical paths",
+                "CRISP's algorithm in Python: {1} spans/s"),
         ),
-        "Whole processes write their text to no terminal; on one, rich is loaded as well.",
+        "The `requests` row is the processor time of the whole command. Commands are timed without "
+        "a terminal. On a terminal they also import rich, which adds to their start-up time.",
     ),
-    Chapter("The causal order", ("order", "causes", "graphs", "pairs", "critical_path")),
-    Chapter(
-        "Findings about requests",
-        ("requests",),
-        "Processor time and peak memory of the whole command, on protobuf. Without findings, it "
-        "includes the\nline about where most time goes. `python benchmarks/run.py requests` "
-        "measures these.",
-    ),
-    Chapter(
-        "Recording",
-        ("recording", "encoding", "fastotel", "locks", "contention"),
-        "An uncontended traced lock writes two spans.",
-    ),
-    Chapter(
-        "Threads, channels, actors",
-        ("races", "deadlocks", "channels", "actors"),
-        "RAPID's HBEpoch (Java) reads and judges such STD text at 0.53 M events/s with 16 threads "
-        "and 0.23 M with 128,\nmeasured elsewhere.",
-    ),
-    Chapter(
-        "Histories",
+    Section(
+        "Recording and checking Python programs",
         (
-            "linear_logs",
-            "history_logs",
-            "history_appends",
-            "linear_together",
-            "linear_register",
-            "linear_rules",
-            "linear_specification",
-            "levels",
-            "isolation",
-            "versions",
+            Row("recording", 0, "Record a span with five attributes",
+                "the OpenTelemetry SDK with a batch processor: {1}"),
+            Row("locks", 0, "Acquire and release an uncontended traced lock, which records two "
+                "spans", "an untraced lock: {1}", LONGER),
+            Row("channels", 1, "Send messages back and forth over traced channels",
+                "`asyncio.Queue`, untraced: {1} messages/s"),
+            Row("actors", 0, "Send requests to a traced actor, one at a time",
+                "Pykka, untraced: {1} asks/s"),
+            Row("races", 0, "Read a log of 5.0 M events from 16 threads, and find data races "
+                "with FastTrack", "plain Python: {1} events/s"),
+            Row("deadlocks", 1, "Find deadlocks in 1,000,000 events of 16 threads on 1,000 locks",
+                "a Python loop that only counts the events", LONGER),
         ),
-        "Porcupine (Go) was measured elsewhere, on two cores as well; it gives up on queues and "
-        "stacks of 10,000\noperations, with 10 to 18 GB.",
+        "For comparison, the HBEpoch race detector of RAPID (Java) processed 0.53 M events/s on a "
+        "log of the same format, size and number of threads. RAPID was measured in a separate run, "
+        "which the benchmarks do not repeat.",
     ),
-    Chapter("Machines", ("turing", "busy_beaver", "universal", "meta_tracing")),
-    Chapter(
-        "Parallel execution, and metrics",
-        ("executing", "fitting", "aggregates", "metric_groups", "metric_histograms"),
+    Section(
+        "Databases and consensus",
+        (
+            Row("linear_register", 0, "Check linearizability of 100,000 operations by 10 clients "
+                "on a register with 5 values", "Porcupine (Go), in a separate run: {1}", ""),
+            Row("linear_rules", 5, "Check linearizability of 1,000,000 operations by 32 clients "
+                "on a queue", "replaying the known correct order in Python"),
+            Row("versions", 0, "Check serializability of 100,000 list-append transactions",
+                "plain Python"),
+            Row("consensus", 0, "Check 13 properties of Raft on events in memory",
+                "plain Python, checking 6 of them: {1} events/s"),
+            Row("simulation", 7, "Simulate Raft on 5 nodes with disks",
+                "an event queue that runs no protocol: {1} deliveries/s"),
+            Row("guided", 0, "Find and shrink the bug in figure 8 of the Raft paper, on 3 nodes",
+                "in the same time, {3}", "", "median {0}"),
+            Row("store", 0, "Commit pipelined writes to the Raft store, in three processes",
+                "pysyncobj with default settings: {1} commits/s"),
+        ),
+        "Porcupine was measured once, also on two cores, on another generated history of the "
+        "same size and number of clients. The benchmarks do not repeat that measurement, so treat "
+        "the comparison as approximate. In that run Porcupine did not finish a queue history of "
+        "10,000 operations, and used 18 GB of memory.",
     ),
-    Chapter(
-        "Transition systems: minimisation and explanations",
-        ("minimisation", "weak_minimisation", "explanations"),
-        "mCRL2 202607 runs beside it where `ltsconvert` is on the PATH. Both reduce a system "
-        "that is in memory,\nand must find quotients of the same size.",
+    Section(
+        "Models",
+        (
+            Row("conformance", 3, "Check 10,000 traces of 50 events against a mutex specification",
+                "plain Python, timed on a tenth of the traces"),
+            Row("refinement", 1, "Check that 12 buffers refine a queue in the "
+                "failures-divergences model, from files", "mCRL2: {2}", result="{1}"),
+            Row("minimisation", 1, "Minimise a random system of 10⁶ transitions by strong "
+                "bisimilarity", "mCRL2: {1}"),
+            Row("turing", 0, "Run the five-state busy beaver for 47,176,870 steps",
+                "automata-lib: {1} steps/s"),
+        ),
+        "mCRL2 202607 runs in the same benchmark if its tools are on the `PATH`. For refinement, "
+        "its `ltscompare` is timed as a whole process, while spanproof reads the same files in an "
+        "interpreter that is already running. For minimisation, both start with the system in "
+        "memory.",
     ),
-    Chapter(
-        "Refinement, CSPm and π",
-        ("refinement", "cspm", "pi"),
-        "mCRL2's `ltscompare` is timed as a whole process; spanproof reads the same files in a "
-        "running interpreter.",
-    ),
-    Chapter(
-        "Conformance, and the Collector",
-        ("conformance", "collector"),
-        "Traces have 8 chains. The first figure, which the goal is for, covers all three questions "
-        "and the repair;\nthe whole command also starts Python and reads JSON.",
-    ),
-    Chapter(
-        "Consensus, and the simulator",
-        ("consensus", "simulation", "exploration", "guided", "store", "flp"),
-        "In ping-pong, eight pairs of nodes answer each other over links with a random delay. "
-        "Tracing keeps\nevery delivery with its cause; spans are made of that afterwards, "
-        "if a file is asked for.\nThe store's client asks a follower, over the loopback interface; "
-        "pysyncobj has its default settings.",
-    ),
-    Chapter(
+    Section(
         "Installing and testing",
-        ("installing", "ci"),
-        "Each command runs once in a fresh clone, with an empty cache of kernels and a nearby "
-        "package index, on two\ncores of an AMD EPYC. The baseline is the same command of the "
-        "release 125cdd4, whose `./run test` runs the\nslow tests too. Ratios vary by a tenth "
-        "between runs. `python benchmarks/run.py installing ci` measures these.",
+        (
+            Row("installing", 0, "`pip install .`", "version 0.2.0: {1}", LONGER),
+            Row("installing", 2, "`./run demo`", "version 0.2.0: {1}", LONGER),
+            Row("installing", 3, "`./run test`, after the demo",
+                "version 0.2.0, which also ran the slow tests: {1}", LONGER),
+        ),
+        "Each command ran once in a fresh clone on an AMD EPYC, with no compiled kernels cached "
+        "and a nearby package index. These ratios vary by about 10% between runs.",
     ),
-)
+)  # fmt: skip
 
-HEAD: Final = "| work | measured | ratio: median (least to most) | goal |\n|---|---|---|---|\n"
+INTRODUCTION: Final = """\
+# Speed
+
+Each row compares spanproof with a baseline. The machine is shared and its timings vary, so the
+ratios are more reliable than the times. Unless a row states otherwise, spanproof and the baseline
+alternate in one run. The ratio is the median over those pairs, with its range in parentheses, so
+it can differ from the ratio of the two times shown. A second figure in MB or GB is peak memory.
+
+To repeat a measurement, install the baselines with `./run install`, then pass the name from the
+last column:
+
+```sh
+.venv/bin/python benchmarks/run.py protobuf
+```
+
+The letter after each name identifies the [machine](#machines). This page is a selection.
+[benchmarks/figures.json](../../benchmarks/figures.json) has all {n_rows} results.
+"""
 
 
 def page() -> str:
-    """Every figure, by chapter; each says on what it was measured where that differs."""
-    kept = json.loads(FIGURES.read_text("utf-8"))
-    placed = {part for chapter in CHAPTERS for part in chapter.parts}
-    if kept.keys() - placed:
-        raise ValueError(f"no chapter has {kept.keys() - placed}")
-    text = (
-        "# Speed\n\nPrinted by `python benchmarks/run.py --keep`. A piece and its baseline take "
-        "turns in one run; the\nratio is what to read, since machines are noisy. *Goal* is what "
-        "was set before measuring.\n"
-    )
-    for chapter in CHAPTERS:
-        text += f"\n## {chapter.title}\n\n"
-        if chapter.says:
-            text += f"{chapter.says}\n\n"
-        parts = [kept[part] for part in chapter.parts if part in kept]
-        text += HEAD + "".join(_line(row) for part in parts for row in part["rows"])
-        text += "\nMeasured on " + " and ".join(_machines(parts)) + ".\n"
-    return text
+    stored = json.loads(FIGURES.read_text("utf-8"))
+    used = (stored[row.benchmark]["machine"] for section in SECTIONS for row in section.rows)
+    letters = dict(zip(dict.fromkeys(used), ascii_uppercase, strict=False))
+    text = INTRODUCTION.format(n_rows=sum(len(each["rows"]) for each in stored.values()))
+    for section in SECTIONS:
+        rows = (
+            (
+                *_cells(row, *stored[row.benchmark]["rows"][row.index][:3]),
+                f"{code(row.benchmark)} ({letters[stored[row.benchmark]['machine']]})",
+            )
+            for row in section.rows
+        )
+        text += f"\n## {section.title}\n\n"
+        text += table(("task", "spanproof", "baseline", "ratio", "benchmark"), rows)
+        text += f"\n{textwrap.fill(section.note, 100, break_on_hyphens=False)}\n"
+    return f"{text}\n## Machines\n\n{_machines(letters)}"
 
 
-def _line(row: list[str]) -> str:
-    return f"| {' | '.join(cell or '–' for cell in row)} |\n"
+def _cells(row: Row, work: str, measured: str, ratio: str) -> tuple[str, str, str, str]:
+    """Task, result, baseline and ratio. Raises ValueError if the task is not what was measured."""
+    if wrong := _numbers(row.task) - _numbers(work):
+        raise ValueError(f"docs/speed.py: {sorted(wrong)} is not in {work!r}")
+    figures = [re.sub(r"^\D.*? (?=\d)", "", part) for part in f"{measured}; {ratio}".split("; ")]
+    figures = [re.sub(r", O\(n.*", "", figure) for figure in figures]  # how the time grows
+    median, _, spread = ratio.partition(" ×")[0].partition(" ")
+    compared = f"{median}× {row.ratio} {spread}".strip() if row.ratio else "–"
+    return row.task, row.result.format(*figures), row.baseline.format(*figures), compared
 
 
-def _machines(parts: list[dict[str, str]]) -> Iterator[str]:
-    yield from dict.fromkeys(part["machine"] for part in parts)
+def _numbers(text: str) -> set[str]:
+    return set(re.findall(r"\d+(?:[,.]\d+)*[⁰¹²³⁴-⁹]*", text))
+
+
+def _machines(letters: dict[str, str]) -> str:
+    """Each machine once, with the sets of software that ran on it."""
+    software: dict[str, str] = {}
+    for setup, letter in letters.items():
+        machine, _, versions = setup.partition("; ")
+        software[machine] = software.get(machine, "") + f"- {letter}: {versions}\n"
+    return "\n".join(f"Measured on {machine}:\n\n{lines}" for machine, lines in software.items())

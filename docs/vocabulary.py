@@ -17,18 +17,19 @@ def attributes() -> str:
             read += [value] if isinstance(value, str) else value
     wording.require_same(read, wording.ATTRIBUTES, "attributes")
     text = (
-        "# Attributes that are read\n\nNo other attribute changes a verdict, but for those of "
-        "[concurrent programs and of operations](semantic-conventions.md), and those that a\n"
-        "[mapping of histories](configuration.md) names, and those of "
-        "[consensus](protocols.md#spans).\nA clock is named by the first of "
-        "its attributes below that the resource has, in this order:\n"
+        "# Attributes that are read\n\nThese attributes can change a verdict. The only others that "
+        "can are those of\n[concurrent programs and store operations](semantic-conventions.md), "
+        "those of\n[consensus](protocols.md#spans), and those that your "
+        "[mappings](configuration.md) name.\n\nA clock is identified by the first of these "
+        "attributes that the resource has:\n"
         + ", ".join(code(n) for n in names.CLOCK_DOMAIN)
         + ", `service.name`.\n\n"
     )
-    text += table(("attribute", "what it is read for"), named(wording.ATTRIBUTES))
+    text += table(("attribute", "purpose"), named(wording.ATTRIBUTES))
     text += (
-        "\n## Calls\n\nThese are read for labels and for [findings about requests]"
-        "(../requests.md). In each line, the first that a span has counts.\n\n"
+        "\n## Calls\n\nThese attributes are used for labels and for [findings about requests]"
+        "(../requests.md).\nEach line lists alternatives, and the first one that a span has is "
+        "used.\n\n"
     )
     lists = (keys for name, keys in vars(calls).items() if name.isupper() and name not in prefixes)
     return text + "".join(f"- {', '.join(map(code, keys))}\n" for keys in lists)
@@ -41,11 +42,15 @@ def edges() -> str:
         (code(kind.name.lower()), row.joins, row.cause, row.effect, row.grade, row.source)
         for kind, row in EDGE_KINDS.items()
     )
-    text = (
-        "# Kinds of edges\n\nWhat orders spans, or their starts, events and ends (points), and how "
-    )
-    text += "far it may be trusted;\nwhy, stands in [the causal order](../order.md)."
-    text += "\n\n"
+    text = """\
+# Kinds of edges
+
+An edge of [the causal order](../order.md) states that one thing happened before another. It joins
+either two spans or two points. A point is the start of a span, one of its events, or its end. A
+*definite* edge holds whatever the instrumentation did. An *assumed* edge depends on how the program
+and its instrumentation behave, so it may not hold in your system.
+
+"""
     return text + table(("kind", "joins", "from", "to", "grade", "source"), rows)
 
 

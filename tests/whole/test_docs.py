@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.support.docs import import_script
 from tests.support.paths import ROOT
 from tests.support.transcript import Folder, Rewriting, check, renewed_page
 
@@ -27,6 +28,7 @@ PAGES = sorted(
         ROOT / "examples/shop/README.md",
     ]
 )
+GENERATED = "<!-- Written by docs/generate.py"
 CODE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 SLOW_PAGES = (  # their commands start clusters, or run machines and experiments
@@ -125,7 +127,7 @@ def test_every_page_is_in_the_index_or_the_readme() -> None:
 
 
 def test_generated_pages_are_fresh() -> None:
-    generated = import_generator()
+    generated = import_script("generate")
     for path, text in generated.texts():
         assert path.read_text("utf-8") == text, f"{path.name}: run python docs/generate.py"
     whole = {generated.DOCS / name for name in generated.PAGES}
@@ -135,12 +137,6 @@ def test_generated_pages_are_fresh() -> None:
         *("formats.md", "configuration.md", "languages.md", "simulation.md"),
         *("consensus-events.md", "limits.md", "framework.md"),
     }
-
-
-def import_generator() -> Any:
-    with pytest.MonkeyPatch.context() as patch:
-        patch.syspath_prepend(str(ROOT / "docs"))
-        return import_module("generate")
 
 
 def documented(page: str) -> str:
@@ -203,6 +199,68 @@ def test_every_note_that_a_reader_writes_is_documented() -> None:
 
 
 # -- prose
+
+
+@pytest.mark.parametrize("path", with_blocks("console", "sh", "python", "pycon", "py"))
+def test_examples_read_no_test_data(path: Path) -> None:
+    """Readers look in examples/; the files in tests/data may change with the tests."""
+    code = (body for _language, body in CODE.findall(path.read_text("utf-8")))
+    assert [line for body in code for line in body.splitlines() if "tests/data" in line] == []
+
+
+def test_every_page_that_the_source_mentions_exists() -> None:
+    files = [ROOT / "pyproject.toml", ROOT / "run"]
+    for folder in ("src", "building", "benchmarks", "examples"):
+        found = (ROOT / folder).rglob("*")
+        files += (
+            path
+            for path in found
+            if path.suffix in {".py", ".md", ".j2", ".js", ".c", ".toml", ".yaml", ".sh"}
+            if "node_modules" not in path.parts
+        )
+    mentioned = {
+        (page, name_of(path))
+        for path in files
+        for page in re.findall(r"(?<![\w/-])docs/[\w./-]+\.md", path.read_text("utf-8"))
+    }
+    assert len(mentioned) > 20
+    assert sorted(pair for pair in mentioned if not (ROOT / pair[0]).is_file()) == []
+
+
+def test_the_written_manual_stays_short() -> None:
+    """A new feature displaces weaker text. Generated pages and generated parts do not count."""
+    parts = re.compile(r"<!-- (\w+): docs/generate\.py -->.*?<!-- end of \1 -->", re.DOTALL)
+    texts = (path.read_text("utf-8") for path in PAGES if not name_of(path).startswith("examples/"))
+    written = (parts.sub("", text) for text in texts if not text.startswith(GENERATED))
+    assert sum(len(text.split()) for text in written) < 50_000
+
+
+def test_every_page_is_in_the_navigation() -> None:
+    navigation = import_script("site/navigation")
+    groups = (*navigation.GROUPS.values(), navigation.PYTHON_PAGES, [navigation.INDEX])
+    listed = [f"{page}.md" for group in groups for page in group]
+    pages = {name_of(path) for path in PAGES if not name_of(path).startswith(navigation.FINDINGS)}
+    assert sorted(listed) == sorted({*pages, "tests/data/README.md"})
+
+
+@pytest.mark.parametrize("folder", ["reference", "findings"])
+def test_generated_tables_have_headers(folder: str) -> None:
+    for path in (ROOT / "docs" / folder).iterdir():
+        if (text := path.read_text("utf-8")).startswith(GENERATED):
+            for header in re.findall(r"^\|(.*)\|\n\| ?---", text, re.MULTILINE):
+                assert all(cell.strip() for cell in header.split("|")), name_of(path)
+
+
+def test_the_speed_page_refuses_a_size_that_was_not_measured() -> None:
+    speed = import_script("speed")
+    stored = ("1,000 spans", "0.40 s; baseline 0.21 s", "2.22 (1.52 to 2.62) × bare Python")
+    row = speed.Row("start", 0, "Check 1,000 spans", "Python: {1}", speed.LONGER)
+    assert speed._cells(row, *stored)[1:] == (
+        *("0.40 s", "Python: 0.21 s"),
+        "2.22× as long (1.52 to 2.62)",
+    )
+    with pytest.raises(ValueError, match="10,000"):
+        speed._cells(row._replace(task="Check 10,000 spans"), *stored)
 
 
 def test_the_readme_names_both_commands() -> None:

@@ -8,12 +8,10 @@ from collections.abc import Iterator
 from importlib import import_module
 from types import ModuleType
 
-import pytest
+from tests.support.docs import import_script
 from tests.support.paths import ROOT
 
-with pytest.MonkeyPatch.context() as patch:
-    patch.syspath_prepend(str(ROOT / "docs"))
-    interface, public = import_module("interface"), import_module("public")
+public = import_script("public")
 
 PACKAGE = ROOT / "src/spanproof"
 MANUAL = [
@@ -22,9 +20,8 @@ MANUAL = [
     *(ROOT / "examples").rglob("*.md"),
     *(
         page
-        for part in ("tutorial", "how-to", "explanation", "reference")
-        for page in (ROOT / "docs" / part).glob("*.md")
-        if page.name not in public.PAGES
+        for page in (ROOT / "docs").rglob("*.md")
+        if page.name not in (*public.PAGES, "architecture.md", "decisions.md")  # two on internals
     ),
 ]
 IMPORT = re.compile(r"from (spanproof[\w.]*) import (\([^)]*\)|[\w, ]+)")
@@ -73,15 +70,3 @@ def test_all_that_is_shown_is_in_the_reference() -> None:
         if path not in names or name not in ("", *names[path]):
             missing.add(f"{path} {name}")
     assert not missing, "add these to docs/public.py, or to their module's __all__"
-
-
-@pytest.mark.parametrize("page", public.PAGES)
-def test_every_public_name_has_an_entry_and_a_docstring(page: str) -> None:
-    text = (ROOT / "docs/reference" / page).read_text("utf-8")
-    for path, names in public.modules(page).items():
-        assert interface.about(path).strip(), f"{path} has no docstring"
-        part = text if path == "spanproof" else text.split(f"\n## {path}\n")[1].split("\n## ")[0]
-        for name in names:
-            title = f"{path}.{name}".removeprefix("spanproof.")
-            assert f"# {title}\n" in part or f"[`{name}`](" in part, f"{title} has no entry"
-            assert interface.docstring(path, name), f"{title} has no docstring"

@@ -132,7 +132,9 @@ def test_the_lock_files_hold_what_the_project_asks_for():
     settings = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
     project, groups = settings["project"], settings["dependency-groups"]
     extras = [
-        r for name in ("shop", "test", "lint") for r in project["optional-dependencies"][name]
+        r
+        for name in ("shop", "test", "lint", "docs")
+        for r in project["optional-dependencies"][name]
     ]
     main = [*settings["build-system"]["requires"], *project["dependencies"], *extras, *groups["ci"]]
     for file, wanted in (("requirements", main), ("newest-sdk", groups["newest-sdk"])):

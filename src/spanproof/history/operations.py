@@ -17,14 +17,19 @@ from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.errors import UsageError
 
 NEVER: Final = int(np.iinfo(np.int64).max)
-"""When an operation returned that never did."""
+"""The return time of an operation that never returned."""
 
 # Codes of `arg`, `new`, `ret` and `initial` that are no row of `values`.
-NOTHING: Final = -1  # there is none, or nobody knows it
-NIL: Final = -2  # a register's "no value yet", a missing key
-EMPTY: Final = -3  # what an empty container answers
-FALSE: Final = -4  # the answer no
-TRUE: Final = -5  # the answer yes
+NOTHING: Final = -1
+"""The code for a value that is absent or unknown."""
+NIL: Final = -2
+"""The code for a register that has no value yet, or for a missing key."""
+EMPTY: Final = -3
+"""The code for the answer of an empty container."""
+FALSE: Final = -4
+"""The code for the answer false."""
+TRUE: Final = -5
+"""The code for the answer true."""
 
 
 class Outcome(IntEnum):

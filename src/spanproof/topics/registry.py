@@ -140,10 +140,11 @@ CHECKS: Final = {
             name="causality",
             home="causality",
             question="Does every span start after its parent, and are there no cycles?",
-            sound="yes: only a cycle or a recorded delivery out of causal order fails it. A span "
-            "that starts before its parent is a warning, for which skew finds the cause",
+            sound="yes: it fails only for a cycle, or for a message recorded as delivered out of "
+            "causal order. A span that starts before its parent is a warning, and the skew check "
+            "looks for the cause",
             complete="for parents and links of spans that are in the data, and for cycles",
-            cost="O(spans log spans + links), and the closure where links join traces",
+            cost="O(spans log spans + links), plus a transitive closure if links connect traces",
             partition=(Key.TRACE, Key.LINK, Key.NODE),
             source="Lamport 1978, Time, clocks, and the ordering of events",
             stacks=False,
@@ -151,7 +152,7 @@ CHECKS: Final = {
         Check(
             name="structure",
             home="causality.structure",
-            question="Is every trace a tree of spans, each with an id of its own?",
+            question="Is every trace a tree of spans with unique ids?",
             sound="yes",
             complete="yes",
             cost="O(spans log spans)",
@@ -163,9 +164,10 @@ CHECKS: Final = {
             name="status",
             home="status",
             question="Where did errors begin, and do both ends of a call report the same outcome?",
-            sound="yes, of the statuses as recorded; a note, which fails nothing",
+            sound="yes, for the recorded statuses; its findings are notes, which do not fail the "
+            "check",
             complete="for errors whose spans are in the data",
-            cost="O(spans + attributes), and a sort of the spans in error",
+            cost="O(spans + attributes), plus sorting the failed spans",
             partition=(),  # one callee may fail in any traces
             source="OpenTelemetry specification, Trace API, Set Status; semantic conventions",
             concerns=_of_errors,
@@ -175,10 +177,11 @@ CHECKS: Final = {
             name="skew",
             home="clocks",
             question="Do clock offsets, drift or rounding explain spans in the wrong order?",
-            sound="yes, if the parents, links and names of clocks in the evidence are true",
-            complete="for constant offsets of named clocks; a drift that can be certified neither "
-            "way is unknown",
-            cost="O(spans + links) and a sort; O(d · e) for d clocks in e pairs that talk",
+            sound="yes, if the parents, links and clock names in the evidence are correct",
+            complete="for constant offsets between named clocks; if drift can be neither proved "
+            "nor ruled out, the verdict is unknown",
+            cost="O(spans + links) and a sort, plus O(d · e) for d clocks and e communicating "
+            "pairs",
             partition=(),  # spans of any two traces may share a clock
             source="Cormen et al., Introduction to Algorithms, 3rd ed., 24.4",
             stacks=False,
@@ -187,10 +190,12 @@ CHECKS: Final = {
             name="race",
             home="threads.race",
             question="Can two threads access one location at the same moment, one of them writing?",
-            sound="yes for `schedulable`, `sync_preserving`, `predictable`, each with a schedule; "
-            "`happens_before` may be the consequence of an earlier race, `lockset` is a hint",
-            complete="for the schedules that each code names; for locations, `lockset` is",
-            cost="O(events) where each location has its lock; else O(events · threads at once)",
+            sound="yes for `schedulable`, `sync_preserving` and `predictable`, which each come "
+            "with a schedule. `happens_before` may result from an earlier race, and `lockset` is a "
+            "hint",
+            complete="for the schedules that each code describes; `lockset` is complete for "
+            "locations",
+            cost="O(events) if a lock protects each location; otherwise O(events · live threads)",
             partition=(Key.PROCESS,),
             source="Flanagan & Freund 2009, FastTrack; Mathur et al. 2018 (schedulable) and 2021 "
             "(sync-preserving)",
@@ -199,11 +204,12 @@ CHECKS: Final = {
         Check(
             name="deadlock",
             home="threads.deadlock",
-            question="Do threads wait for each other for ever, or would they in another run?",
-            sound="yes, if every user of the locks was recorded; `lock_order` names a risk",
-            complete="for what a whole recording ends in; of other schedules, for those that keep "
-            "the order of each lock's sections, in cycles of at most 8 locks",
-            cost="O(events), and as much again at worst for each cycle of the lock graph",
+            question="Are threads deadlocked, or could they deadlock under another schedule?",
+            sound="yes, if every thread that uses the locks was recorded; `lock_order` only shows "
+            "a risk",
+            complete="for deadlocks at the end of a complete recording. Predictions cover cycles "
+            "of at most 8 locks, in schedules that keep the order of each lock's critical sections",
+            cost="O(events), plus at most O(events) for each cycle of the lock graph",
             partition=(Key.PROCESS,),
             source="Knapp 1987 (knots); Havelund 2000 (Goodlock); Tunç et al. 2023 (SPDOffline)",
             concerns=_of_waits,
@@ -212,9 +218,9 @@ CHECKS: Final = {
             name="lock",
             home="threads.lock",
             question="Do threads spend their time waiting for locks?",
-            sound="yes, of the times as recorded",
-            complete="from the thresholds on that the findings' pages name; without times nothing "
-            "is said",
+            sound="yes, for the recorded times",
+            complete="above the thresholds that each finding code documents, and only if the "
+            "recording has times",
             cost="O(events log events)",
             partition=(Key.PROCESS,),
             source="Blasgen et al. 1979, The Convoy Phenomenon",
@@ -223,11 +229,12 @@ CHECKS: Final = {
         Check(
             name="channel",
             home="messages.channel",
-            question="Did every message arrive once, in order, and can every end go on?",
-            sound="yes, if every user of the channels was recorded. What may be in flight, or may "
-            "yet be freed, is no finding; `out_of_scope` is a hint",
-            complete="for messages that are numbered and tasks whose ends were recorded; growth "
-            "and starvation from the thresholds on that their pages name",
+            question="Did every message arrive once and in order, and can every sender and "
+            "receiver continue?",
+            sound="yes, if every task that uses the channels was recorded. Messages that may be in "
+            "flight and waits that may still end are not reported; `out_of_scope` is a hint",
+            complete="for numbered messages and for tasks whose end was recorded; for growth and "
+            "starvation, above the documented thresholds",
             cost="O(operations log operations)",
             partition=(Key.PROCESS,),
             source="Hoare 1978, Communicating Sequential Processes; Holt 1972 (knots); Sen 1968",
@@ -236,11 +243,11 @@ CHECKS: Final = {
         Check(
             name="actor",
             home="messages.actor",
-            question="Did supervisors do what their strategies say, and is every message handled?",
-            sound="yes, of what was recorded: a decision is held against the rule that stands "
-            "beside it",
-            complete="for decisions that say what they rest on and for cycles that were broken; "
-            "growth, starvation and storms from the thresholds on that their pages name",
+            question="Did supervisors follow their strategies, and was every message handled?",
+            sound="yes, for what was recorded: each decision is compared with the rule recorded "
+            "with it",
+            complete="for decisions recorded with their inputs, and for cycles that were broken; "
+            "for growth, starvation and restart storms, above the documented thresholds",
             cost="O(spans log spans)",
             partition=(Key.PROCESS,),
             source="Erlang/OTP, supervisor; Agha 1986; Knapp 1987 (wait-for graph); Sen 1968",
@@ -249,9 +256,10 @@ CHECKS: Final = {
         Check(
             name="log",
             home="causality.logs",
-            question="Do the times of log records order them, and agree with their spans?",
-            sound="yes, of the times as recorded; records are held against spans of their own "
-            "clock alone",
+            question="Are the timestamps of log records in order, and do they agree with their "
+            "spans?",
+            sound="yes, for the recorded times; a log record is compared only with spans on the "
+            "same clock",
             complete="for records whose span is in the data, and for the order within a batch",
             cost="O(spans + records log records)",
             partition=(),  # a batch holds records of any traces
@@ -279,9 +287,10 @@ CHECKS: Final = {
         Check(
             name="parallelism",
             home="speed.scaling",
-            question="Are the speed-ups of parallel executions true, and do workers gain any?",
-            sound="yes, of the times as recorded",
-            complete="above the thresholds that each finding names",
+            question="Are the speed-ups that parallel executions claim correct, and do more "
+            "workers help?",
+            sound="yes, for the recorded times",
+            complete="above the thresholds that each finding code documents",
             cost="O(spans log spans)",
             partition=(Key.TRACE,),
             source="Amdahl 1967; Graham 1969, Bounds on multiprocessing timing anomalies",
@@ -291,7 +300,8 @@ CHECKS: Final = {
             name="turing",
             home="machines.turing",
             question="Does each configuration of a Turing machine follow from the one before it?",
-            sound="yes: no machine does what is found, whatever its table",
+            sound="yes: no Turing machine can produce a reported step, whatever its transition "
+            "table",
             complete="for steps between recorded configurations, as far as the tape was recorded",
             cost="O(spans log spans + cells recorded)",
             partition=(),  # configurations without a parent are one run, whatever their traces
@@ -301,8 +311,8 @@ CHECKS: Final = {
         Check(
             name="pram",
             home="machines.pram",
-            question="Did processors in lockstep touch the shared memory as their model allows?",
-            sound="yes: a conflict is named with its step, its cell and its processors",
+            question="Did the processors of a PRAM access shared memory only as its model allows?",
+            sound="yes: each conflict is reported with its step, cell and processors",
             complete="for the steps that were recorded",
             cost="O(accesses)",
             partition=(Key.TRACE,),
@@ -312,10 +322,10 @@ CHECKS: Final = {
         Check(
             name="metric",
             home="metrics",
-            question="Can what metrics count be added up, each event once?",
-            sound="yes, of the points as recorded; a receiver that does not know when a counter "
-            "began anew may be the cause of `silent_reset`",
-            complete="for points that say since when they count",
+            question="Can metric points be added up so that each event counts exactly once?",
+            sound="yes, for the recorded points; `silent_reset` can also be caused by a receiver "
+            "that does not know when a counter restarted",
+            complete="for points that have a start time",
             cost="O(points log points + buckets)",
             partition=(Key.SERIES,),
             source="OpenTelemetry, Metrics Data Model: Single-Writer, Temporality, Overlap",
@@ -325,7 +335,8 @@ CHECKS: Final = {
         Check(
             name="consensus",
             home="consensus",
-            question="Did the nodes of Raft, Paxos, a broadcast or a commit keep their promises?",
+            question="Did the nodes of Raft, Paxos, a broadcast or a commit protocol satisfy its "
+            "properties?",
             sound="yes",
             complete="for what was recorded",
             cost="O(events)",
@@ -338,8 +349,8 @@ CHECKS: Final = {
         Check(
             name="monitor",
             home="monitors",
-            question="Do the log lines of each key keep to the monitor's rule?",
-            sound="if the lines of each key are all there, and in order",
+            question="Do the log lines of each key follow the monitor's rule?",
+            sound="yes, if the lines of each key are complete and in order",
             complete="for the lines that the monitor's pattern matches",
             cost="O(lines)",
             partition=(),
@@ -351,7 +362,8 @@ CHECKS: Final = {
             name="propagation",
             home="instrumentation.propagation",
             question="Is each request one trace, and each trace one request?",
-            sound="no: it infers from times, paths and message ids; warnings, which fail nothing",
+            sound="no: it infers from times, paths and message ids. Its findings are warnings, "
+            "which do not fail the check",
             complete="for spans with kinds and attributes, above the thresholds",
             cost="O(spans log spans + attributes)",
             partition=(),  # the two halves of a request are two traces
@@ -363,7 +375,7 @@ CHECKS: Final = {
             name="pattern",
             home="speed.patterns",
             question="Do requests lose time to N+1 calls, retries, abandoned work, gaps or queues?",
-            sound="of the times as recorded; whether a pattern is intended is not in the data",
+            sound="yes, for the recorded times; the data cannot show whether a pattern is intended",
             complete="for spans with kinds and attributes, above the thresholds",
             cost="O(spans log spans + attributes); for queues, O(spans · servers)",
             partition=(),  # spans of any traces wait in one queue
@@ -376,7 +388,8 @@ CHECKS: Final = {
             name="convention",
             home="instrumentation.convention",
             question="Are services named, span names free of ids, and remote calls marked as such?",
-            sound="yes, of the names and kinds as recorded; notes, which fail nothing",
+            sound="yes, for the recorded names and kinds; its findings are notes, which do not "
+            "fail the check",
             complete="for ids that are UUIDs, long hex words or numbers",
             cost="O(spans + attributes + bytes of the distinct names)",
             partition=(),  # names are counted over all traces

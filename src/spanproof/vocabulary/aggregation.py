@@ -18,16 +18,16 @@ ERROR_BOUND: Final = "spanproof.aggregation.error_bound"
 BYTES_PER_S: Final = "spanproof.bytes_per_s"
 
 MEANINGS: Final = {  # attribute: (type, what it says, example)
-    METRIC: ("string", "whose numbers were aggregated", "queue.length"),
+    METRIC: ("string", "the name of the metric", "queue.length"),
     FUNCTION: ("string", "sum, min, max, mean or variance", "sum"),
-    VALUE_COUNT: ("int", "values that were read, NaN among them", "1000000"),
+    VALUE_COUNT: ("int", "the number of values, including NaNs", "1000000"),
     SIMD_WIDTH: (
         "int",
-        "doubles that one instruction takes, as the generated code has it; absent if unknown",
+        "the number of doubles that one instruction processes; absent if unknown",
         "4",
     ),
     DURATION_US: ("double", "time of the computation alone, in microseconds", "412.5"),
-    RESULT: ("double", "what came out", "500091.1"),
-    ERROR_BOUND: ("double", "a vectorised sum is at most so far from the exact one", "2.5e-09"),
-    BYTES_PER_S: ("double", "bytes of values read a second", "1.6e+10"),
+    RESULT: ("double", "the result", "500091.1"),
+    ERROR_BOUND: ("double", "the largest possible error of a vectorised sum", "2.5e-09"),
+    BYTES_PER_S: ("double", "bytes read per second", "1.6e+10"),
 }

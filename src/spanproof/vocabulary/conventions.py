@@ -27,7 +27,7 @@ class Record(NamedTuple):
 REQUIRED: Final = "required"
 RECOMMENDED: Final = "recommended"
 _WAITED: Final = "if it waited"
-_ENDED: Final = "if it is over"
+_ENDED: Final = "if it has ended"
 _STARTED: Final = "if another task started it"
 
 COMMON: Final = {
@@ -35,7 +35,7 @@ COMMON: Final = {
     n.SEQ: _ENDED,
     n.CODE_PATH: RECOMMENDED,
     n.CODE_LINE: RECOMMENDED,
-    THREAD_ID: "if nothing else names the task",
+    THREAD_ID: "if no other attribute identifies the task",
 }
 """What every operation carries, spans and events alike."""
 
@@ -48,12 +48,12 @@ _LOCK: Final = {
     n.LOCK_PERMITS: "if a semaphore",
     n.LOCK_SEQ: "if acquired",
     n.LOCK_COUNT: "if re-entrant",
-    n.LOCK_HANDS_ON: "if so",
+    n.LOCK_HANDS_ON: "if true",
 }
 _WAIT: Final = {
     n.STACK: _WAITED,
-    n.TIMEOUT_MS: "if it waits only for so long",
-    n.ASKED_AT: "if asked for elsewhere",
+    n.TIMEOUT_MS: "if it has a timeout",
+    n.ASKED_AT: "if requested elsewhere",
 }
 _CHANNEL: Final = {
     n.CHANNEL_ID: REQUIRED,
@@ -68,8 +68,8 @@ _MESSAGE: Final = _CHANNEL | {
     n.MESSAGING_OPERATION: RECOMMENDED,
     n.CHANNEL_OUTCOME: _ENDED,
     n.CHANNEL_DEPTH: RECOMMENDED,
-    n.MESSAGE_SEQ: "if it went through",
-    n.MESSAGE_SENDER_SEQ: "if it went through",
+    n.MESSAGE_SEQ: "if the message was transferred",
+    n.MESSAGE_SENDER_SEQ: "if the message was transferred",
     n.MESSAGE_ID: RECOMMENDED,
     n.MESSAGE_CHANNELS: "if channels were sent",
     n.SEQ_BEFORE: _WAITED,
@@ -77,7 +77,7 @@ _MESSAGE: Final = _CHANNEL | {
 }
 _SUBSCRIPTION: Final = _CHANNEL | {
     n.CHANNEL_SUBSCRIBER: REQUIRED,
-    n.CHANNEL_MAY_MISS: "if so",
+    n.CHANNEL_MAY_MISS: "if true",
     n.MESSAGE_SEQ: REQUIRED,
 }
 _ACTOR: Final = {n.ACTOR_ID: REQUIRED, n.ACTOR_INCARNATION: REQUIRED}
@@ -86,66 +86,73 @@ _ENDING: Final = _CHILD | {n.SUPERVISOR_REASON: REQUIRED}
 
 SPANS: Final = {
     n.LOCK_ACQUIRE: Record(
-        "asked for, until acquired or given up; also a wait for an event or at a barrier",
+        "lasts from the request for a lock until it is acquired or the wait is abandoned. It is "
+        "also used for waits on an event or a barrier",
         _LOCK
         | {n.LOCK_OUTCOME: _ENDED, n.LOCK_HOLDER: _WAITED, n.WAIT_TIME_MS: RECOMMENDED}
         | {n.SEQ_BEFORE: _WAITED}
         | _WAIT,
     ),
     n.LOCK_RELEASE: Record(
-        "release begun, until released; also the setting of an event. Linked to its acquisition",
+        "covers the release of a lock, or the setting of an event. It links to the acquisition",
         _LOCK,
     ),
     n.CONDITION_WAIT: Record(
-        "the lock given up, until it was had again",
+        "lasts from releasing the condition's lock until reacquiring it",
         {
             n.CONDITION_ID: REQUIRED,
             n.CONDITION_GENERATION: _ENDED,
             n.LOCK_ID: REQUIRED,
             n.LOCK_NAME: RECOMMENDED,
-            n.LOCK_HANDS_ON: "if so",
+            n.LOCK_HANDS_ON: "if true",
             n.LOCK_SEQ: _ENDED,
             n.LOCK_OUTCOME: _ENDED,
             **_WAIT,
         },
     ),
     n.TASK_RUN: Record(
-        "a task or thread, from its start to its end",
+        "covers a task or thread from its start to its end",
         {
             n.TASK_PARENT: _STARTED,
             n.TASK_PARENT_SEQ: _STARTED,
             n.TASK_ENDED_SEQ: RECOMMENDED,
-            n.PROGRAM: "if so",
+            n.PROGRAM: "if true",
             n.TASK_ERROR: "if an exception ended it",
             n.TASK_ERROR_AT: "if an exception ended it",
             **dict.fromkeys([*_ACTOR, n.ACTOR_TYPE, n.RESULT], "if an actor"),
         },
     ),
     n.TASK_JOIN: Record(
-        "asked for, until the other task had ended or the wait was given up",
-        {n.TASK_JOINED: REQUIRED, n.LOCK_OUTCOME: "if given up", n.SEQ_BEFORE: _WAITED, **_WAIT},
+        "lasts until the other task ends or the wait is abandoned",
+        {
+            n.TASK_JOINED: REQUIRED,
+            n.LOCK_OUTCOME: "if the wait was abandoned",
+            n.SEQ_BEFORE: _WAITED,
+            **_WAIT,
+        },
     ),
     n.CHANNEL_SEND: Record(
-        "offered, until the channel took the message, or a receiver where there is no room",
+        "lasts until the channel buffers the message or, if the buffer has no room, a receiver "
+        "takes it",
         _MESSAGE | {n.SEND_TIME_US: RECOMMENDED},
         "PRODUCER",
     ),
     n.CHANNEL_RECV: Record(
-        "asked for, until received. Linked to the sending",
+        "lasts until a message is received. It links to the send",
         _MESSAGE
         | {
             n.MESSAGE_RECEIVE_SEQ: RECOMMENDED,
             n.CHANNEL_SUBSCRIBER: "if a broadcast",
-            n.CHANNEL_MAY_MISS: "if so",
+            n.CHANNEL_MAY_MISS: "if true",
             n.WAIT_TIME_US: RECOMMENDED,
         },
         "CONSUMER",
     ),
     n.CHANNEL_SELECT: Record(
-        "offered, until one end was chosen; what went through it is a span within",
+        "lasts until one case is chosen. The chosen send or receive is a span within it",
         {
             n.CHANNEL_OFFERED: REQUIRED,
-            n.CHANNEL_CHOSEN: "if one was",
+            n.CHANNEL_CHOSEN: "if a case was chosen",
             n.CHANNEL_READY: RECOMMENDED,
             n.CHANNEL_OUTCOME: _ENDED,
             n.SEQ_BEFORE: _WAITED,
@@ -153,8 +160,8 @@ SPANS: Final = {
         },
     ),
     n.ACTOR_HANDLE: Record(
-        "one message being handled; in error where nobody was there for it. Linked to the span "
-        "that it was sent in",
+        "covers the handling of one message, and has an error status if no actor was there to "
+        "handle it. It links to the span that sent the message",
         _ACTOR
         | {
             n.ACTOR_TYPE: RECOMMENDED,
@@ -168,38 +175,39 @@ SPANS: Final = {
         },
     ),
     n.ACTOR_ASK: Record(
-        "asked, until answered or given up",
+        "lasts from a request until the reply arrives or the wait is abandoned",
         {n.ACTOR_ASKED: REQUIRED, n.MESSAGE_TYPE: RECOMMENDED, n.RESULT: _ENDED},
     ),
     n.ACTOR_SEND: Record(
-        "sent, until a full mailbox refused the message or its sender gave up; no other has one",
+        "is recorded only for a send that a full mailbox refused or that the sender abandoned",
         {n.ACTOR_ID: REQUIRED, n.MESSAGE_TYPE: RECOMMENDED, n.RESULT: REQUIRED},
     ),
     n.ACTOR_SIGNAL: Record(
-        f"a task heard `{n.START}`, `{n.STARTED}` or `{n.STOP}`, and follows what the sender did",
+        f"records that a task received `{n.START}`, `{n.STARTED}` or `{n.STOP}`, which orders it "
+        "after the sender",
         dict.fromkeys([n.ACTOR_ID, n.MESSAGE_TYPE, n.ACTOR_SENDER, n.ACTOR_SENDER_SEQ], REQUIRED)
         | {n.WAIT_TIME_US: RECOMMENDED},
     ),
     n.ACTOR_SUPERVISION: Record(
-        "a child's end, until what the supervisor decided had been carried out",
+        "lasts from the end of a child until the supervisor's decision has been carried out",
         _ACTOR
         | {
             n.STRATEGY: REQUIRED,
             n.SUPERVISOR_DECISION: REQUIRED,
-            n.SUPERVISOR_CHILD: "if one ended",
-            n.SUPERVISOR_RESTART: "if one ended",
+            n.SUPERVISOR_CHILD: "if a child ended",
+            n.SUPERVISOR_RESTART: "if a child ended",
             n.SUPERVISOR_REASON: REQUIRED,
             n.SUPERVISOR_CHILDREN: REQUIRED,
             n.SUPERVISOR_RESTARTS: REQUIRED,
             n.SUPERVISOR_INTENSITY: REQUIRED,
             n.SUPERVISOR_PERIOD_S: REQUIRED,
-            n.SUPERVISOR_ERROR: "if it chooses by the error",
-            n.SUPERVISOR_ON_ERROR: "if it chooses by the error",
-            n.SUPERVISOR_EXIT: "if it ended itself",
+            n.SUPERVISOR_ERROR: "if the decision depends on the error",
+            n.SUPERVISOR_ON_ERROR: "if the decision depends on the error",
+            n.SUPERVISOR_EXIT: "if the supervisor itself ended",
         },
     ),
     n.SPANS_DROPPED: Record(
-        "the first to the last span that the recorder had no room for",
+        "covers the period in which the recorder dropped spans because its buffer was full",
         {n.SPANS_DROPPED_COUNT: REQUIRED},
     ),
 }
@@ -217,25 +225,26 @@ EVENTS: Final = {
         },
     ),
     n.CONDITION_NOTIFY: Record(
-        "those who wait on a condition were notified",
+        "tasks that wait on a condition were notified",
         {
             n.CONDITION_ID: REQUIRED,
             n.CONDITION_GENERATION: REQUIRED,
             n.CONDITION_WOKEN: RECOMMENDED,
-            n.CONDITION_ALL: "if all were",
+            n.CONDITION_ALL: "if all were notified",
         },
     ),
-    n.CHANNEL_NEW: Record("a channel was made whose name only its maker knows", _CHANNEL),
+    n.CHANNEL_NEW: Record("a channel was created, and only its creator knows its name", _CHANNEL),
     n.CHANNEL_SUBSCRIBE: Record(
-        "a subscription to a broadcast began, after that message",
+        "a subscription to a broadcast began after the message with the given number",
         _SUBSCRIPTION,
     ),
     n.CHANNEL_UNSUBSCRIBE: Record(
-        "it ended, after that message, and what still waited for it was discarded",
+        "a subscription ended after the message with the given number, and its unread messages "
+        "were discarded",
         _SUBSCRIPTION | {n.CHANNEL_DEPTH: RECOMMENDED},
     ),
     n.CHANNEL_CLOSE: Record(
-        "a channel was closed, after that message",
+        "a channel was closed after the message with the given number",
         _CHANNEL | {n.MESSAGE_SEQ: RECOMMENDED, n.CHANNEL_DEPTH: RECOMMENDED},
     ),
 }

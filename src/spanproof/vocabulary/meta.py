@@ -48,26 +48,37 @@ OPERATIONS: Final = {  # operation: what it was called with
 }
 
 MEANINGS: Final = {  # attribute: (type, what it says, example)
-    LEVEL: ("int", "1 where a program's spans are traced, 2 where the spans of level 1 are", "1"),
+    LEVEL: (
+        "int",
+        (
+            "1 for operations on the program's spans, 2 for operations on the spans of "
+            "level 1, and so on"
+        ),
+        "1",
+    ),
     SEQ: ("int", "the operation's number at its level, from 1, in the order of the calls", "7"),
     TRACE_ID: ("string", "the trace of the span that was written to", "5b8aa5a2…"),
     SPAN_ID: ("string", "the span that was written to", "051581bf3cb55c13"),
     PARENT: (
         "string",
-        "its parent, as a traceparent header has it, `;remote` behind one of another process",
+        "the parent, as a traceparent header; `;remote` follows if it is in another process",
         "00-5b8aa5a2…-051581bf3cb55c13-03",
     ),
     NAME: ("string", "the name that was given", "GET /orders"),
     KIND: ("string", "the span's kind", "SERVER"),
-    TIME: ("int", "the time that was given, or the clock's if none was", "1767225600000000000"),
+    TIME: ("int", "the timestamp that was passed, or else the current time", "1767225600000000000"),
     STATUS: ("string", "the status that was set", "ERROR"),
-    TEXT: ("string", "and its description", "out of stock"),
+    TEXT: ("string", "the description of that status", "out of stock"),
     LINK: (
         "string",
         "the span that was linked to, as a traceparent header",
         "00-5b8aa5a2…-051581bf3cb55c13-03",
     ),
-    ATTRIBUTES: ("any", "an attribute that was given, its key behind the point", "42"),
-    LEFT_OUT: ("int", "attributes that there was no room for", "3"),
-    SPENT: ("boolean", "the last span that the budget had room for", "true"),
+    ATTRIBUTES: (
+        "any",
+        ("an attribute that was passed; its key follows the last dot of this prefix"),
+        "42",
+    ),
+    LEFT_OUT: ("int", "the number of attributes that were dropped", "3"),
+    SPENT: ("boolean", "marks the last span before the budget ran out", "true"),
 }

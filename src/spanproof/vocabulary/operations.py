@@ -27,21 +27,21 @@ HEARD: Final = "spanproof.history.heard"
 TRANSACTION: Final = "spanproof.history.transaction"
 
 _RECOMMENDED: Final = "recommended"
-_SAID_ONCE: Final = "if not said elsewhere"
+_SAID_ONCE: Final = "if not given elsewhere"
 
 LEVELS: Final = {
-    FUNCTION: "required, but for transactions",
+    FUNCTION: "required, except for transactions",
     TRANSACTION: "required for transactions",
     OBJECT: _SAID_ONCE,
     KEY: "if there is more than one object",
     ARGUMENT: "if it has one",
-    RESULT: "if it has one; without it nothing is said of the answer",
+    RESULT: "if it has one; without it, the result is unknown",
     SESSION: _RECOMMENDED,
-    OUTCOME: "if the span's status does not say it",
+    OUTCOME: "if the span's status does not show it",
     HEARD: "for strong eventual consistency",
     ID: "if there are several histories",
-    INITIAL: "if it is not what the object usually holds",
-    COMPLETE: "if so",
+    INITIAL: "if it differs from the object's default",
+    COMPLETE: "if true",
     LEVEL: "if one was promised",
     SETTLING: "if one was promised",
 }
@@ -49,8 +49,8 @@ LEVELS: Final = {
 
 MEANINGS: Final = {  # attribute: (type, what it says, example)
     ID: ("string", "the history that the operation is part of", "orders"),
-    OBJECT: ("string", "what the operation was asked of: register, kv, queue, …", "register"),
-    INITIAL: ("any", "what every object of the history holds at first", "0"),
+    OBJECT: ("string", "the type of the object: register, kv, queue, …", "register"),
+    INITIAL: ("any", "the initial value of every object in the history", "0"),
     COMPLETE: (
         "boolean",
         "no operation is missing, so that a value without a write is a violation",
@@ -59,23 +59,29 @@ MEANINGS: Final = {  # attribute: (type, what it says, example)
     LEVEL: ("string", "the level that clients were promised", "linearizable"),
     SETTLING: (
         "int",
-        "so long after the last write, every replica has heard of it",
+        "the time after the last write by which every replica has received it",
         "5000000000",
     ),
-    SESSION: ("string", "the client, which asks one thing at a time", "client-7"),
-    KEY: ("string", "which object", "cart:17"),
-    FUNCTION: ("string", "what was asked, by the object's own word", "write"),
-    ARGUMENT: ("any", "with what; of a `cas` both, what is expected and what is written", "3"),
-    RESULT: ("any", "what was answered; an empty value is nil", "3"),
+    SESSION: ("string", "the client, which runs one operation at a time", "client-7"),
+    KEY: ("string", "the key of the object", "cart:17"),
+    FUNCTION: ("string", "the name of the operation", "write"),
+    ARGUMENT: ("any", "the argument; for a `cas`, both the expected and the new value", "3"),
+    RESULT: ("any", "the result; an empty value means nil", "3"),
     OUTCOME: (
         "string",
-        "ok; fail: it certainly had no effect; info: the outcome is unknown",
+        (
+            "`ok`, `fail` if the operation certainly had no effect, or `info` if the outcome is "
+            "unknown"
+        ),
         "info",
     ),
-    HEARD: ("boolean", "it links to every update that had reached its replica", "true"),
+    HEARD: ("boolean", "the span links to every update that had reached its replica", "true"),
     TRANSACTION: (
         "any[][]",
-        "its operations in order, each r, w or append, a key and the value, if that is known",
+        (
+            "the transaction's operations in order. Each is r, w or append, a key, and the value "
+            "if it is known"
+        ),
         '[["r", "x", 0], ["w", "y", 1]]',
     ),
 }

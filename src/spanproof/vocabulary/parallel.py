@@ -53,7 +53,7 @@ _EXECUTION: Final = {
 
 SPANS: Final = {  # span: (from when to when, attributes and how much each is needed)
     PARALLEL_EXECUTION: (
-        "all workers ready, until every task had ended",
+        "lasts from when all workers are ready until every task has ended",
         _EXECUTION
         | {
             WORKERS: "required",
@@ -64,11 +64,14 @@ SPANS: Final = {  # span: (from when to when, attributes and how much each is ne
         },
     ),
     SEQUENTIAL_EXECUTION: (
-        "the same tasks alone, one after another. Linked to the execution that it measures",
+        (
+            "runs the same tasks one after another. It links to the parallel execution that it is "
+            "the baseline for"
+        ),
         _EXECUTION,
     ),
     f"{TASK}<i>": (
-        "a worker had task i, until the task had ended",
+        "lasts from when a worker takes task i until the task ends",
         {
             DURATION_MS: "recommended",
             RESULT: "recommended",
@@ -76,25 +79,29 @@ SPANS: Final = {  # span: (from when to when, attributes and how much each is ne
             CPU_TIME_MS: "if its worker did nothing else",
         },
     ),
-    MERGE: ("the results were there, until the caller had made one of them", {}),
+    MERGE: ("covers the merging of the tasks' results", {}),
 }
 
 MEANINGS: Final = {  # attribute: (type, what it says, example)
-    TASK_COUNT: ("int", "how many tasks", "32"),
-    TOTAL_TIME_MS: ("double", "from the first task's hand-over to the last end", "41.7"),
+    TASK_COUNT: ("int", "the number of tasks", "32"),
+    TOTAL_TIME_MS: (
+        "double",
+        ("the time from submitting the first task until the last one ends"),
+        "41.7",
+    ),
     SPEEDUP: ("double", "the sequential time, divided by the total time", "3.1"),
     EFFICIENCY: ("double", "the speed-up, divided by the workers", "0.78"),
     DURATION_MS: ("double", "how long the task itself took", "4.9"),
     RESULT: ("string", f"{OK}, {FAILED}, {CANCELLED}, {TIMEOUT}", OK),
-    WORKERS: ("int", "how many tasks could run at once", "4"),
+    WORKERS: ("int", "how many tasks could run concurrently", "4"),
     EXECUTOR: ("string", ", ".join(EXECUTORS), THREADS),
-    WORKLOAD: ("string", "what was run: runs of one name are compared", "resize"),
-    SEQUENTIAL_TIME_MS: ("double", "how long the same tasks took alone", "129.3"),
+    WORKLOAD: ("string", "the workload's name; runs with the same name are compared", "resize"),
+    SEQUENTIAL_TIME_MS: ("double", "how long the same tasks took sequentially", "129.3"),
     SEQUENTIAL_SOURCE: (
         "string",
         f"{MEASURED} for this execution, or {RECORDED} by an earlier one",
         MEASURED,
     ),
-    WORKER: ("int", "which worker had the task, from 0", "2"),
+    WORKER: ("int", "the worker that ran the task, from 0", "2"),
     CPU_TIME_MS: ("double", "processor time of the task", "4.8"),
 }

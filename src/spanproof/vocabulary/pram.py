@@ -55,18 +55,26 @@ SPANS: Final = {  # span: (what it is, attribute: its level)
 }
 
 MEANINGS: Final = {  # attribute: (type, what it says, example)
-    PROGRAM: ("string", "what was run", "prefix-sum"),
+    PROGRAM: ("string", "the program's name", "prefix-sum"),
     MODEL: ("string", "erew, crew, crcw-common, crcw-arbitrary or crcw-priority", "crew"),
     SIZE: ("int", "the size of the problem", "16"),
-    SEED: ("int", "what decided who wins a cell", "0"),
+    SEED: ("int", "the random seed that decides between concurrent writes", "0"),
     PROCESSORS: ("int", "how many processors there were, whether or not they did anything", "16"),
-    SEQUENTIAL: ("boolean", "one processor solved the problem in its own way, to compare", "false"),
+    SEQUENTIAL: (
+        "boolean",
+        ("the run is the sequential program, which serves as the baseline"),
+        "false",
+    ),
     STEPS: ("int", "steps of the whole machine", "4"),
-    WORK: ("int", "steps of all processors: how many spans there are below", "49"),
+    WORK: (
+        "int",
+        ("the total steps of all processors, which equals the number of child spans"),
+        "49",
+    ),
     STEP: ("int", "the machine's step, from 1", "2"),
     PROCESSOR: ("int", "the processor's number, from 0", "5"),
     CELLS_READ: ("int[]", "cells that it read, before anything was written in this step", "[5, 3]"),
-    VALUES_READ: ("int[]", "and what they held, in the same order", "[8, 1]"),
+    VALUES_READ: ("int[]", "the values of those cells, in the same order", "[8, 1]"),
     CELLS_WRITTEN: ("int[]", "cells that it then wrote to", "[5]"),
-    VALUES_WRITTEN: ("int[]", "and what, in the same order", "[9]"),
+    VALUES_WRITTEN: ("int[]", "the values written, in the same order", "[9]"),
 }

@@ -12,7 +12,7 @@ HIDDEN: Final = "spanproof.process.hidden"
 
 SPANS: Final = {  # span: (what it is, attribute: its level)
     "<question>": (
-        "the whole run; for a counterexample its status is an error that says what is wrong",
+        "the whole run. For a counterexample, its status is an error that describes the violation",
         {STEPS: "required"},
     ),
     "<event>": (

@@ -81,10 +81,13 @@ class EndsBy(StrEnum):
     OUTSIDE = "outside"  # what is not recorded
 
 
-_ALWAYS, _IF_SO, _KNOWN = "required", "if so", "if known"
+_ALWAYS, _IF_SO, _KNOWN = "required", "if it applies", "if known"
 SPANS: Final = {
     STANDSTILL: (
-        "from the last movement until the program goes on by itself; the root of its own trace",
+        (
+            "lasts from the program's last progress until it continues. It is the root of its own "
+            "trace"
+        ),
         {
             STILL_MS: _ALWAYS,
             WHOLE: _ALWAYS,
@@ -103,12 +106,20 @@ SPANS: Final = {
     ),
 }
 MEANINGS: Final = {
-    STILL_MS: ("int", "for how long nothing had moved", "2000"),
-    WHOLE: ("boolean", "nothing moves at all; else some wait for others that do not", "true"),
-    INTERRUPTED: ("string", "the signal that came while it lasted", "SIGINT"),
-    HANDLED: ("string[]", "signals that the program handles: each may end a wait", '["SIGHUP"]'),
+    STILL_MS: ("int", "how long the program had made no progress", "2000"),
+    WHOLE: (
+        "boolean",
+        ("true if nothing makes progress; false if only some threads or tasks are stuck"),
+        "true",
+    ),
+    INTERRUPTED: ("string", "the signal that arrived during the standstill", "SIGINT"),
+    HANDLED: (
+        "string[]",
+        ("the signals that the program handles, each of which could end a wait"),
+        '["SIGHUP"]',
+    ),
     FORKED: ("boolean", "the process is a forked child", "false"),
-    OMITTED: ("int", "threads and tasks that have no event", "0"),
+    OMITTED: ("int", "the number of threads and tasks that were not recorded", "0"),
     PROC: ("string", "the thread or task", "worker#3"),
     DOING: ("string", ", ".join(Doing), Doing.SOCKET.value),
     ENDS_BY: (
@@ -120,12 +131,16 @@ MEANINGS: Final = {
     WAITS_FOR: ("string[]", "the threads and tasks that it waits for", '["worker#4"]'),
     HELD_AT: ("string", "where the holder took the lock", "stock.py:41"),
     CHILD_PID: ("int", "the child process that it waits for", "4711"),
-    POLLS: ("boolean", "it wakes up, but is always found resting at this line", "true"),
+    POLLS: ("boolean", "the task wakes up, but is always found waiting at this line", "true"),
     BEHIND: ("string", "the thread of its event loop, which is blocked", "MainThread#1"),
-    BLOCKS_LOOP: ("boolean", "it keeps an event loop from its other tasks", "true"),
-    DAEMON: ("boolean", "the program would end without it", "true"),
+    BLOCKS_LOOP: (
+        "boolean",
+        ("the task prevents an event loop from running its other tasks"),
+        "true",
+    ),
+    DAEMON: ("boolean", "the program can exit while this task runs", "true"),
     CODE_PATH: ("string", "the file of its innermost frame outside of libraries", "shop/stock.py"),
-    CODE_LINE: ("int", "and the line", "42"),
-    FUNCTION: ("string", "and the function", "Stock.reserve"),
+    CODE_LINE: ("int", "the line of that frame", "42"),
+    FUNCTION: ("string", "the function of that frame", "Stock.reserve"),
     STACK: ("string", "its frames, innermost first", "stock.py:42 in Stock.reserve"),
 }

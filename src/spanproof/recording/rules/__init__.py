@@ -33,55 +33,57 @@ RULES: Final = (
          "trace_id_64bit:pad", True),
     Rule("cut_trace_id", "Spans whose trace id was cut to 64 bits join the trace of their parent "
          "or child, which has the whole id.", "cut_trace_id:join", True),
-    Rule("time_unit", "Times in seconds, milli- or microseconds are scaled to nanoseconds, "
-         "unless file, trace or service count from 0.", "time_unit:scale", True),
-    Rule("pending_span", "Logfire's pending spans make way for the real span; where that is "
-         "missing, they become it, still open.", "pending_span:settle", True),
-    Rule("start_record", "A span that log records announce makes way for the span itself; where "
-         "that is missing, the last announcement stays, still open.", "start_record:settle", True),
-    Rule("open_copy", "A copy of a span without an end gives way to one with an end and the same "
-         "ids, name and start.", "open_copy:drop_open_copies", True),
-    Rule("duplicate_exact", "Of spans that are equal in every field but Jaeger's warnings, one is "
-         "kept.",
+    Rule("time_unit", "Times in seconds, milliseconds or microseconds are scaled to nanoseconds, "
+    "unless the file, trace or service counts time from 0.", "time_unit:scale", True),
+    Rule("pending_span", "Logfire's pending spans are replaced by the real span. If it is missing, "
+    "the pending span is kept as an unfinished span.", "pending_span:settle", True),
+    Rule("start_record", "A span announced by log records is replaced by the real span. If it is "
+    "missing, the last announcement is kept as an unfinished span.", "start_record:settle", True),
+    Rule("open_copy", "An unfinished span is dropped if a finished span has the same ids, name and "
+    "start.", "open_copy:drop_open_copies", True),
+    Rule("duplicate_exact", "If spans are identical except for Jaeger's warnings, only one is "
+    "kept.",
          "duplicate_exact:drop_copies", True),
-    Rule("shared_id", "The SERVER half of a call that shares its CLIENT's id gets an id of its "
-         "own, and the CLIENT as parent; its children follow it.", "shared_id:split", True),
-    Rule("upper_case_hex", "Ids in upper-case hex are read as they are meant.",
+    Rule("shared_id", "A SERVER span that shares its CLIENT's id gets a new id and becomes the "
+    "CLIENT's child. It keeps its own children.", "shared_id:split", True),
+    Rule("upper_case_hex", "Ids in upper-case hex are accepted.",
          "spellings:upper_case_hex", False),
     Rule("base64_id", "Ids in base64 are decoded.", "spellings:base64_id", False),
-    Rule("dashed_id", "Dashes in ids are left out.", "spellings:dashed_id", False),
+    Rule("dashed_id", "Dashes in ids are removed.", "spellings:dashed_id", False),
     Rule("text_id", "Ids that are neither hex nor base64 are kept as text.",
          "spellings:text_id", False),
     Rule("enum_name", "Kinds and status codes given by name are read as numbers.",
          "spellings:enum_name", False),
     Rule("unknown_enum", "Kinds and status codes that OTLP does not define are kept.",
          "values:unknown_enum", False),
-    Rule("invalid_id", "Spans whose trace or span id is missing, all zero or of another length "
-         "are kept under it.", "identifiers:invalid_id", False),
-    Rule("duplicate_conflict", "Different spans under one id are all kept.",
+    Rule("invalid_id", "A span keeps a trace or span id that is missing, all zeros or of the wrong "
+    "length.", "identifiers:invalid_id", False),
+    Rule("duplicate_conflict", "Different spans with the same id are all kept.",
          "identifiers:duplicate_conflict", False),
-    Rule("missing_parent", "A span whose parent is not in its trace is shown as a root, and "
-         "never called one.", "parents:missing_parent", False),
-    Rule("parent_in_other_trace", "The missing parent's id stands in another trace.",
+    Rule("missing_parent", "A span whose parent is missing is drawn at the top level, but is not a "
+    "root.", "parents:missing_parent", False),
+    Rule("parent_in_other_trace", "The missing parent's id occurs in another trace.",
          "parents:parent_in_other_trace", False),
-    Rule("self_parent", "A span that is its own parent has none for the tree.",
+    Rule("self_parent", "A span that is its own parent has no parent in the tree.",
          "parents:self_parent", False),
     Rule("parent_cycle", "Spans that are each other's ancestors are cut from the tree.",
          "parents:parent_cycle", False),
-    Rule("link_to_self", "A link to its own span is no edge.", "identifiers:link_to_self", False),
-    Rule("link_to_absent_span", "A link to a span that is not in the data is kept, and no edge.",
+    Rule("link_to_self", "A link to the span itself is "
+    "ignored.", "identifiers:link_to_self", False),
+    Rule("link_to_absent_span", "A link to a span that is not in the data is kept, but orders "
+    "nothing.",
          "identifiers:link_to_absent_span", False),
-    Rule("no_start", "A span without a start takes part in no verdict about time.",
+    Rule("no_start", "A span without a start time is left out of all checks of time.",
          "times:no_start", False),
-    Rule("no_end", "A span without an end is open.", "times:no_end", False),
-    Rule("end_before_start", "Of a span that ends before it starts, only the start is believed.",
+    Rule("no_end", "A span without an end time is unfinished.", "times:no_end", False),
+    Rule("end_before_start", "If a span ends before it starts, only its start time is used.",
          "times:end_before_start", False),
-    Rule("time_saturated", "A time too large for a signed number counts as the largest; the "
-         "exact one is kept.", "times:time_saturated", False),
+    Rule("time_saturated", "A time too large for a signed 64-bit number is clamped. The exact "
+    "value is kept.", "times:time_saturated", False),
     Rule("event_outside_span", "An event before its span's start or after its end is kept.",
          "times:event_outside_span", False),
-    Rule("duplicate_attribute_key", "Of an attribute given twice both are kept, and the last "
-         "is read.", "values:duplicate_attribute_key", False),
+    Rule("duplicate_attribute_key", "If an attribute occurs twice, both are kept and the last is "
+    "used.", "values:duplicate_attribute_key", False),
 )  # fmt: skip
 
 

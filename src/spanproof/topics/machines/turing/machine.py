@@ -18,10 +18,14 @@ import numpy.typing as npt
 from spanproof.arrays import Bytes, Int32
 from spanproof.errors import TraceError
 
-ACCEPT: Final = -1  # in place of a next state: the machine accepts
-REJECT: Final = -2  # in place of a next state: the machine rejects
-HALT: Final = -3  # in place of a next state: it halts, and neither accepts nor rejects
-UNDEFINED: Final = -4  # in place of a next state: there is no transition
+ACCEPT: Final = -1
+"""In place of a next state: the machine accepts."""
+REJECT: Final = -2
+"""In place of a next state: the machine rejects."""
+HALT: Final = -3
+"""In place of a next state: it halts, and neither accepts nor rejects."""
+UNDEFINED: Final = -4
+"""In place of a next state: there is no transition."""
 
 SYMBOLS_MAX: Final = 128  # the engine keeps one bit of a cell for itself
 ENTRIES_MAX: Final = 1_000_000

@@ -18,3 +18,4 @@ PROGRAMS: Final[dict[str, Program]] = {
         MAXIMUM, FIRST,
     )
 }  # fmt: skip
+"""The built-in PRAM programs, by name."""

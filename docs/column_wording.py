@@ -1,0 +1,142 @@
+"""Descriptions of the Arrow tables and their columns, for columns.py."""
+
+from __future__ import annotations
+
+from typing import Final
+
+TABLES: Final = {
+    "resources": "One row for each ResourceSpans message, including empty ones.",
+    "resource_attributes": "Attributes of resources.",
+    "entity_refs": "Entity references of resources.",
+    "entity_keys": "The keys that entity references name.",
+    "scopes": "One row for each ScopeSpans message, including empty ones.",
+    "scope_attributes": "Attributes of instrumentation scopes.",
+    "spans": "One row for each span.",
+    "span_attributes": "Attributes of spans.",
+    "events": "One row for each event of a span.",
+    "event_attributes": "Attributes of events.",
+    "links": "One row for each link of a span.",
+    "link_attributes": "Attributes of links.",
+    "residue": "Protobuf fields that fit no column, in their original encoding.",
+}
+
+_NUMBERED: Final = {
+    "parent_id": "the row of the owner, in ascending order",
+    "schema_url": "empty if absent",
+    "present": "whether the message was present, even if it was empty",
+    "dropped_attributes_count": "as reported by the SDK",
+    "trace_state": "W3C trace state, as text",
+    "flags": "all 32 bits, including the reserved ones",
+    "time_unix_nano": "nanoseconds; larger values than 2⁶³ − 1 are clamped to it",
+    "key": "text, interned",
+}
+COLUMNS: Final = {  # "table.column", or a column's name in every table
+    **_NUMBERED,
+    "resources.request": "the number of the request that contained the resource",
+    "entity_refs.type": "type of the entity",
+    "entity_keys.describes": "true for a descriptive key, false for an identifying key",
+    "scopes.resource": "the row of `resources`, in ascending order",
+    "scopes.name": "the name of the instrumentation scope",
+    "scopes.version": "the version of the instrumentation scope",
+    "spans.scope": "the row of `scopes`, in ascending order",
+    "trace_id": "null if absent or not 16 bytes long; an id of another length is kept in `residue`",
+    "span_id": "null if absent or not 8 bytes long; an id of another length is kept in `residue`",
+    "spans.parent_span_id": "null if absent or not 8 bytes long",
+    "name": "text, interned",
+    "spans.kind": "0 to 5; other numbers are kept",
+    "spans.start_time_unix_nano": "nanoseconds; larger values than 2⁶³ − 1 are clamped to it",
+    "spans.end_time_unix_nano": "nanoseconds; 0 if the span never ended",
+    "spans.dropped_events_count": "as reported by the SDK",
+    "spans.dropped_links_count": "as reported by the SDK",
+    "spans.status_code": "null if the span has no Status message",
+    "spans.status_message": "empty if absent",
+    "spans.dialect": "flags for how the span was encoded; 0 for canonical OTLP",
+    "type": "which column contains the value; see the types below",
+    "str": "a string",
+    "int": "an integer",
+    "double": "a double; NaN keeps its bits",
+    "bool": "a boolean",
+    "bytes": "bytes",
+    "ser": "the encoded value, for maps, arrays, and scalars with unknown fields",
+    "residue.owner": "the kind of message that had the field, plus 16 if it was in one of its "
+    "attributes",
+    "residue.row": "row of the table that the owner belongs to",
+    "residue.field": "field number",
+    "residue.wire": "the field's bytes, including its tag",
+}
+
+SIGNAL_TABLES: Final = {
+    "metrics": "One row for each metric. The column `data` identifies the batch that contains its "
+    "points.",
+    "metric_attributes": "The metadata of a metric, as OTLP calls it.",
+    "number_points": "Points of gauges and sums.",
+    "number_point_attributes": "Attributes of those points.",
+    "number_exemplars": "Exemplars of those points.",
+    "number_exemplar_attributes": "Attributes of exemplars, in addition to those of their point.",
+    "histogram_points": "Points of histograms with explicit bounds.",
+    "histogram_point_attributes": "Attributes of those points.",
+    "bucket_counts": "The bucket counts of each point. A point has one more bucket than it has "
+    "bounds.",
+    "explicit_bounds": "The inclusive upper bound of every bucket except the last.",
+    "histogram_exemplars": "Exemplars of those points.",
+    "histogram_exemplar_attributes": "Attributes of exemplars, in addition to those of their "
+    "point.",
+    "exponential_points": "Points of exponential histograms.",
+    "exponential_point_attributes": "Attributes of those points.",
+    "positive_counts": "The bucket counts of positive values, starting at `positive_offset`.",
+    "negative_counts": "The bucket counts of negative values by magnitude, starting at "
+    "`negative_offset`.",
+    "exponential_exemplars": "Exemplars of those points.",
+    "exponential_exemplar_attributes": "Attributes of exemplars, in addition to those of their "
+    "point.",
+    "summary_points": "Points of summaries.",
+    "summary_point_attributes": "Attributes of those points.",
+    "quantiles": "Quantiles of summaries.",
+    "logs": "One row for each log record.",
+    "log_attributes": "Attributes of log records.",
+    "bodies": "The body of each log record that has one, stored like an attribute's value.",
+}
+
+SIGNAL_COLUMNS: Final = {  # "table.column", or a column's name in every table
+    "scope": "the row of `scopes`, in ascending order",
+    "parent_id": "the row of the owner, in ascending order",
+    "name": "text, interned",
+    "description": "empty if absent",
+    "unit": "UCUM, as text",
+    "data": "which batch contains the points; see the numbers below",
+    "aggregation_temporality": "see the numbers below; other numbers are kept",
+    "is_monotonic": "whether a sum never decreases",
+    "start_time_unix_nano": "nanoseconds; 0 if unknown",
+    "time_unix_nano": "nanoseconds; larger values than 2⁶³ − 1 are clamped to it",
+    "observed_time_unix_nano": "when the record was seen by a collector",
+    "flags": "all 32 bits; in a point, the lowest bit means that no value was recorded",
+    "logs.flags": "all 32 bits; the lowest eight are the W3C trace flags",
+    "int": "an integer",
+    "double": "a double; NaN keeps its bits",
+    "count": "the number of values",
+    "sum": "the sum of all values",
+    "min": "the smallest value",
+    "max": "the largest value",
+    "bound": "the upper bound, which increases from bucket to bucket",
+    "scale": "a bucket's upper bound is 2^(2^−scale) times its lower bound",
+    "zero_count": "the number of values that are too close to 0 for a bucket",
+    "zero_threshold": "the largest magnitude that counts as 0",
+    "positive_offset": "the index of the first positive bucket; null if the point has no such "
+    "buckets",
+    "negative_offset": "the index of the first negative bucket; null if the point has no such "
+    "buckets",
+    "quantile": "0 to 1",
+    "value": "the value at that quantile",
+    "trace_id": "null if absent or not 16 bytes long; an id of another length is kept in `residue`",
+    "span_id": "null if absent or not 8 bytes long; an id of another length is kept in `residue`",
+    "severity_number": "1 (trace) to 24 (fatal), or 0 if unknown; other numbers are kept",
+    "severity_text": "the severity as the source names it",
+    "event_name": "the event name, if the record is an event",
+    "dropped_attributes_count": "as reported by the SDK",
+    "dialect": "flags for how the ids were encoded, as in `spans`",
+    "type": "which column contains the value, as for attributes",
+    "str": "a string",
+    "bool": "a boolean",
+    "bytes": "bytes",
+    "ser": "the encoded value, for maps, arrays, and scalars with unknown fields",
+}

@@ -1,0 +1,117 @@
+"""The site's navigation. It is added while Sphinx reads the pages, so GitHub never shows it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Final
+
+import public
+
+if TYPE_CHECKING:
+    from sphinx.application import Sphinx
+
+INDEX: Final = "docs/README"
+
+# Pages are named by their path in the repository, without `.md`, and have a short label.
+GROUPS: Final = {
+    "Start": {
+        "README": "Overview",
+        "docs/install": "Install",
+        "docs/first-check": "Your first check",
+        "docs/get-traces": "Get your traces",
+        "docs/verdicts": "Verdicts",
+        "docs/faq": "FAQ and glossary",
+    },
+    "Traces": {
+        "docs/requests": "Bugs in requests",
+        "docs/latency": "Latency",
+        "docs/clocks": "Clock skew",
+        "docs/view": "View and compare traces",
+        "docs/order": "Causal order",
+        "docs/metrics": "Metrics",
+        "docs/scaling": "Parallel scaling",
+        "docs/collector": "Collector configurations",
+        "docs/ci": "Check traces in CI",
+        "docs/python": "Python and pytest",
+    },
+    "Python programs": {
+        "docs/hangs": "Programs that hang",
+        "docs/races": "Races and deadlocks",
+        "docs/recorder": "The Recorder",
+        "docs/channels-actors": "Channels and actors",
+    },
+    "Databases and consensus": {
+        "docs/consistency": "Consistency",
+        "docs/store-tests": "Test a store",
+        "docs/raft-logs": "Raft and Paxos logs",
+        "docs/simulate": "Simulate protocols",
+    },
+    "Models": {
+        "docs/conform": "Conformance",
+        "docs/refine": "CSP refinement",
+        "docs/lts": "Transition systems",
+        "docs/cap-flp": "CAP and FLP",
+        "docs/machines": "Turing machines and PRAM",
+    },
+    "Reference": {
+        "docs/reference/commands": "Commands",
+        "docs/reference/configuration": "Configuration",
+        "docs/reference/findings": "Finding codes",
+        "docs/reference/checks": "Checks",
+        "docs/reference/formats": "Formats",
+        "docs/reference/report": "JSON report",
+        "docs/reference/python": "Python API",
+        "docs/reference/speed": "Speed",
+        "docs/reference/limits": "Limits and security",
+        "docs/reference/attributes": "Attributes that are read",
+        "docs/reference/semantic-conventions": "Semantic conventions",
+        "docs/reference/normalisation": "Normalisation rules",
+        "docs/reference/edges": "Kinds of edges",
+        "docs/reference/tables": "Tables and facts",
+        "docs/reference/consistency": "Consistency levels",
+        "docs/reference/collector-components": "Collector components",
+        "docs/reference/consensus-events": "Consensus events",
+        "docs/reference/simulation": "Simulator",
+        "docs/reference/protocols": "Protocol tables",
+        "docs/reference/languages": "Process languages",
+        "docs/reference/framework": "Framework classes",
+    },
+    "Project": {
+        "examples/README": "Examples",
+        "examples/shop/README": "The demo shop",
+        "CONTRIBUTING": "Contributing",
+        "tests/data/README": "Test data",
+        "docs/architecture": "Architecture",
+        "docs/decisions": "Design decisions",
+        "CHANGELOG": "Changelog",
+    },
+}
+
+PYTHON: Final = "docs/reference/python"
+PYTHON_PAGES: Final = {
+    f"docs/reference/{file.removesuffix('.md')}": page.title.removeprefix("Python API: ")
+    for file, page in public.PAGES.items()
+    if file != "python.md"
+}
+# The pages of the finding codes are reached from their index; they would swamp the sidebar.
+FINDINGS: Final = "docs/findings/"
+
+
+def _toctree(pages: dict[str, str], options: Iterable[str] = ()) -> str:
+    lines = (":hidden:", *options, "", *(f"{label} </{page}>" for page, label in pages.items()))
+    return "\n\n```{toctree}\n" + "\n".join(lines) + "\n```\n"
+
+
+def _add_navigation(_app: Sphinx, page: str, source: list[str]) -> None:
+    if page == INDEX:
+        for group, pages in GROUPS.items():
+            source[0] += _toctree(pages, [f":caption: {group}"])
+    elif page == PYTHON:
+        source[0] += _toctree(PYTHON_PAGES)
+    elif page.startswith(FINDINGS):
+        source[0] = f"---\norphan: true\n---\n{source[0]}"
+
+
+def setup(app: Sphinx) -> dict[str, bool]:
+    app.connect("source-read", _add_navigation)
+    return {"parallel_read_safe": True}
