@@ -20,10 +20,10 @@ import components
 import conventions
 import distributed
 import json_report
+import packages
 import pictures
 import public
 import python_pages
-import rooms
 import speed
 import vocabulary
 
@@ -63,7 +63,7 @@ PAGES: Final[dict[str, Callable[[], str]]] = {
 }
 
 PARTS: Final = {  # of pages that are written by hand: the text between the marks of that name
-    "architecture.md": {"map": rooms.plan},
+    "architecture.md": {"map": packages.outline},
     "requests.md": {"thresholds": checks.thresholds},
 }
 

@@ -1,4 +1,4 @@
-"""The types of NumPy arrays, a name each; and their distinct values."""
+"""Type aliases for NumPy arrays, and a way to find their distinct values."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Whose mistake an exception is: the caller's, the input's, or a spent budget.
+"""The exceptions: wrong usage, bad input, or an exceeded limit.
 
 A violation found in a trace is never an exception; it is a finding. Every class here keeps
 all it knows in `args`, so that it survives pickling when a check runs in another process.
@@ -10,11 +10,11 @@ from collections.abc import Iterable
 
 
 class SpanproofError(Exception):
-    """What all of spanproof's own exceptions are; never raised itself."""
+    """The base class of spanproof's exceptions. It is never raised directly."""
 
 
 class UsageError(SpanproofError):
-    """The caller asked for something that does not exist or does not go together."""
+    """The caller named something that does not exist, or combined incompatible options."""
 
     def __init__(self, message: str, hint: str = "") -> None:
         super().__init__(message, hint)

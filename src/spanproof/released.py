@@ -1,4 +1,4 @@
-"""Faces: modules that moved keep their released paths, each a file of a few lines.
+"""Keeps the released import paths of modules that have moved, by re-exporting their names.
 
 A face holds nothing. It loads its home when it is first asked for a name; type checkers follow its
 one import, which the contract lists as an exception. CONTRIBUTING.md says what is released.

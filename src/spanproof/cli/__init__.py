@@ -1,4 +1,4 @@
-"""The command line: a thin face; each command imports what it needs when it runs.
+"""The command line, in which each command imports only what it needs.
 
 Exit status: 0 holds, 1 violated, 2 usage or unreadable input, 3 unknown, 130 interrupted.
 """

@@ -1,1 +1,1 @@
-"""What several topics draw with: waterfalls, space-time diagrams, SVG marks, tables, JSON text."""
+"""Drawing code that topics share: waterfalls, space-time diagrams, SVG, tables and JSON."""

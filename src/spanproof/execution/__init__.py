@@ -1,4 +1,4 @@
-"""What threads did to shared objects: one event a row, in an order that could have been.
+"""The operations of threads on shared objects, one in each row, in a possible order of execution.
 
 Decides how locks, memory, threads and signals lie in memory for those who judge them, and
 how spans become such events. Refuses to know files, and what is right.

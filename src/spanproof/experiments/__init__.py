@@ -1,1 +1,1 @@
-"""Systems that are run and then judged by their traces: seeds, mutants, CAP, FLP, Maelstrom."""
+"""Runs systems and checks their traces: random seeds, mutants, CAP, FLP and Maelstrom."""

@@ -1,4 +1,4 @@
-"""Verdicts, findings and judgements as data; times, counts and strangers' text in safe words."""
+"""Verdicts and findings as data, and safe formatting of times, counts and untrusted text."""
 
 from spanproof.findings.verdicts import (
     FINDINGS_MAX,

@@ -17,7 +17,7 @@ ROWS_MAX: Final = 40  # spans that a finding about a group of requests names
 
 
 class Verdict(Enum):
-    """Three answers; unknown says what was lacking and is never folded into a pass."""
+    """The result of a check. Unknown comes with a reason, and never counts as a pass."""
 
     HOLDS = "holds"
     VIOLATED = "violated"
@@ -43,7 +43,7 @@ class Verdict(Enum):
 
 
 class Severity(IntEnum):
-    """How bad; in ascending order, so that a threshold is a comparison."""
+    """How serious a finding is. The members ascend, so they can be compared with a threshold."""
 
     NOTE = 1
     WARNING = 2

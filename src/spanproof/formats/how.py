@@ -8,19 +8,19 @@ from typing import Final, TypedDict
 
 
 class Options(TypedDict, total=False):
-    """What every function that reads files takes: `spanproof.read(path, keep_going=True)`.
+    """Every function that reads files takes these keyword arguments.
 
-    - `keep_going`: read what can be read of broken input, and say what was left out
-    - `max_bytes`: how much a file may unpack to (default: 1 GiB, and for compressed files 250
-      times their size, at least 32 MiB)
-    - `log_regex`: read the files as logs with vector clocks; a regular expression with the groups
-      host, clock and event
-    - `log_map`: read the files as logs of a consensus protocol; the TOML file that maps their lines
-      to events
-    - `monitor`: read the files as plain lines, for this `Monitor` or the shipped one of this name;
-      with `sort`, in the order of their times
-    - `told`: a function that is called with what is being done, in a few words
-    - `warn`: a function that is called with a sentence for each part of a file that was skipped
+    - `keep_going`: read the intact parts of broken input, and report what was skipped.
+    - `max_bytes`: the largest size that a file may unpack to. The default is 1 GiB. For a
+      compressed file it is also limited to 250 times the file's size, but is at least 32 MiB.
+    - `log_regex`: read the files as logs with vector clocks. The value is a regular expression with
+      the groups host, clock and event.
+    - `log_map`: read the files as logs of a consensus protocol. The value is the TOML file that
+      maps their lines to events.
+    - `monitor`: read the files as plain lines, for this `Monitor` or the built-in monitor of this
+      name. With `sort`, the lines are sorted by time.
+    - `told`: a function that is called with short progress messages.
+    - `warn`: a function that is called with a message for each skipped part of a file.
     """
 
     keep_going: bool

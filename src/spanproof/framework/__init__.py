@@ -1,4 +1,4 @@
-"""The classes of the framework document, under its names: thin layers over the runtime and judges.
+"""One class for each kind of system, as a thin layer over the runtime and the checks.
 
 They record the spans that `spanproof check` judges, and ask its judges. Each takes any
 OpenTelemetry tracer, by default the global provider's. Where one takes a `trace`, that is a

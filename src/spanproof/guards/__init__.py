@@ -1,1 +1,1 @@
-"""Guards for every command: files read within limits, patterns that end, outputs written whole."""
+"""Safeguards: size limits on input, time limits on patterns, and atomic output."""

@@ -1,4 +1,7 @@
-"""Histories: what clients asked of shared objects, and what they were told. Judges nothing."""
+"""Histories: the operations that clients requested on shared objects, and their results.
+
+The checks of histories are in `topics.stores`.
+"""
 
 from spanproof.history.building import Operation, history_of, operation
 from spanproof.history.operations import EMPTY, FALSE, NEVER, NIL, NOTHING, TRUE, History, Outcome

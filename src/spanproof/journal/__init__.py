@@ -1,4 +1,4 @@
-"""What the nodes of a protocol did: one event a row, each node's in its own order."""
+"""The events of a protocol's nodes, one in each row, in each node's own order."""
 
 from spanproof.journal.events import Answers, Journal, Writer
 

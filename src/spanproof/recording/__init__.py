@@ -1,4 +1,4 @@
-"""From paths and options to one `Recording`: opened, renamed, repaired and ordered, once."""
+"""Turns paths and options into one `Recording`, which is read, normalised and ordered once."""
 
 from spanproof.formats.how import Options
 from spanproof.recording.recording import Recording, Source

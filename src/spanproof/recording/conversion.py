@@ -38,18 +38,20 @@ def convert(
     same_clock: Groups = (),
     **options: Unpack[Options],
 ) -> tuple[Mixed, list[str]]:
-    """Write the traces, metrics and logs of the paths to one file ("-": standard output).
+    """Write the traces, metrics and logs of the paths to one file, or to standard output for "-".
 
-    The format is that of the file's ending unless it is named. Formats are translated
-    (Zipkin's shared ids become two spans), nothing else is changed unless `normalise`, and no
-    time is moved unless `correct_skew`: then the table is normalised, each clock's offset taken
-    off its times and said on each of its spans; `reference`, `trust`, `distrust` and `same_clock`
-    are as in `skew`.
-    `vector_clocks` writes each span's clock in its trace, of the normalised table.
-    With `trace`, the first digits of a trace id, only that trace and its log records are written.
-    The file appears when it is complete.
-    Returns the tables, and what a reader of the file should know: what was not written, which
-    clocks were moved; a sentence each. Raises TraceError where no offsets fit any clock.
+    The file's extension selects the format, unless you name one. The file appears only when it is
+    complete. By default, only the format is translated (Zipkin's shared ids become two spans).
+
+    - `normalise`: also apply the normalisation rules.
+    - `correct_skew`: normalise, subtract each clock's offset from its times, and record the offset
+      on each span. No other option moves a timestamp. `reference`, `trust`, `distrust` and
+      `same_clock` work as in `skew`.
+    - `vector_clocks`: normalise, and write each span's vector clock within its trace.
+    - `trace`: a prefix of a trace id. Only that trace and its log records are written.
+
+    Returns the tables, and sentences that describe what was not written and which clocks were
+    moved. Raises TraceError if no offsets fit any clock.
     """
     name = format or by_ending(out)
     vouched = vouched_for(trust, same_clock, distrust=distrust)

@@ -13,11 +13,13 @@ from spanproof.table.mixed import Mixed
 
 
 def read(*paths: OnePath, normalise: bool = False, **options: Unpack[Options]) -> Table:
-    """The traces of files, directories and globs, as one table.
+    """Read the traces in files, directories and globs into one table.
 
-    Every format that `spanproof check` reads, recognised by content; "-" is standard input.
-    Nothing is repaired unless `normalise` is set. Raises TraceError where an input cannot be read
-    whole (with `keep_going`: not at all), UsageError where there is none.
+    Every format that `spanproof check` reads is recognised by its content, and "-" is standard
+    input. Nothing is repaired unless `normalise` is set.
+
+    Raises TraceError if any part of an input cannot be read or, with `keep_going`, if no part can.
+    Raises UsageError if there is no input.
     """
     table = Table.concat(read.in_spans().table for read in read_files(paths, How(**options)))
     if normalise:
@@ -28,10 +30,10 @@ def read(*paths: OnePath, normalise: bool = False, **options: Unpack[Options]) -
 
 
 def read_mixed(*paths: OnePath, **options: Unpack[Options]) -> Mixed:
-    """The traces, metrics and logs of files, directories and globs, a table of each.
+    """Read the traces, metrics and logs in files, directories and globs into a table each.
 
-    Requests are numbered in the order in which they stand in the files, whatever they hold.
-    Reads and raises as `read` does.
+    Requests are numbered in the order in which they occur in the files, whichever signal they
+    contain. Input and errors are handled as in `read`.
     """
     return Mixed.concat(read.in_spans().mixed for read in read_files(paths, How(**options)))
 

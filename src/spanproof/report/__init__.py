@@ -1,1 +1,1 @@
-"""One run over all checks, and its verdict as text, JSON, SARIF, JUnit, HTML."""
+"""Runs all checks, and writes the report as text, JSON, SARIF, JUnit or HTML."""

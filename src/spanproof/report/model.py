@@ -80,10 +80,10 @@ class LazyText:
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Report:
-    """A verdict on all inputs together, with everything that was found; what `check` returns.
+    """The result of `check`: one verdict for all inputs, and everything that was found.
 
-    It prints as its text, and a notebook shows its page. It has no truth value, since a verdict
-    has three: write `assert report.verdict is Verdict.HOLDS, report`.
+    Printing it gives the text report, and a notebook shows the HTML report. It has no truth value,
+    because there are three verdicts. Write `assert report.verdict is Verdict.HOLDS, report`.
     """
 
     verdict: Verdict

@@ -32,14 +32,19 @@ def draw(
     width: int = WIDTH_PX,
     **options: Unpack[Options],
 ) -> Picture:
-    """Draw a trace as a space-time diagram, its violations marked: `spanproof draw`.
+    """Draw a trace as a space-time diagram with its violations marked, as `spanproof draw` does.
 
-    The source is a file, a table or an order; `trace_id` may be the first digits of an id.
-    Without it, the trace with the worst findings is drawn, else the first. `axis` is "time"
-    or "logical" (None: time, where there is any), `critical_path` says to what end ("root",
-    "last") or None. At most `spans_max` spans are drawn, those that findings name and those
-    on the critical path among them; the picture says what it leaves out. A notebook shows it
-    as SVG, `print` as text. Raises as `check`, UsageError where no trace fits.
+    The source is a file, a table or an order. A notebook shows the result as SVG, and `print` shows
+    it as text.
+
+    - `trace_id`: a prefix of a trace id. By default the trace with the worst findings is drawn, or
+      else the first.
+    - `axis`: "time" or "logical". With None, time is used if the spans have times.
+    - `critical_path`: mark the critical path to this end ("root" or "last"), or None.
+    - `spans_max`: the most spans to draw, including those in findings and on the critical path. The
+      picture states what it leaves out.
+
+    Raises UsageError and TraceError as `check` does, and UsageError if no trace matches.
     """
     drawer, findings = _judged(Recording.of(source, **options))
     chosen, mine = _one_trace(drawer, findings, trace_id)

@@ -54,17 +54,24 @@ def check(
     draw: bool = False,
     **options: Unpack[Options],
 ) -> Report:
-    """Check traces: `spanproof check`. The source is paths, or whatever a `Recording` takes.
+    """Check traces, as `spanproof check` does.
 
-    `only` names checks or finding codes (several by commas, or as a list), `ignore` those to leave
-    out ("CODE" or "CODE:service"), `baseline` a file of known findings (False: none). `trust` and
-    `distrust` name assumptions that do and do not hold here ("sync-end", "link-start",
-    "service-clock"), `same_clock` clocks that are one ("web,db", or a list of such groups); with
-    `model="drift"` clocks may gain or lose up to 500 ppm; `threads` is what is known of recorded
-    threads; `fail_on` is the least severity that fails a check (default: error); `limit` bounds
-    the findings listed of one code (None: all), never the counts; `draw` fills `drawings`.
-    `names` is the file of settings (else `spanproof.toml`, if it is there); arguments come before
-    its `[check]`. Raises UsageError for unknown names, TraceError for unreadable input.
+    The source is one or more paths, or anything else that a `Recording` accepts.
+
+    - `only`: the checks or finding codes to run, as a list or separated by commas.
+    - `ignore`: the findings to leave out, each as "CODE" or "CODE:service".
+    - `baseline`: a file of known findings, or False to use none.
+    - `trust`, `distrust`: the assumptions that do and do not hold in your system ("sync-end",
+      "link-start", "service-clock").
+    - `same_clock`: names that belong to one clock ("web,db"), or a list of such groups.
+    - `model`: with "drift", clocks may gain or lose up to 500 ppm.
+    - `threads`: what you know about the recorded threads.
+    - `fail_on`: the lowest severity that fails a check. The default is error.
+    - `limit`: how many findings of each code are listed, or None for all. Counts are not limited.
+    - `draw`: fill the report's `drawings`.
+    - `names`: the settings file to use instead of the project's. Arguments override its `[check]`.
+
+    Raises UsageError for an unknown name, and TraceError for unreadable input.
     """
     recording = Recording.of(source, names, **options)
     usual = settled(recording.names or None, wanted=recording.names is not False)

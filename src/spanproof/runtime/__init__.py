@@ -1,4 +1,4 @@
-"""What runs in live processes: logical clocks, carried and tracked; traced concurrency.
+"""Code that runs inside the traced program: logical clocks, and traced concurrency primitives.
 
 `vector_clock` holds the values, `delivery` the state of one process (no I/O), `causal` the
 tracker that makes spans of it, `propagation` the clock's way through W3C baggage. `locks` and

@@ -1,1 +1,1 @@
-"""A deterministic world that drives protocols: time, network, disks, faults, all interleavings."""
+"""A deterministic simulator for protocols, with time, network, disks, faults and interleavings."""

@@ -19,7 +19,7 @@ from spanproof.table.table import Table
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mixed:
-    """A table of each signal; empty where there was nothing of it."""
+    """One table for each signal. The table of an absent signal is empty."""
 
     traces: Table = field(default_factory=Table.empty)
     metrics: Metrics = field(default_factory=Metrics.empty)

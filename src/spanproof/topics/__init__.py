@@ -1,4 +1,4 @@
-"""What spanproof answers: a folder a topic, with its judge, its words and its pictures.
+"""The checks and analyses, with one package for each topic's logic, texts and pictures.
 
 A check is a folder with a judge.py, and a row in registry.py: docs/architecture.md.
 """

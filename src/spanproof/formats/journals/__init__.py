@@ -1,1 +1,1 @@
-"""Logs of consensus protocols: Raft servers', etcd's and CCF's traces, Paxos, any by a mapping."""
+"""Logs of consensus protocols: Raft servers, etcd, CCF, Paxos, and others through a mapping."""

@@ -1,1 +1,1 @@
-"""Langfuse's traces, as its page downloads them and its API answers."""
+"""Langfuse's traces, as downloaded from its UI or returned by its API."""

@@ -1,1 +1,1 @@
-"""OTLP, OpenTelemetry's own format, as protobuf and as JSON: what every other format becomes."""
+"""OpenTelemetry's OTLP, as protobuf and JSON, to which other trace formats are converted."""

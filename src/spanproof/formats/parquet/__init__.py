@@ -1,1 +1,1 @@
-"""Tables as one Parquet file, a row a record, for anybody's queries."""
+"""Tables as one Parquet file with a row for each record, which other tools can query."""

@@ -1,1 +1,1 @@
-"""Traces within other text: logs, Markdown, answers of search engines, JSON that is not quite."""
+"""Traces inside other text: logs, Markdown, search responses and malformed JSON."""

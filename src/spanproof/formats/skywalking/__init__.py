@@ -1,1 +1,1 @@
-"""What SkyWalking's GraphQL API answers when it is asked for a trace."""
+"""Traces as SkyWalking's GraphQL API returns them."""

@@ -1,1 +1,1 @@
-"""STD, the text that RAPID and others write of what threads did, with our extensions."""
+"""STD, the text format in which RAPID and other tools log thread events, with our extensions."""

@@ -1,1 +1,1 @@
-"""Causality: what happened before what, in traces that may contradict themselves."""
+"""Finds what happened before what, even in traces that contradict themselves."""

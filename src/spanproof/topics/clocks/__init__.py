@@ -1,1 +1,1 @@
-"""Clocks: how far hosts' clocks differ, and which timestamps no clock error explains."""
+"""Finds the offsets between clocks, and timestamps that no offset or drift explains."""

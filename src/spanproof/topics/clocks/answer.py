@@ -31,13 +31,17 @@ def skew(
     same_clock: Groups = (),
     **options: Unpack[Options],
 ) -> SkewReport:
-    """Which clocks can have timed the spans of files, directories and globs, or of a table.
+    """Find the clock offsets that fit the spans in files, directories and globs, or in a table.
 
-    `model="drift"` lets clocks gain or lose up to 500 ppm; `resolution="off"` reads times at
-    face value; `reference` names the clock whose offset is 0 (default: the one with the most
-    spans); `trust`, `distrust` and `same_clock` are as in `check`.
-    Files are normalised as `check` does it.
-    Raises UsageError and TraceError as `check`, UsageError for a clock that does not occur.
+    Files are normalised as in `check`.
+
+    - `model`: with "drift", clocks may gain or lose up to 500 ppm.
+    - `resolution`: with "off", timestamps are taken as exact.
+    - `reference`: the clock whose offset is 0. The default is the clock with the most spans.
+    - `trust`, `distrust`, `same_clock`: as in `check`.
+
+    Raises UsageError and TraceError as `check` does, and UsageError for a clock that does not
+    occur.
     """
     vouched = vouched_for(trust, same_clock, model, distrust)
     if resolution not in {"auto", "off"}:

@@ -1,1 +1,1 @@
-"""Consensus: did Raft, Paxos, a broadcast or a two-phase commit keep its promises?"""
+"""Checks the properties of Raft, Paxos, broadcasts and two-phase commit."""

@@ -1,1 +1,1 @@
-"""Machines: Turing machines and the PRAM, run, traced, and judged by their traces."""
+"""Runs and traces Turing machines and the PRAM, and checks their traces."""

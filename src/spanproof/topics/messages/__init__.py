@@ -1,1 +1,1 @@
-"""Messages: what channels lost, doubled or held up, and what actors and supervisors did."""
+"""Checks the messages of channels, and the behaviour of actors and supervisors."""

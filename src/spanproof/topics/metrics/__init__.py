@@ -1,1 +1,1 @@
-"""Metrics: counters, gauges and histograms added up, and points that contradict each other."""
+"""Aggregates counters, gauges and histograms, and finds points that contradict each other."""

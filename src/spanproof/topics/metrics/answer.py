@@ -28,13 +28,17 @@ def metric_report(
     traces: str | None = None,
     **options: Unpack[Options],
 ) -> MetricsReport:
-    """What the metrics of files, directories and globs say, or those of a table.
+    """Summarise the metrics in files, directories and globs, or in a table, with a row for each
+    metric.
 
-    A row a metric; with `by`, one for each combination of values of these attributes (of points
-    or their resources); with `by=None` one a series. `names` are patterns such as "http.*",
-    `quantiles` those to be told; courses over time have at most `steps_max` steps.
-    `traces`: a file for how long numbers take to aggregate, with and without vector instructions.
-    Raises TraceError as `check`, and where there are no metrics.
+    - `by`: make one row for each combination of values of these attributes of points or resources.
+      With None, make one row for each series.
+    - `names`: patterns of the metrics to include, such as "http.*".
+    - `quantiles`: the quantiles to report.
+    - `steps_max`: the most steps in a time series of the report.
+    - `traces`: a file for spans that time the aggregation, with and without vector instructions.
+
+    Raises TraceError as `check` does, and if there are no metrics.
     """
     recording = Recording.of(source, **options)
     metrics = recording.metrics

@@ -1,1 +1,1 @@
-"""Speed: what requests wait for, and what more workers bring."""
+"""Latency and scaling: what requests wait for, and how much more workers help."""

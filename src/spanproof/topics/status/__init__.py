@@ -1,1 +1,1 @@
-"""Status: the errors that spans report, by where they began."""
+"""Finds where the errors that spans report began."""

@@ -1,4 +1,4 @@
-"""Stores: what a history of operations allows its clients to rely on.
+"""Finds the consistency levels that a history of store operations satisfies.
 
 Levels of consistency and isolation, from linearizable down to eventual, each with a witness.
 A level holds if some order of the operations (or one for each session or key) explains all answers

@@ -50,21 +50,29 @@ def consistency(
     fresh_start: bool | None = None,
     **options: Unpack[Options],
 ) -> tuple[Judged, ...]:
-    """What histories allow their clients to rely on: `spanproof consistency`.
+    """Find the consistency levels that histories satisfy, as `spanproof consistency` does.
 
-    The source is a file of histories or several, or one history in memory. `kind` and `initial`
-    say what the file does not: a name in OBJECTS or "module:attribute" of a `Spec`, and what each
-    key holds at first. `mapping` is a file that says which spans of a trace are operations.
-    `config` is the settings file to use for traces instead of the project's.
-    `levels` are the only ones to be decided, as promised together; `ids` the only histories.
-    `complete=False`: not every operation was recorded, and a missing one may explain an answer.
-    `settling`: so long after the last write all replicas should agree, in the history's unit.
-    `nil`: an answer of nil means "empty", as is assumed, or "unknown". `skip`: functions of
-    Jepsen's events to leave out. `ignore_failed_cas`: a failed cas says nothing of the register.
-    `fresh_start`: whether each of several runs in a trace began with an empty store.
-    `keep_going`: broken traces are judged by their readable rest, where a violation still is one.
-    Raises TraceError for what cannot be read, UsageError for a level that says nothing of the
-    object, or where there is no history.
+    The source is one or more files of histories, or one history in memory.
+
+    - `kind`: the type of object, if the file does not state it. It is a name in OBJECTS, or
+      "module:attribute" of a `Spec`.
+    - `initial`: the initial value of each key, if the file does not state it.
+    - `mapping`: a file that describes which spans of a trace are operations.
+    - `config`: the settings file to use for traces instead of the project's.
+    - `levels`: check only these levels, as guarantees that must hold together.
+    - `ids`: check only these histories.
+    - `complete`: False if some operations were not recorded, so that a missing one may explain a
+      result.
+    - `settling`: the time after the last write by which all replicas should agree, in the history's
+      unit.
+    - `nil`: whether a result of nil means "empty" (the default) or "unknown".
+    - `skip`: the functions of Jepsen's events to leave out.
+    - `ignore_failed_cas`: draw no conclusion about the register from a failed cas.
+    - `fresh_start`: whether each of several runs in a trace began with an empty store.
+    - `keep_going`: check the readable part of broken traces. A violation in that part still counts.
+
+    Raises TraceError for unreadable input. Raises UsageError if there is no history, or if a level
+    does not apply to the object.
     """
     if kind is not None:
         _expect_known(kind)

@@ -14,8 +14,11 @@ EXCUSE: Final = "; a missing operation can explain that; help: record every oper
 
 
 class Budget(NamedTuple):
-    """How far a search may go. Steps and bytes make verdicts repeatable, seconds do not: 0 is
-    no limit."""
+    """Limits for a search.
+
+    Limits on steps and bytes give repeatable verdicts, and a limit on seconds does not. A value of
+    0 for `seconds` means no limit.
+    """
 
     steps: int = 200_000_000
     bytes: int = 2**30

@@ -1,1 +1,1 @@
-"""`spanproof diff`: what differs between the orders of two traces."""
+"""`spanproof diff`: compares the causal orders of two traces."""

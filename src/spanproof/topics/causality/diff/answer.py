@@ -45,13 +45,18 @@ def diff(
     every: bool = False,
     **options: Unpack[Options],
 ) -> DiffReport:
-    """What differs between the orders of two traces: vanished, appeared, moved, reordered spans.
+    """Compare two traces, and list the spans that vanished, appeared, moved or were reordered.
 
-    `a` and `b` are files, directories, globs or tables. Compared is the only trace of each,
-    else those whose id is in both; `trace` and `trace_b` name them, by the first digits at
-    least. `match`: "id", "place" (for two runs of one program), or "auto". `causal`: compare
-    what parents and links say, and no times. `every`: lists without a limit. Raises as
-    `check`; UsageError where it is open which traces are meant.
+    `a` and `b` are files, directories, globs or tables. If each has one trace, those two are
+    compared. Otherwise the traces whose id is in both are compared.
+
+    - `trace`, `trace_b`: prefixes of the ids of the traces to compare.
+    - `match`: pair spans by "id", by "place" (for two runs of one program), or "auto".
+    - `causal`: compare only parents and links, and ignore times.
+    - `every`: do not limit the lists.
+
+    Raises UsageError and TraceError as `check` does, and UsageError if the choice of traces is
+    ambiguous.
     """
     if isinstance(a, str) and a == b == "-":
         raise UsageError("standard input can be one of the two only", "name a file")

@@ -1,1 +1,1 @@
-"""Do the times of log records order them, and agree with their spans?"""
+"""Checks that the timestamps of log records are in order and agree with their spans."""

@@ -1,1 +1,1 @@
-"""`spanproof order`: what came before what, and what may have run at the same time."""
+"""`spanproof order`: shows which spans are ordered and which may be concurrent."""

@@ -50,12 +50,15 @@ def causal_order(
     draw: bool = False,
     **options: Unpack[Options],
 ) -> OrderReport:
-    """The order of the starts, ends and events of each trace: `spanproof order`.
+    """Order the starts, ends and events of each trace, as `spanproof order` does.
 
-    `edges` names kinds of edges (several by commas, or as a list), "definite" or "usual";
-    `trace` the only trace to look at, without what leads through others; `span` one whose past
-    and future are told; both by the first digits of their ids. `draw` adds the edges that a
-    diagram needs. Raises UsageError and TraceError as `check`.
+    - `edges`: "definite", "usual", or kinds of edges as a list or separated by commas.
+    - `trace`: a prefix of the id of the only trace to analyse. Paths through other traces are
+      ignored.
+    - `span`: a prefix of the id of a span whose causal past and future are reported.
+    - `draw`: add the edges that a diagram needs.
+
+    Raises UsageError and TraceError as `check` does.
     """
     relations = _relations(edges)
     recording = Recording.of(source, **options).in_spans

@@ -1,1 +1,1 @@
-"""Is every trace a tree of spans, each with an id of its own?"""
+"""Checks that every trace is a tree of spans with unique ids."""

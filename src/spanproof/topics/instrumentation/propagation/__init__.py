@@ -1,1 +1,1 @@
-"""Propagation: is each request one trace, and each trace one request?"""
+"""Checks that each request is one trace, and each trace one request."""

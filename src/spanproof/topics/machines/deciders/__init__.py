@@ -1,4 +1,4 @@
-"""Does a Turing machine run for ever? Sometimes that can be proved.
+"""Tries to prove that a Turing machine never halts.
 
 Halting is undecidable, so every search here may give up; what it finds is a certificate that a
 separate checker accepts. Refuses to know why anybody asks.

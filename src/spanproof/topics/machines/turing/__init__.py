@@ -1,1 +1,1 @@
-"""Turing machines: the value, its formats, the engine, its traces and their judge."""
+"""Turing machines: their definition, formats, engine, traces and check."""

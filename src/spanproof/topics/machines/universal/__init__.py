@@ -1,4 +1,4 @@
-"""The universal Turing machine: a table that runs every other one.
+"""A universal Turing machine, which can run any other Turing machine.
 
 `table` is the machine, written in the notation of `assembler`; `description` is what stands on its
 tape, `simulation` what it makes of that.

@@ -1,1 +1,1 @@
-"""Channels: messages that were lost, doubled, reordered or never taken."""
+"""Channels: messages that were lost, duplicated, reordered or never received."""

@@ -1,1 +1,1 @@
-"""Conformance: is a recorded trace, a partial order of events, a behaviour of a process?"""
+"""Checks whether a recorded trace is a possible behaviour of a process."""

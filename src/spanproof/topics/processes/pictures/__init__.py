@@ -1,1 +1,1 @@
-"""A transition system, drawn: as a list, as SVG, or as DOT for Graphviz."""
+"""Draws a transition system as a list, as SVG, or as DOT for Graphviz."""

@@ -1,1 +1,1 @@
-"""Every relation by its name: which procedure decides it, whole or on the fly."""
+"""Selects the procedure that decides each relation, on a whole system or on the fly."""

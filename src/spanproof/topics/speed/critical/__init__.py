@@ -1,4 +1,4 @@
-"""What a trace's end waited for: critical paths, work and span, slack, drag, what-if.
+"""Critical paths, total work and span, slack, drag and what-if estimates.
 
 Decides which calls a span waited for, as far as kinds and times tell; that is an assumption
 (docs/latency.md), and nothing here is a verdict. Refuses to know files,

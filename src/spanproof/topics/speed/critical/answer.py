@@ -54,20 +54,25 @@ def critical_path(
     keep_waits: bool = False,
     **options: Unpack[Options],
 ) -> CriticalPathReport:
-    """The critical paths of files, directories and globs, or of a table.
+    """Find the critical paths in files, directories and globs, or in a table.
 
-    `trace` is the only one wanted, by the first digits of its id: of a single trace, the
-    report has the path segment by segment, and the slack and drag of every span.
-    `until="root"`: what the root of each trace waited for; `"last"`: what led to the last
-    end in it, across asynchronous edges, and with `across` along links into other traces.
-    `what_if` asks how much sooner the roots would have ended: "SERVICE · OPERATION=50%" (or
-    "OPERATION=50%") takes half of that operation's own time away. `correct_skew` takes the
-    offsets of the clocks off first, as `convert` does; without it, the report counts the effects
-    that late clocks show before their causes. Spans that only wait (for the client, for a message,
-    heartbeats, open streams) are left out and listed in `waits`, unless `keep_waits` is set or
-    nothing else took time. Operations are span names; `labelled` is the same report by labels,
-    which name a call's peer, route, statement or model. Files are normalised as `check` does it.
-    Raises UsageError and TraceError as `check`, UsageError for an operation that does not occur.
+    Files are normalised as in `check`. Operations are span names. The report's `labelled` is the
+    same report by label, which names a call's peer, route, statement or model.
+
+    - `trace`: a prefix of the id of the only trace to analyse. For a single trace, the report has
+      each segment of the path, and the slack and drag of every span.
+    - `until`: "root" follows what the root span of each trace waited for. "last" follows what led
+      to the last end in the trace, across asynchronous edges.
+    - `across`: with "last", also follow links into other traces.
+    - `what_if`: estimate how much sooner the roots would have ended. "SERVICE · OPERATION=50%" or
+      "OPERATION=50%" removes half of that operation's own time.
+    - `correct_skew`: subtract the clocks' offsets first, as `convert` does. Without it, the report
+      counts the spans that clock offsets put in the wrong order.
+    - `keep_waits`: keep spans that only wait (for the client or a message, heartbeats, open
+      streams). By default they are left out and listed in `waits`, unless nothing else took time.
+
+    Raises UsageError and TraceError as `check` does, and UsageError for an operation that does not
+    occur.
     """
     recording = Recording.of(source, **options).in_spans
     recording.how.progress(f"finding the critical paths of {len(recording.spans):,} spans")

@@ -1,4 +1,4 @@
-"""How work scales with workers: runs of traces, and the laws that are fitted to them.
+"""Measures how work scales with workers, and fits scaling laws to the runs.
 
 `runs` finds parallel executions in a table and what each was like, `laws` has the laws as a
 literal table, `fitting` their parameters, `intervals` how far those may be believed, `estimate`

@@ -28,15 +28,19 @@ def scaling(
     trace: str = "",
     **options: Unpack[Options],
 ) -> ScalingReport:
-    """How runs in files, directories and globs, or in a table, scale with their workers.
+    """Measure how runs in files, directories and globs, or in a table, scale with their workers.
 
-    A run is a span `parallel_execution`, as `spanproof.runtime.parallel` and `spanproof run
-    parallel` write it; where there is none, the root of each trace. `run` names other spans;
-    `workers` is how many each had, or the attribute that says it. Runs of one service, name,
-    workload and executor are compared, and the laws of Amdahl, Gustafson and Gunther fitted to
-    them, as far as the data can tell their parameters. `predict` asks what to expect on so many
-    workers; `trace` is the only one wanted, by the first digits of its id.
-    Raises UsageError and TraceError as `check`, UsageError for a name that no span has.
+    A run is a `parallel_execution` span, as `spanproof.runtime.parallel` and `spanproof run
+    parallel` write it. If there is none, the root of each trace is a run. Runs with the same
+    service, name, workload and executor are compared. The laws of Amdahl, Gustafson and Gunther are
+    fitted to them if the data determines their parameters.
+
+    - `run`: the name of other spans to use as runs.
+    - `workers`: the number of workers of each run, or the attribute that contains it.
+    - `predict`: numbers of workers for which to predict the result.
+    - `trace`: a prefix of the id of the only trace to analyse.
+
+    Raises UsageError and TraceError as `check` does, and UsageError for a name that no span has.
     """
     if any(n < 1 for n in predict):
         raise UsageError(f"{min(predict)} workers", "ask for 1 or more")

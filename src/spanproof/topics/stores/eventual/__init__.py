@@ -1,4 +1,4 @@
-"""What a store promises that lets its replicas differ for a while.
+"""Eventual consistency, for stores whose replicas may differ for a while.
 
 Decides convergence once writing has stopped, and, where the history tells what each replica had
 received, that equal updates make equal answers. Measures how stale reads were, whatever they were

@@ -1,5 +1,4 @@
-"""What tests promise by their own arithmetic: banks, counters, sets, comments, ids and logs, as
-Jepsen and Maelstrom have them.
+"""The invariants of Jepsen's and Maelstrom's workloads: banks, counters, sets, ids and logs.
 
 Decides which promise belongs to which object; each is told by the history alone, without a search.
 """

@@ -1,4 +1,4 @@
-"""Linearizability: does each operation take effect at a moment while it runs?
+"""Checks linearizability: each operation takes effect at one instant while it runs.
 
 Herlihy & Wing, TOPLAS 1990. Importing this loads no kernel: a module with a `Spec` is light.
 """

@@ -1,4 +1,4 @@
-"""What sessions may rely on: sequential, cache and causal consistency, PRAM, session guarantees.
+"""Sequential, cache, causal and PRAM consistency, and the session guarantees.
 
 Decides each level for registers and maps whose reads tell whose write they saw. Refuses to know
 real time, but as a hint where to search. Definitions: docs of `vocabulary.consistency`; a view of a

@@ -1,1 +1,1 @@
-"""Deadlocks: threads that wait for each other for ever, or would in another run."""
+"""Finds threads that are deadlocked, or that could deadlock under another schedule."""

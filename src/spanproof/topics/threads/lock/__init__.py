@@ -1,1 +1,1 @@
-"""Lock contention: which threads spend their time waiting for locks, and for whom."""
+"""Lock contention: which threads wait for locks, and which threads hold those locks."""

@@ -1,4 +1,4 @@
-"""What threads and locks did to each other, drawn: who waits for whom, when, and what raced.
+"""Draws which threads wait for each other and when, and which accesses race.
 
 `model` says what is in a picture; `waits`, `timeline` and `race` draw one kind each as SVG,
 `text` all of them in characters.
