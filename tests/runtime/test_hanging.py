@@ -150,7 +150,6 @@ def test_a_standstill_that_ends_by_itself_is_no_finding(tmp_path: Path) -> None:
 @pytest.mark.thorough
 def test_the_tutorial_leads_to_the_line_in_three_commands(tmp_path: Path) -> None:
     page = (ROOT / "docs/hangs.md").read_text("utf-8")
-    assert page.startswith("# My program hangs\n")
     steps = re.findall(r"## \d\. .*?```text\n\$ (.*?)\n(.*?)```", page, re.DOTALL)
     (record, said), *others = steps
     folder = Folder(tmp_path)

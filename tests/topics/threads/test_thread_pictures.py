@@ -232,10 +232,10 @@ def test_the_missing_edge_stands_between_the_accesses():
     assert not picture.ordered
     assert "nothing orders them" in svg([picture])
     assert text.render([picture]) == (
-        "T1 and T2 race for balance  T2 last heard of T1 before that access\n"
+        "T1 and T2 race for balance  T2 last synchronised with T1 before that access\n"
         "   T1\n"
         "   │   T2\n"
-        "3  ○   │   T1 frees l  bank.py:12\n"
+        "3  ○   │   T1 releases l  bank.py:12\n"
         "4  ✗   │   T1 writes balance  bank.py:14\n"
         "5  │──▶○   T2 takes l  bank.py:10\n"
         "⋮  ⋮   ⋮   1 event\n"
@@ -264,8 +264,8 @@ def test_a_long_way_is_one_arrow():
     picture = race_of(std + "T2|acq(c)\nT2|rel(c)\nT2|w(x)\n", 2, 13, "x")
     assert picture.threads == ("T1", "T2")
     assert [(edge.cause, edge.effect, edge.n_between) for edge in picture.edges] == [(0, 2, 2)]
-    assert "by 2 more threads" in svg([picture])
-    assert "by 2 more threads" in text.render([picture])
+    assert "via 2 more threads" in svg([picture])
+    assert "via 2 more threads" in text.render([picture])
 
 
 def test_strangers_have_their_start_in_common():
@@ -281,7 +281,7 @@ def test_an_order_by_chance_is_drawn_as_one():
     std = "T1|w(x)\nT1|acq(l)\nT1|rel(l)\nT2|acq(l)\nT2|rel(l)\nT2|w(x)\n"
     picture = race_of(std, 0, 5, "x")
     assert picture.ordered
-    assert heading(picture)[1] == "only l came between them: another schedule lets them meet"
+    assert heading(picture)[1] == "only l ordered them; under another schedule they collide"
     assert "may meet" in svg([picture])
 
 

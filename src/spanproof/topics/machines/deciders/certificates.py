@@ -69,7 +69,8 @@ class Halves:
 
     classes[c][a] is the class of a half tape of class c with the symbol a added next to the head;
     class 0 is the blank half. Source: bbchallenge, Correctness of bbchallenge's
-    deciders, §6 (finite automata reduction).
+    deciders, §6 (finite automata reduction). What remains is a machine with one stack, for which
+    reachability is decidable (Bouajjani, Esparza and Maler 1997).
     """
 
     kind: ClassVar[str] = "finite_automaton_reduction"

@@ -1,7 +1,8 @@
 """⟨M⟩ and w on the universal machine's tape, and back: M's configuration at any moment.
 
 Decides the widths of states and symbols in binary. Refuses to know how the machine works on them;
-the layout is described where it does (table.py).
+the layout is described in table.py. A state has at least one bit. In a rule's condition, the bits
+of the symbol are reversed, because a stack returns the last bit first.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Two threads may take locks of two classes in opposite orders and never the same two locks; the
 next run may. So Linux's lockdep judges classes, not locks. Here a class is known from the names
-that traced locks have of themselves (`jobs.py:12#3`, the third lock made at jobs.py:12). Only
+that traced locks have of themselves (`jobs.py:12#3`, a lock made at jobs.py:12). Only
 pairs of classes are looked for. Two locks of one class are not: their order is often by an id,
 which the recording does not tell. Source: Linux kernel documentation, Runtime locking
 correctness validator.

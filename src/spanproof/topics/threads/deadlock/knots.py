@@ -1,6 +1,13 @@
 """Deadlocks in the trace: knots of threads that wait for each other, and waits nobody can end.
 
-Decides the kind of each, who belongs to it and who is merely stuck behind it.
+Decides the kind of each deadlock, its members, and the threads that only wait for them.
+
+Threads are marked as able to proceed, until no more can be marked. A running thread can proceed.
+A thread that waits for a lock or a join can proceed once all the threads in its way can. A thread
+that waits for a signal can proceed once any thread that ever sent this signal can. If no thread has
+sent it yet, we assume that any running thread can. Among the unmarked threads, a group that would
+stay blocked even if all others proceeded is a deadlock, and the rest are its victims.
+Source: Knapp 1987 (AND and OR models).
 """
 
 from __future__ import annotations

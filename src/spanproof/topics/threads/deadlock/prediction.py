@@ -5,6 +5,13 @@ schedules that keep the order of each lock's sections. Source: Tunç, Mathur, Pa
 Viswanathan 2023, Sound Dynamic Deadlock Prediction in Linear Time (SPDOffline); with
 notification before wake-up and signal before its receipt as further causes, without which it
 reports deadlocks that no schedule reaches.
+
+For each cycle, we build the smallest set of events that must precede its requests: earlier events
+of the same thread, its start, the ends of joined threads, the write that each read saw, the signals
+that were taken, and the end of the earlier of two critical sections on one lock. If a request
+falls into this set, the thread's next such request is tried. If none is left, no schedule exists.
+Unlike in the paper, vector clocks only discard cycles that causality alone rules out. For the other
+cycles each event is visited once, so the cost does not grow with the number of threads.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
@@ -23,9 +24,9 @@ def predicted(names: Names, requests: Requests, meeting: Meeting) -> Finding:
     until = meeting.until
     thread = names.execution.thread[: until.max() + 1]
     scheduled = np.flatnonzero(np.arange(thread.size) <= until[thread])
-    return names.finding(
+    found = names.finding(
         "deadlock.predicted",
-        f"{_said(asks)}; under another schedule they deadlock",
+        f"{few([ask['thread'] for ask in asks])} can deadlock under another schedule",
         meeting.events,
         {
             "members": [ask["thread"] for ask in asks],
@@ -40,6 +41,7 @@ def predicted(names: Names, requests: Requests, meeting: Meeting) -> Finding:
             },
         },
     )
+    return replace(found, details=tuple(map(_describe, asks)))
 
 
 def order(names: Names, requests: Requests, circle: Circle, *, ordered: bool, also: str) -> Finding:
@@ -51,7 +53,7 @@ def order(names: Names, requests: Requests, circle: Circle, *, ordered: bool, al
     events = [int(requests.event[requests.times[r]]) for r in members]
     asks = _asks(names, requests, members, events)
     guards = _guards(names, requests, members) if circle.guarded else []
-    said = _said(asks)
+    said = listed([_describe(ask) for ask in asks])
     if also:
         locks = few(sorted({ask["asks_for"] for ask in asks}))
         said = f"{few([ask['thread'] for ask in asks])} ask for {locks} in a cycle: see {also}"
@@ -139,14 +141,8 @@ def _guards(names: Names, requests: Requests, members: Sequence[int]) -> list[st
     return [names.lock(lock) for lock in sorted(shared)]
 
 
-def _said(asks: Sequence[Evidence]) -> str:
-    said = []
-    for ask in asks:
-        at = f" at {base(ask['place'])}" if "place" in ask else ""
-        if ask["asks_for"] == ask["has"]:
-            said.append(f"{ask['thread']} reads {ask['has']} and asks to write it{at}")
-        else:
-            said.append(
-                f"{ask['thread']} asks for {ask['asks_for']}{at} while it holds {ask['has']}"
-            )
-    return listed(said)
+def _describe(ask: Evidence) -> str:
+    at = f" at {base(ask['place'])}" if "place" in ask else ""
+    if ask["asks_for"] == ask["has"]:
+        return f"{ask['thread']} reads {ask['has']} and asks to write it{at}"
+    return f"{ask['thread']} asks for lock {ask['asks_for']}{at} while it holds {ask['has']}"

@@ -23,9 +23,9 @@ THREADS_MAX: Final = 3  # the two that race, and one by which they heard of each
 HELD_MAX: Final = 3  # locks drawn of one thread, the last taken first
 
 _TOLD: Final = {
-    Op.READ: "reads {}", Op.WRITE: "writes {}", Op.ACQUIRE: "takes {}", Op.RELEASE: "frees {}",
-    Op.ACQUIRE_SHARED: "takes {} to read", Op.RELEASE_SHARED: "frees {}",
-    Op.FORK: "starts {}", Op.JOIN: "has seen {} end", Op.POST: "signals {}",
+    Op.READ: "reads {}", Op.WRITE: "writes {}", Op.ACQUIRE: "takes {}", Op.RELEASE: "releases {}",
+    Op.ACQUIRE_SHARED: "takes {} to read", Op.RELEASE_SHARED: "releases {}",
+    Op.FORK: "starts {}", Op.JOIN: "joins {}", Op.POST: "signals {}",
     Op.TAKE: "gets the signal of {}", Op.WAIT: "waits on {}", Op.WAKE: "wakes from {}",
     Op.NOTIFY: "notifies {}", Op.NOTIFY_ALL: "notifies all on {}", Op.END: "ends",
     Op.REQUEST: "asks for {}", Op.REQUEST_SHARED: "asks to read {}",
@@ -167,10 +167,10 @@ def _reason(
     first, second = (execution.threads[thread].as_py() for thread in pair)
     if ordered:
         way = " and ".join(dict.fromkeys(_by(execution, edge) for edge in after.edges))
-        return f"only {way} came between them: another schedule lets them meet"
+        return f"only {way} ordered them; under another schedule they collide"
     if before.edges:
         later = ", and not again until later" if after.edges else ""
-        return f"{second} last heard of {first} before that access{later}"
+        return f"{second} last synchronised with {first} before that access{later}"
     if before.whole:
-        return f"{second} had heard nothing from {first} by then"
-    return f"{second} had not heard from {first} for {WALKED_MAX:,} events of synchronisation"
+        return f"{second} had not synchronised with {first} by then"
+    return f"{second} had not synchronised with {first} in the last {WALKED_MAX:,} operations"

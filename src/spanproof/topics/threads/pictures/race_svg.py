@@ -119,7 +119,7 @@ def _arrows(race: Race, laid: _Layout) -> Iterator[str]:
         ends = [(x1 + side, y1), (x2 - near, y2)]
         yield way(ends, "lk-soft" if race.ordered else "lk-holds")
         if edge.n_between:
-            told = f"by {plural(edge.n_between, 'more thread')}"
+            told = f"via {plural(edge.n_between, 'more thread')}"
             yield f'<g class="st-halo">{middle((x1 + x2) / 2, (y1 + y2) / 2, told, "st-dim")}</g>'
 
 

@@ -63,13 +63,13 @@ def _deadlock(graph: WaitGraph) -> tuple[str, str]:
                 f"until one gave up, at event {graph.n_events:,}",
             )
     if graph.code == "deadlock.standstill":
-        title = f"{names} {'stands' if len(graph.members) == 1 else 'stand'} still"
+        title = f"{names} {'makes' if len(graph.members) == 1 else 'make'} no progress"
     elif len(graph.ring) == 1:
-        title = f"{names} waits for what it holds itself"
+        title = f"{names} waits for a lock that it holds"
     elif graph.ring:
         title = f"{names} wait for each other"
     else:
-        title = f"{names} {'waits' if len(graph.members) == 1 else 'wait'} for ever"
+        title = f"{names} {'waits' if len(graph.members) == 1 else 'wait'} forever"
     stuck = f"; {plural(graph.n_victims, 'thread')} stuck behind" if graph.n_victims else ""
     return title, f"after {plural(graph.n_events, 'event')}{stuck}"
 

@@ -139,7 +139,7 @@ def _race(race: Race) -> Iterator[Text]:
         place = f"  {file_of(step.at)}" if step.at.place else ""
         for edge in race.edges:
             if edge.effect == i and edge.n_between:
-                place += f"  (heard by {plural(edge.n_between, 'more thread')})"
+                place += f"  (via {plural(edge.n_between, 'more thread')})"
         yield Text.assemble(
             (f"{step.at.event:>{margin},}  ", "dim"),
             "".join(cells),

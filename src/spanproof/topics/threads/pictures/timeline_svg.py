@@ -215,7 +215,7 @@ def _legend(timeline: Timeline, y: float, width: int) -> Iterator[str]:
     every = [stretch for lane in timeline.lanes for stretch in lane.stretches]
     signs = [("st-bar lk-held", "holds it", any(not s.waits for s in every))]
     signs.append(("lk-wait", "waits for it", any(s.waits and not s.stuck for s in every)))
-    signs.append(("lk-wait lk-stuck", "waits for ever", any(s.waits and s.stuck for s in every)))
+    signs.append(("lk-wait lk-stuck", "waits forever", any(s.waits and s.stuck for s in every)))
     merged = any(s.n > 1 for s in every)
     signs.append(("lk-many", "many short ones, as high as their share of the time", merged))
     x = float(MARGIN_PX)

@@ -1,4 +1,18 @@
-"""The detectors, asked of the locations that no lock guards, and which of their races are told."""
+"""Runs the race detectors on the locations that no lock guards, and chooses what to report.
+
+1. Locksets: one pass discards every location that has a lock common to all its accesses.
+2. Vector clocks with epochs (FastTrack) find unordered accesses. A thread that starts after another
+   was joined reuses its slot, so thousands of short tasks need only a few slots.
+3. Where that found a race, the clocks run again with each read ordered after the write that it saw
+   (schedulable happens-before).
+4. Sync-preserving races: reaching an access requires the events whose effects were read, joined or
+   taken, and the rest of a critical section if a later one on its lock is required too. If this set
+   excludes the other access, the two can collide.
+5. Independent code replays each schedule. A schedule that does not run is not reported.
+
+Sources: Savage et al. 1997 (Eraser); O'Callahan & Choi 2003; Flanagan & Freund 2009 (FastTrack);
+Mathur, Kini & Viswanathan 2018; Mathur, Pavlogiannis & Viswanathan 2020 and 2021.
+"""
 
 from __future__ import annotations
 
