@@ -113,7 +113,7 @@ def test_threads_and_locks_of_two_processes_are_not_the_same() -> None:
 
 def test_two_processes_taken_for_one_are_found_out() -> None:
     spans = lock("main#1", 1, 10, 1), release("main#1", 2, 20, 1)
-    with pytest.raises(TraceError, match="main#1 has done two things as its operation 1"):
+    with pytest.raises(TraceError, match="main#1 has two operations with the number 1"):
         read(Table.concat([recorded_spans(*spans), recorded_spans(*spans)]))
 
 

@@ -103,6 +103,6 @@ def test_metrics_are_left_out_with_a_note_and_refused_alone(tmp_path):
     metrics, out = SYNTHETIC / "coverage/metrics.pb", str(tmp_path / "a")
     both = [metrics, SYNTHETIC / "graphs/two-roots.jsonl"]
     _, notes = spanproof.convert(both, out, format="jaeger-json")
-    assert notes == ["not written: 9 metrics: Jaeger's JSON has no place for them"]
+    assert notes == ["not written: 9 metrics: Jaeger's JSON cannot represent them"]
     with pytest.raises(spanproof.UsageError, match="no spans"):
         spanproof.convert(metrics, out, format="jaeger-json")

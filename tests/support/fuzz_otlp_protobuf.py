@@ -8,7 +8,9 @@ what the table is written as is what the official classes read, unknown fields i
 however the bytes are cut into stretches, the table is the same; and with `keep_going` a
 broken message gives a whole table, and says what it left out.
 
-One seed, one sequence of cases. Disagreements are printed in hex and counted.
+One seed, one sequence of cases. Disagreements are printed in hex and counted. The messages are
+small: streams, compression, JSON and large messages have their own tests. The official parser is
+upb, which before 7.37 accepted field number 0 in an unknown group.
 """
 
 from __future__ import annotations

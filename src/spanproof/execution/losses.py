@@ -114,4 +114,4 @@ def find_repeats(records: Records, make: Maker) -> Int64:
 
 def describe_repeat(records: Records, make: Maker, row: int) -> str:
     _space, _process, text = make.objects.told(make.task[row : row + 1])
-    return f"{records.texts[int(text[0])]} has done two things as its operation {make.seq[row]}"
+    return f"{records.texts[int(text[0])]} has two operations with the number {make.seq[row]}"

@@ -244,9 +244,7 @@ def _contradiction(steps: Steps, threads: pa.StringArray) -> str:
         )
     ]
     more = [f"{len(shown) - _SHOWN} more"] if len(shown) > _SHOWN else []
-    return "by their counts each came before the next, in a cycle: " + ", ".join(
-        [*shown[:_SHOWN], *more]
-    )
+    return "their sequence numbers order them in a cycle: " + ", ".join([*shown[:_SHOWN], *more])
 
 
 _OPERANDS: Final = np.array([OPERAND[op] for op in Op], np.uint8)

@@ -25,7 +25,7 @@ _SKIPPED: Final = {  # note: what it counts, and what became of that
     "foreign_parent": ("CHILD_OF reference", "to no span of the same trace read as a link"),
     "unknown_process": ("span", "of an unlisted process read without a service"),
     "without_resource": ("span", "cut out of a request read without a service"),
-    "trace_warnings": ("warning", "of Jaeger's about a trace skipped"),
+    "trace_warnings": ("warning", "from Jaeger about a trace skipped"),
     "event_seconds": ("event", "timed to the second only"),
 }
 _SKIPPED_IN_LOGS: Final = _SKIPPED | {  # of consensus protocols

@@ -163,7 +163,7 @@ class Judgement:
         parts: most do not add up.
         """
         if not parts:
-            return Judgement(check=check, lacking="nothing was recorded that it asks about")
+            return Judgement(check=check, lacking="the input has no data for this check")
         reasons = (reason for part in parts for reason in part.lacking.split("; ") if reason)
         properties: dict[str, list[Judgement]] = {}
         for one in (one for part in parts for one in part.properties):

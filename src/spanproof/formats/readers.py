@@ -168,7 +168,7 @@ def _remove_hole(source: Source, how: How) -> None:
         return
     if may_be_text(source.data[n:]):
         hint = "it was truncated while it was written; --keep-going checks the rest"
-        error = TraceError(f"{n:,} NUL bytes stand for the beginning of the file", "byte 0", hint)
+        error = TraceError(f"{n:,} NUL bytes replace the beginning of the file", "byte 0", hint)
         if not how.keep_going:
             raise error
         source.left_out.append(error)

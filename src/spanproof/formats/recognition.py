@@ -75,12 +75,12 @@ _JOURNALS: Final = {
         rb'(?i)[\s,;|"](?:Prepare|Promise|Decide|DecideRes)[\s,;|"]{1,4}\d+[\s,;|"]{1,4}\S{1,64}:\d',
     ),
 }
-_FORMATS: Final = (
-    "OTLP (protobuf or JSON), JSON of Jaeger, Zipkin, SkyWalking, Langfuse or Grafana, the console "
-    "output of an SDK or the Collector, an export from ClickHouse, Parquet written by spanproof, "
-    "events of "
-    "threads (STD), a log with vector clocks (--log-regex says how one is written), a log of Raft "
-    "or Paxos (--log-map)"
+_EXPECTED: Final = (
+    "expected OTLP, Jaeger, Zipkin or an SDK's console output; spanproof help formats lists all"
+)
+_NO_SPANS: Final = (
+    "if this is a service's log, switch on its console exporter and instrumentation (see "
+    "docs/get-traces.md); for other input, see spanproof help formats"
 )
 _OTLP: Final = re.compile(
     r"(resource|instrumentationLibrary)(_?)(spans|metrics|logs)$", re.IGNORECASE
@@ -93,19 +93,17 @@ def recognise(data: Bytes) -> str:
     of frames.py. Raises TraceError for anything else."""
     head = data[:_HEAD].tobytes()
     if not data.size:
-        raise NotATraceError("empty file", "byte 0", f"expected {_FORMATS}")
+        raise NotATraceError("empty file", "byte 0", _EXPECTED)
     if head.startswith(b"PAR1"):
         return "parquet"
     if head[:2] in _UTF16 and frames.recognise(data) is None:  # a length may begin like that
         raise TraceError("UTF-16 text", "byte 0", "convert it to UTF-8: iconv -f UTF-16 -t UTF-8")
     for magic, name in _MAGIC:
         if head.startswith(magic):
-            raise NotATraceError(f"not a trace: {name}", "byte 0", f"expected {_FORMATS}")
+            raise NotATraceError(f"not a trace: {name}", "byte 0", _EXPECTED)
     text = head.removeprefix(UTF8_BOM).lstrip(_SPACE)
     if not text and not data[_HEAD:].size:
-        raise NotATraceError(
-            "empty file: nothing but white space", "byte 0", f"expected {_FORMATS}"
-        )
+        raise NotATraceError("empty file: nothing but white space", "byte 0", _EXPECTED)
     answers.refuse_page(text)
     if b"SpanId" in text and (table := _clickhouse(text)):  # or a name within a message
         binary = _CONTROL.search(COLOUR.sub(b"", head), 0, _SOON)
@@ -133,11 +131,11 @@ def recognise(data: Bytes) -> str:
     _refuse_history(text)
     if _is_text(COLOUR.sub(b"", text)[:_TEXT]):
         found = f"not a trace: plain text that begins {answers.quoted(text)}"
-        raise NotATraceError(found, "byte 0", f"expected {_FORMATS}")
+        raise NotATraceError(found, "byte 0", _NO_SPANS)
     raise NotATraceError(
         f"not a trace: it begins with {head[:8].hex(' ')}, which is neither JSON nor OTLP protobuf",
         "byte 0",
-        f"expected {_FORMATS}",
+        _EXPECTED,
     )
 
 
@@ -245,7 +243,7 @@ def _refuse_history(text: bytes) -> None:
         raise NotATraceError(
             "not a trace, but a history of operations",
             "byte 0",
-            "spanproof consistency FILE judges it, without a --mapping: that is for traces",
+            "run spanproof consistency FILE, without --mapping",
         )
 
 

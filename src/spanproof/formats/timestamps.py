@@ -114,4 +114,4 @@ def unix_ns(value: int, place: str) -> int:
     """The time itself, if OTLP can say it: from 1970 on, below 2⁶⁴ nanoseconds."""
     if 0 <= value < 2**64:
         return value
-    raise TraceError(f"{value} ns is outside the times that OTLP can say", place)
+    raise TraceError(f"{value} ns is outside OTLP's range of times", place)

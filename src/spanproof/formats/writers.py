@@ -15,12 +15,12 @@ FORMATS: Final = {  # name: (file endings, what it is)
     "otlp-jsonl": ((".jsonl", ".ndjson"), "OTLP/JSON lines, a request a line"),
     "otlp-protobuf": (
         (".pb", ".otlp", ".bin", ".binpb"),
-        "one OTLP protobuf message, so of one signal: traces before metrics before logs",
+        "one OTLP protobuf message with one signal: traces, or else metrics, or else logs",
     ),
-    "otlp-protobuf-delimited": ((), "a protobuf message a request, each behind its length"),
+    "otlp-protobuf-delimited": ((), "one length-prefixed protobuf message per request"),
     "jaeger-json": ((), "spans as Jaeger's UI opens them"),
-    "parquet": ((".parquet",), "Parquet, a row a span, a metric or a log record"),
-    "std": ((".std",), "STD text, an event of a thread a line, for RAPID and others"),
+    "parquet": ((".parquet",), "Parquet, one row per span, metric or log record"),
+    "std": ((".std",), "STD text, one thread event per line, for RAPID and others"),
 }
 _NOTHING: Final = {  # a request without records: an empty file would be refused as a mistake
     "otlp-jsonl": b'{"resourceSpans":[]}\n',
@@ -34,7 +34,7 @@ def by_ending(out: str) -> str:
         if out.lower().endswith(endings):
             return name
     raise UsageError(
-        f"{out}: no format goes by that ending",
+        f"{out}: unknown file extension",
         "name it: --format " + "|".join(FORMATS),
     )
 
@@ -78,12 +78,12 @@ def _write_events(table: Table, file: BinaryIO) -> list[str]:
     execution = execution_of(identify(table))
     if not len(execution):
         raise UsageError(
-            "no span tells what a thread did to a lock or to memory",
-            "docs/reference/semantic-conventions.md names those that do",
+            "no span describes a lock operation or a memory access",
+            "docs/reference/semantic-conventions.md lists such spans",
         )
     file.write(to_text(execution))
     if not execution.lossy and not execution.unsure.any():
         return []
     missing = execution.missing or "operations may be missing"
     hint = "check the trace itself; in the text, a correct program may seem to race or hang"
-    return [f"warning: STD cannot say that {printable(missing, 400)}\n  help: {hint}"]
+    return [f"warning: STD cannot record that {printable(missing, 400)}\n  help: {hint}"]

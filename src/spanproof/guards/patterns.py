@@ -51,7 +51,7 @@ class Pattern:
             text = re.sub(_BRACE, lambda m: r"\{" if m["literal"] else m[0], checked.pattern)
             self._search = regex.compile(text, same | regex.VERSION0).search
         except (re.error, regex.error, OverflowError, RecursionError, TypeError) as error:
-            found = f"{where} is no regular expression: {error}"
+            found = f"{where} is not a valid regular expression: {error}"
             raise UsageError(found, "its syntax is that of Python's re") from None
         self.pattern, self.groupindex = checked.pattern, checked.groupindex
         self.literal = "" if checked.flags & re.IGNORECASE else _longest_literal(tree)

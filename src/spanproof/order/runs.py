@@ -22,7 +22,7 @@ from spanproof.order.graph import knots_of, sorted_edges
 from spanproof.table.identity import Identity
 
 UNCONFIRMED: Final = (
-    "it does not continue the run before it, which is right only if it began without that state "
+    "it does not continue the previous run, which is correct only if it began empty "
     "(--trust fresh-start; --distrust fresh-start if the state should have been kept)"
 )
 

@@ -84,7 +84,7 @@ def convert(
     mixed = replace(mixed, traces=table)
     if name.startswith("otlp-json") and (n := sum(map(n_unknown_fields, mixed.tables))):
         what = plural(n, "unknown protobuf field")
-        notes.append(f"not written: {what}: JSON has no place for them")
+        notes.append(f"not written: {what}: JSON cannot represent them")
     if name == "otlp-protobuf" and len(mixed.tables) > 1:
         notes.append(
             "not written: signals after the first, since a protobuf message holds one; "
@@ -122,7 +122,7 @@ def _not_in_jaeger(mixed: Mixed) -> list[str]:
         "scope attribute": mixed.traces.scope_attributes.num_rows,
     }
     lost = ", ".join(plural(n, noun) for noun, n in counts.items() if n)
-    return [f"not written: {lost}: Jaeger's JSON has no place for them"] if lost else []
+    return [f"not written: {lost}: Jaeger's JSON cannot represent them"] if lost else []
 
 
 def _not_written(readings: Sequence[Reading], name: str) -> list[str]:

@@ -36,7 +36,7 @@ def paths_or_document(source: Any) -> Paths | Document:
         return _spans(list(source.get_finished_spans()))
     items = list(source) if isinstance(source, Iterable) else [source]
     if not items:
-        raise UsageError("no file is named, and no span is given", _TAKEN)
+        raise UsageError("no files or spans were given", _TAKEN)
     if isinstance(items[0], str | os.PathLike):
         return items
     return _parsed(items) if isinstance(items[0], Mapping | list) else _spans(items)
@@ -53,7 +53,7 @@ def _parsed(document: object) -> Document:
     try:
         return Document("document", json.dumps(document, default=plain).encode())
     except (TypeError, ValueError, ArithmeticError, RecursionError) as error:
-        raise UsageError(f"the document is no JSON: {error}", _TAKEN) from None
+        raise UsageError(f"the document is not JSON: {error}", _TAKEN) from None
 
 
 def _spans(spans: list[Any]) -> Document:
@@ -62,7 +62,7 @@ def _spans(spans: list[Any]) -> Document:
     if not spans:
         raise UsageError("the exporter has no spans", "end them, and flush: provider.force_flush()")
     if strange := [span for span in spans if not objects.is_span(span)]:
-        raise UsageError(f"a {type(strange[0]).__name__} is no path and no trace", _TAKEN)
+        raise UsageError(f"a {type(strange[0]).__name__} is neither a path nor a trace", _TAKEN)
     try:
         return Document("spans", objects.request_of(spans), SDK_OBJECTS)
     except (AttributeError, TypeError, KeyError, ValueError, OverflowError) as error:

@@ -57,7 +57,7 @@ class KeyReader:
     def _condition(self, key: str, value: Any, *keys: str) -> Condition:
         values = value if isinstance(value, list) else [value]
         if not values or any(isinstance(each, dict | list) for each in values):
-            raise self._wrong(f"{value!r} is no value of {key}", "", *keys, key)
+            raise self._wrong(f"{value!r} is not a valid value of {key}", "", *keys, key)
         if key in _FIELDS:
             return Condition(Part("span", key), tuple(values))
         if ":" in key:

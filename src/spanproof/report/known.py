@@ -123,7 +123,7 @@ def _read(path: Path) -> dict[str, str]:
     with suppress(TypeError, KeyError):
         if content["schema"] == SCHEMA:
             return {str(one["fingerprint"]): str(one["code"]) for one in content["findings"]}
-    raise UsageError(f"{path}: not a baseline of spanproof", _WRITE)
+    raise UsageError(f"{path}: not a spanproof baseline", _WRITE)
 
 
 def refuse_other_file(target: str) -> None:
@@ -135,7 +135,7 @@ def refuse_other_file(target: str) -> None:
         _read(path)
     except UsageError:
         raise UsageError(
-            f"{path} exists and is not a baseline of spanproof", "name another file, or delete it"
+            f"{path} exists and is not a spanproof baseline", "name another file, or delete it"
         ) from None
 
 

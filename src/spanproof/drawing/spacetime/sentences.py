@@ -100,7 +100,7 @@ def about_stay(diagram: SpaceTime, stay: Stay) -> str:
     elif span.duration_ns is not None and not stay.instant:
         lines.append(duration(span.duration_ns))
     if stay.missing_parent:
-        lines.append("its parent is not in the data")
+        lines.append("its parent is missing from the input")
     if stay.error:
         lines.append("status: error")
     return "\n".join([*lines, *map(printable, stay.codes)])

@@ -242,7 +242,7 @@ def _json_block(block: Block, rows: Slices, names: list[str]) -> Block:
         kept &= (members.counts == len(names)) | ~rows.begin_with(b"[")
     block.refuse(
         ~kept & (members.counts > 0),
-        lambda row: f"no row of this table: {quoted(rows[[row]].column()[0].as_py())}",
+        lambda row: f"not a row of this table: {quoted(rows[[row]].column()[0].as_py())}",
     )
     kept &= ~_repeat_header(Slices.of(columns.get("Timestamp", nothing)))
     return block.holding(columns, kept & ~Slices.of(ids).are(b"SpanId"))

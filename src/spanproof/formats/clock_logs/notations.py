@@ -112,13 +112,13 @@ def shape_said(header: Header) -> re.Pattern[str]:
         short = len(header.regex) <= _EXPRESSION_SHOWN
         argument = shell_line(header.regex) if short else "with that line"
         raise TraceError(
-            "the log says how its events look, by an expression that is not a common one",
+            "the log's header has an unfamiliar regular expression for its events",
             f"line {header.line}",
             f"to read the log with it: --log-regex {argument}",
         )
     if header.delimiter:
         raise TraceError(
-            "the log says what stands between its executions, by an expression that is not known",
+            "the log's header has an unfamiliar separator between executions",
             f"line {header.line + 1}",
             "write === name === between them, and leave that line out",
         )

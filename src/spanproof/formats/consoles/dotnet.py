@@ -141,7 +141,7 @@ class _Reader:
                 self._refuse_damaged(other.strip())
             is_root = self.fields.keys().isdisjoint(("ParentSpanId", "ParentId"))
             if may_be_parent and is_root and (last := "".join(self._waiting).strip()):
-                self.unread.append(f"{quoted(last.encode())} stands where the parent's id would")
+                self.unread.append(f"{quoted(last.encode())} is in the place of the parent's id")
             self.n_other_lines += self._n_foreign
             self._waiting, self._n_foreign = [], 0
             return True
@@ -160,7 +160,9 @@ class _Reader:
         elif field := _FIELD.fullmatch(text) or self._status(line):
             name = "StatusDescription" if field[1] == "Error" else field[1]
             if name in _ONCE and name in self.fields:
-                self.unread.append(f"Activity.{name} stands twice: the next activity has no start")
+                self.unread.append(
+                    f"Activity.{name} appears twice: the next activity's first line is missing"
+                )
             elif name == "ParentSpanId" and len(field[2]) < 2 * SPAN_ID_BYTES:
                 self.unread.append("Activity.ParentSpanId is cut off")
             elif name not in _NAMES:

@@ -5,8 +5,7 @@ Decides which keys mean what (the signal's fields, and the dialects' names besid
 what an error is called and where it stands, and what `--keep-going` leaves out. Refuses to
 know how JSON is read (kernels.json_otlp) and what becomes of the messages.
 
-Which text is accepted, beyond proto3's JSON mapping: docs/architecture.md.
-Decided here: a `null`
+Beyond proto3's JSON mapping: a `null`
 among the values of an attribute's array is a value without a member, a `null` in any other
 list is an error; a key given twice adds to a list, merges into a message, and replaces
 everything else, the content of an attribute included.
@@ -344,7 +343,7 @@ class _Reader:
             return kind(self._unknown(), where or f"byte {at}", "give it OTLP/JSON")
         if code < k.WRONG_TYPE:
             if at == 0 and code == k.NO_VALUE:
-                return NotATraceError(f"not a trace: no JSON, it begins with {here}", offset)
+                return NotATraceError(f"not a trace: not JSON, it begins with {here}", offset)
             cut = "the line ends" if where else "the text ends"
             found = {
                 k.CUT: f"JSON cut off: {cut} in the middle of a value",
@@ -353,7 +352,7 @@ class _Reader:
                 k.NO_COMMA: f"broken JSON: a comma or a closing bracket was expected, not {here}",
                 k.NO_VALUE: f"broken JSON: a value was expected, not {here}",
                 k.BAD_NUMBER: f"broken JSON: a digit was expected, not {here}",
-                k.BAD_ESCAPE: f"broken JSON: {here} is no escape",
+                k.BAD_ESCAPE: f"broken JSON: {here} is not a valid escape",
                 k.CONTROL: f"broken JSON: a control character in a string: {here}",
                 k.BAD_UTF8: f"invalid UTF-8 in a string: {here}",
                 k.SURROGATE: f"broken JSON: {here} is half of a surrogate pair",

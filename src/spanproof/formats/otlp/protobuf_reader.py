@@ -1,6 +1,8 @@
 """OTLP protobuf → table: the one decoder that every format ends in.
 
-Decides what a malformed message is, and what of a broken one can still be read. Memory:
+Decides what a malformed message is, and what of a broken one can still be read. The first pass
+validates every tag with an explicit stack and counts the rows; the second fills columns of that
+size. Strings are then interned, so UTF-8 is checked once for each distinct string. Memory:
 the input, the table, and the cells of two stretches of 4 MiB: while the texts of one are interned,
 another thread scans the next.
 """
@@ -250,9 +252,9 @@ def _stretch(
     n_bytes = _passed(ends, cursor)
     if 4 * n_cells + 8 * n_wide > room + ROOM_A_BYTE[plan.signal.name] * n_bytes:
         raise LimitError(
-            f"{sum(rows.values()):,} rows in {n_bytes:,} bytes: no trace is made of so little",
+            f"{sum(rows.values()):,} rows in {n_bytes:,} bytes: too many for a real trace",
             f"byte {position}",
-            "--max-bytes N reads it all the same, if you trust the file",
+            "--max-bytes N reads it anyway, if you trust the file",
         )
     cells, wide = scratch.zeroed(n_cells, n_wide)
     ser = np.zeros(int(counts[k.COUNT_SER]), np.uint8)

@@ -267,7 +267,7 @@ def _any_values(table: Batches, batch: str) -> Message:
     unknown = np.flatnonzero(types > ValueType.MISSING)
     if unknown.size:
         row = int(unknown[0])
-        raise TraceError(f"type {types[row]} is no type of a value", f"{batch} row {row}")
+        raise TraceError(f"type {types[row]} is not a value type", f"{batch} row {row}")
     kept = slices(rows["ser"])
     if (kept.lengths >= 0).any():
         types = np.where(kept.lengths >= 0, np.uint8(ValueType.EMPTY), types)

@@ -166,7 +166,7 @@ def _check(execution: Execution, data: Bytes) -> None:
     )
     events = (number for number, line in enumerate(BytesIO(data.tobytes()), 1) if line.strip())
     line = next(number for k, number in enumerate(events) if k == row)
-    raise TraceError(told, f"line {line}", "the events must stand in the order they happened in")
+    raise TraceError(told, f"line {line}", "list the events in the order in which they happened")
 
 
 def _line_at(data: Bytes, at: int) -> str:

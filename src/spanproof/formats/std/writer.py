@@ -75,7 +75,7 @@ def _second(execution: Execution, locks: list[str]) -> tuple[Int64, list[str]]:
     waits = np.flatnonzero((op == Op.WAIT) | (op == Op.WAKE))
     if waits.size and execution.lock[waits].min() < 0:
         row = int(waits[execution.lock[waits] < 0][0])
-        raise UsageError(f"event {row} waits without a lock, which STD has no word for")
+        raise UsageError(f"event {row} waits without a lock, which STD cannot express")
     posts = np.flatnonzero((op == Op.POST) | (op == Op.TAKE))
     single = posts[token[posts] < 0]  # nobody takes it, or it was there from the start
     token[single] = execution.n_tokens + np.arange(single.size)

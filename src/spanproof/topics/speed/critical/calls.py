@@ -36,7 +36,7 @@ from spanproof.vocabulary.otlp import SpanKind
 
 # Which of a trace's roots its path is about: the lower, the better.
 TRUE_ROOT: Final = 0  # names no parent
-ORPHAN: Final = 1  # its parent is not in the data, or is itself
+ORPHAN: Final = 1  # its parent is missing from the input, or is itself
 CUT: Final = 2  # its parent has no usable times, or is on a cycle with it
 
 
