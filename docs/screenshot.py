@@ -1,0 +1,49 @@
+"""Makes the README's picture: the HTML report of the shop's demo recording, as Chromium shows it.
+
+It is separate from generate.py because the pixels depend on the browser and its fonts.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Final
+
+import spanproof
+
+ROOT: Final = Path(__file__).resolve().parents[1]
+RECORDING: Final = "examples/shop/recorded/demo.jsonl.gz"
+WINDOW: Final = "1280,746"  # the heading and the first two findings
+BROWSERS: Final = ("chromium", "chromium-browser", "google-chrome")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("output", nargs="?", type=Path, default=ROOT / "docs/images/report.png")
+    output = parser.parse_args().output.resolve()
+    browser = next(filter(None, map(shutil.which, BROWSERS)), None)
+    if browser is None:
+        sys.exit(f"screenshot.py needs one of these on the PATH: {', '.join(BROWSERS)}")
+    with tempfile.TemporaryDirectory() as folder, contextlib.chdir(ROOT):
+        report, picture = Path(folder, "report.html"), Path(folder, "report.png")
+        report.write_text(spanproof.check(RECORDING).html(), "utf-8")
+        options = (
+            *("--headless", "--hide-scrollbars", "--disable-background-networking"),
+            "--no-sandbox",  # which fails in containers; the page is our own
+            f"--user-data-dir={folder}/profile",
+            f"--window-size={WINDOW}",
+            f"--screenshot={picture}",
+        )
+        command = [browser, *options, report.as_uri()]
+        subprocess.run(command, check=True, capture_output=True, timeout=120)  # noqa: S603 - our own arguments
+        shutil.copyfile(picture, output)
+    print(f"wrote {output}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,48 @@
+"""The README's claims that no transcript covers: its hang, its speed figures and its picture."""
+
+import json
+import re
+import shlex
+import shutil
+import struct
+import subprocess
+import sys
+
+import pytest
+from tests.support.paths import ROOT
+from tests.support.programs import interrupt, once, started
+from tests.support.transcript import Folder
+
+README = (ROOT / "README.md").read_text("utf-8")
+
+
+def test_the_speed_figures_are_those_of_the_benchmarks():
+    figures = json.loads((ROOT / "benchmarks/figures.json").read_text("utf-8"))
+    measured = [figures[part]["rows"][0][1] for part in ("start", "large", "linear_register")]
+    section = README.partition("\n## Speed\n")[2].partition("\n## ")[0]
+    seconds = re.compile(r"[\d.]+ s\b")
+    assert seconds.findall(section) == seconds.findall(" ".join(measured))
+
+
+@pytest.mark.thorough
+def test_the_program_that_hangs_gives_the_finding_shown(tmp_path):
+    record, check, shown = re.search(
+        r"```text\n\$ (.+)\n\$ (.+)\n((?:[^`]*\n)+)```", README
+    ).groups()
+    folder = Folder(tmp_path)
+    with started(sys.executable, tmp_path, "-m", *shlex.split(record)) as process:
+        once(process, tmp_path / "hang.jsonl", lambda report: "deadlock.actual" in report.counts)
+        interrupt(process)
+    output = " ".join(folder.run(check).out.split())
+    for part in shown.split("…"):
+        assert " ".join(part.split()) in output
+
+
+@pytest.mark.thorough
+@pytest.mark.skipif(not shutil.which("chromium"), reason="needs Chromium")
+def test_the_script_makes_a_picture_of_the_same_size(tmp_path):
+    subprocess.run([sys.executable, ROOT / "docs/screenshot.py", tmp_path / "a.png"], check=True)
+    new, stored = (tmp_path / "a.png", ROOT / "docs/images/report.png")
+    sizes = [struct.unpack(">II", path.read_bytes()[16:24]) for path in (new, stored)]
+    assert sizes[0] == sizes[1]
+    assert new.stat().st_size > stored.stat().st_size / 2  # an empty page is far smaller
