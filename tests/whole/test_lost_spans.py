@@ -367,7 +367,7 @@ def test_std_text_of_a_lossy_trace_comes_with_a_warning(tmp_path, named):
     table = recorded_spans((names.LOCK_ACQUIRE, 1, 2, lock), (names.LOCK_RELEASE, 3, 4, release))
     write_traces(table, source := str(tmp_path / "spans.json"))
     _written, notes = convert([source], str(tmp_path / "events.std"))
-    assert ("STD cannot say that the thread or the object" in "".join(notes)) is not named
+    assert ("STD cannot record that the thread or the object" in "".join(notes)) is not named
 
 
 @pytest.mark.parametrize("fields", [{}, {names.STRATEGY: "Restart", names.ACTOR_TYPE: "Till"}])
