@@ -5,20 +5,22 @@ from __future__ import annotations
 import re
 import shlex
 import signal
-import subprocess
 import sys
-from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
 from tests.support.paths import ROOT
-from tests.support.pythons import SECONDS_MAX, every_python, has_ended, interrupt, started
+from tests.support.pythons import (
+    SECONDS_MAX,
+    every_python,
+    interrupt,
+    started,
+    wait_for_report,
+)
 from tests.support.transcript import Folder
 
 import spanproof
 from spanproof import Report, Verdict
-from spanproof.errors import SpanproofError
 
 PROGRAMS = ROOT / "tests/data/hanging"
 FAILED, UNKNOWN = Verdict.VIOLATED, Verdict.UNKNOWN
@@ -49,17 +51,6 @@ def says(report: Report, verdict: Verdict, kind: str, pattern: str) -> bool:
     return report.verdict is verdict and bool(told)
 
 
-def once(process: subprocess.Popen[bytes], file: Path, holds: Callable[[Report], bool]) -> None:
-    """Wait until the answer about the growing file is as expected."""
-    report = None
-    for _ in range(10 * SECONDS_MAX):
-        assert not has_ended(process, 0.1), (file.parent / "err").read_text()
-        with suppress(SpanproofError):  # missing, empty, or its last line is being written
-            if holds(report := spanproof.check(file)):
-                return
-    raise AssertionError(report)
-
-
 def recording(name: str, *options: str) -> tuple[str, ...]:
     return ("-m", "spanproof", "record", "-o", "x.jsonl", *options, str(PROGRAMS / f"{name}.py"))
 
@@ -73,7 +64,7 @@ def test_every_program_is_a_case() -> None:
 @pytest.mark.thorough(every=5)
 def test_the_cause_is_named(python: str, name: str, tmp_path: Path) -> None:
     with started(python, tmp_path, *recording(name, "--deadlock-after", "0.2")) as process:
-        once(process, tmp_path / "x.jsonl", lambda report: says(report, *CASES[name]))
+        wait_for_report(process, tmp_path / "x.jsonl", lambda report: says(report, *CASES[name]))
         interrupt(process)
     assert "/spanproof/" not in (tmp_path / "err").read_text().replace(str(ROOT / "tests"), "")
     report = spanproof.check(tmp_path / "x.jsonl", keep_going=True)
@@ -85,7 +76,9 @@ def test_the_cause_is_named(python: str, name: str, tmp_path: Path) -> None:
 @pytest.mark.thorough
 def test_it_needs_no_option_and_outlasts_sigterm(tmp_path: Path) -> None:
     with started(sys.executable, tmp_path, *recording("empty_pool")) as process:
-        once(process, tmp_path / "x.jsonl", lambda report: "deadlock.standstill" in report.counts)
+        wait_for_report(
+            process, tmp_path / "x.jsonl", lambda report: "deadlock.standstill" in report.counts
+        )
         process.terminate()
         assert process.wait(SECONDS_MAX) == -15
     assert not (tmp_path / "err").read_text()
@@ -154,7 +147,7 @@ def test_the_tutorial_leads_to_the_line_in_three_commands(tmp_path: Path) -> Non
     (record, said), *others = steps
     folder = Folder(tmp_path)
     with started(sys.executable, tmp_path, "-m", *shlex.split(record)) as process:
-        once(
+        wait_for_report(
             process,
             tmp_path / "hang.jsonl",
             lambda _report: said.strip("…\n") in (tmp_path / "err").read_text(),

@@ -6,13 +6,14 @@ import os
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
 
 import spanproof
+from spanproof import Report, SpanproofError
 
 PYTHONS = [sys.executable, *filter(None, os.environ.get("SPANPROOF_PYTHONS", "").split(os.pathsep))]
 every_python = pytest.mark.parametrize(
@@ -60,3 +61,16 @@ def interrupt(process: subprocess.Popen[bytes]) -> None:
         if has_ended(process, patience_s):
             return
     raise AssertionError("Ctrl-C does not end it")
+
+
+def wait_for_report(
+    process: subprocess.Popen[bytes], file: Path, holds: Callable[[Report], bool]
+) -> None:
+    """Wait until the report on the growing file is as expected."""
+    report = None
+    for _ in range(10 * SECONDS_MAX):
+        assert not has_ended(process, 0.1), (file.parent / "err").read_text()
+        with suppress(SpanproofError):  # missing, empty, or its last line is being written
+            if holds(report := spanproof.check(file)):
+                return
+    raise AssertionError(report)

@@ -10,7 +10,7 @@ import sys
 
 import pytest
 from tests.support.paths import ROOT
-from tests.support.programs import interrupt, once, started
+from tests.support.pythons import interrupt, started, wait_for_report
 from tests.support.transcript import Folder
 
 README = (ROOT / "README.md").read_text("utf-8")
@@ -31,7 +31,9 @@ def test_the_program_that_hangs_gives_the_finding_shown(tmp_path):
     ).groups()
     folder = Folder(tmp_path)
     with started(sys.executable, tmp_path, "-m", *shlex.split(record)) as process:
-        once(process, tmp_path / "hang.jsonl", lambda report: "deadlock.actual" in report.counts)
+        wait_for_report(
+            process, tmp_path / "hang.jsonl", lambda report: "all workers" in str(report)
+        )
         interrupt(process)
     output = " ".join(folder.run(check).out.split())
     for part in shown.split("…"):
