@@ -31,7 +31,7 @@ _TIP: Final = (
 )
 _LEGEND: Final = (
     "thick line: leader · dotted line: down · ×: fault · 1@2: entry 1 of term 2 · "
-    "undelivered messages are not shown"
+    "undelivered messages are hidden"
 )
 
 

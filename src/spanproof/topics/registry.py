@@ -335,8 +335,7 @@ CHECKS: Final = {
         Check(
             name="consensus",
             home="consensus",
-            question="Did the nodes of Raft, Paxos, a broadcast or a commit protocol satisfy its "
-            "properties?",
+            question="Do the nodes satisfy the properties of Raft, Paxos, broadcast or commit?",
             sound="yes",
             complete="for what was recorded",
             cost="O(events)",
@@ -349,8 +348,8 @@ CHECKS: Final = {
         Check(
             name="monitor",
             home="monitors",
-            question="Do the log lines of each key follow the monitor's rule?",
-            sound="yes, if the lines of each key are complete and in order",
+            question="Do the log lines of each key follow the monitor's rules?",
+            sound="if the log has all lines of each key, in order",
             complete="for the lines that the monitor's pattern matches",
             cost="O(lines)",
             partition=(),
