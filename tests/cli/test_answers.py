@@ -29,12 +29,13 @@ HAVE = {
         "convert", "conform",
     },
 }  # fmt: skip
-OWN_HELP = {"--output": {"record", "convert"}}  # their file holds traces, not an answer
+OWN_HELP = {"--output": {"record", "convert", "run paxos"}}  # their file can hold traces
 ANSWERING = sorted(name for name in HAVE["--format"] - {"convert"} if RUNS[name] is not None)
 TIMED = {"run meta-tracing", "run parallel"}
 SCENARIO = {"id": "a", "strategy": "one_for_one", "intensity": 1, "period": 5,
             "specs": [["db", "permanent", False]], "steps": []}  # fmt: skip
 ESCAPE = re.compile(r"\x1b\[[\d;]*m")
+SHOP = "examples/shop/recorded/healthy.jsonl.gz"
 WANTED, OTHER = "ab" * 16, "cd" * 16
 
 
@@ -203,7 +204,7 @@ def test_one_trace_keeps_its_cut_ids_and_its_log_records(folder):
 @pytest.mark.parametrize(
     "words",
     [
-        "check examples/consistency/stale-read.jsonl --config examples/consistency/spanproof.toml",
+        "check examples/consistency/stale-read.jsonl --only consistency",
         "draw --threads examples/consistency/stale-read.jsonl",
         "conform examples/conformance/cases.json",
     ],
@@ -212,6 +213,15 @@ def test_trace_is_refused_where_the_answer_needs_the_rest(words, folder):
     first = folder.run("spanproof show --list examples/consistency/stale-read.jsonl").out[:32]
     answer = folder.run(f"spanproof {words} --trace {first}")
     assert (answer.status, "remove --trace" in answer.err) == (2, True)
+
+
+def test_a_check_of_one_trace_names_the_checks_that_it_skips(folder):
+    assert "race" in folder.run(f"spanproof check {SHOP}").out
+    first = folder.run(f"spanproof show --list {SHOP}").out[:32]
+    answer = folder.run(f"spanproof check {SHOP} --trace {first}")
+    assert answer.status == 0
+    assert "skipped: one trace is not enough to check race" in answer.out
+    assert "race" not in answer.out.splitlines()[-1]
 
 
 def test_convert_takes_its_output_either_way(folder):

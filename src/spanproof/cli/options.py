@@ -16,6 +16,7 @@ from spanproof.cli.terminal import speaks_unicode
 if TYPE_CHECKING:
     from spanproof.recording import Options
 
+_FILE_HELP: Final = "write the answer to FILE (default: -, standard output)"
 _SECONDS_MAX: Final = 1e9  # 30 years; clocks of some systems have room for no more
 _UNITS: Final = {"": 1, "k": 2**10, "m": 2**20, "g": 2**30}
 
@@ -27,6 +28,7 @@ def add_output(
     *,
     color: bool = False,
     by_extension: bool = True,
+    file_help: str = _FILE_HELP,
 ) -> argparse._ArgumentGroup:
     """Add -o, --format, --json, --color and -q; return their group, for further options.
 
@@ -35,7 +37,7 @@ def add_output(
     """
     group = parser.add_argument_group("output")
     parser.set_defaults(formats=formats, by_extension=by_extension, color="auto")
-    add_output_file(group)
+    add_output_file(group, file_help, "-")
     default = f"by the extension of -o FILE, else {formats[0]}" if by_extension else formats[0]
     group.add_argument(
         "--format",
@@ -44,7 +46,11 @@ def add_output(
     )
     if "json" in formats:
         group.add_argument(
-            "--json", dest="format", action="store_const", const="json", help="--format json"
+            "--json",
+            dest="format",
+            action="store_const",
+            const="json",
+            help="the same as --format json",
         )
     if color:
         group.add_argument(
@@ -56,11 +62,7 @@ def add_output(
     return group
 
 
-def add_output_file(
-    parser: argparse._ActionsContainer,
-    text: str = "write the answer to FILE (default: -, standard output)",
-    default: str | None = "-",
-) -> None:
+def add_output_file(parser: argparse._ActionsContainer, text: str, default: str | None) -> None:
     parser.add_argument("-o", "--output", metavar="FILE", default=default, help=text)
 
 

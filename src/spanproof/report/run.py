@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final, Literal, Unpack
@@ -92,7 +92,7 @@ def check(
     identity = recording.identity  # what cannot be read or repaired is no fault of one check
     checks = checks or [name for name, row in CHECKS.items() if concerns(row, recording)]
     if recording.trace:
-        _expect_one_trace_suffices(checks)
+        checks, inputs = _for_one_trace(checks, inputs, named=bool(only))
     judgements = [_restricted(each, codes) for each in judged(recording, checks, limit)]
     name = partial(_named, recording, SpanLines(recording.order))
     left_out: dict[str, Counter[str]] = {"ignored": Counter(), "known": Counter()}
@@ -137,14 +137,21 @@ def check(
     return drawn(report) if draw else replace(report, pictures=Pictures(drawn))
 
 
-def _expect_one_trace_suffices(checks: Iterable[str]) -> None:
-    """Raises UsageError for a check that would take the absence of other traces for a fault."""
-    for name in checks:
-        if CHECKS[name].home.partition(".")[0] in _NEED_WHOLE_RUN:
-            raise UsageError(
-                f"the {name} check needs the whole run, not one trace",
-                "remove --trace, or choose other checks with --only",
-            )
+def _for_one_trace(
+    checks: Sequence[str], inputs: tuple[Input, ...], *, named: bool
+) -> tuple[list[str], tuple[Input, ...]]:
+    """Skip, with a remark, the checks that would take the absence of other traces for a fault.
+
+    Raises UsageError if the caller named such a check, or if no other check is left.
+    """
+    skipped = [name for name in checks if CHECKS[name].home.partition(".")[0] in _NEED_WHOLE_RUN]
+    if not skipped:
+        return list(checks), inputs
+    remark = f"one trace is not enough to check {', '.join(skipped)}"
+    if named or len(skipped) == len(checks):
+        raise UsageError(remark, "remove --trace")
+    first = replace(inputs[0], remarks=(*inputs[0].remarks, f"skipped: {remark}"))
+    return [name for name in checks if name not in skipped], (first, *inputs[1:])
 
 
 def _with_usual_clocks(vouched: Vouched, usual: Settled, recording: Recording) -> Vouched:

@@ -99,13 +99,18 @@ def parser(name: str) -> argparse.ArgumentParser:
         metavar="FILE",
         help="replay a saved schedule; add --mutant none to replay it without its bug",
     )
-    group = options.add_output(parser, ("text", "json"), "with --seeds, json has one line per seed")
+    group = options.add_output(
+        parser,
+        ("text", "json"),
+        "with --seeds, json has one line per seed",
+        file_help="without --traces, a FILE with an extension of traces (.json, .jsonl, .otlp, "
+        ".parquet) gets the run's trace; any other FILE gets the answer",
+    )
     group.add_argument(
         "--traces",
         metavar="FILE",
         help="write the run's trace to FILE, as OTLP or Parquet by the extension; with --seeds, "
-        "put {seed} in the name. Without --traces, -o FILE does this if FILE has such an "
-        "extension, including .json",
+        "put {seed} in the name",
     )
     group.add_argument(
         "--picture",
