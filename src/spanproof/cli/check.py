@@ -141,6 +141,7 @@ def _window(text: str) -> int:
 
 def run(args: argparse.Namespace) -> int:
     output = options.output(args, args.paths)
+    options.report_config(args)
     if args.write_baseline:
         return _write_baseline(args, output)
     if output.format == "ndjson":

@@ -177,6 +177,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.stores.answer import consistency
 
     output = options.output(args, args.paths)
+    options.report_config(args)
     levels = args.levels or []
     with options.reading(args, *args.paths) as how:
         histories = consistency(

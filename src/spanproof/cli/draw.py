@@ -131,6 +131,7 @@ def _threads(args: argparse.Namespace) -> Answer:
 
     if args.trace:
         raise UsageError("a picture of threads needs the whole recording", "remove --trace")
+    options.report_config(args)
     with options.reading(args, args.path) as how:
         pictures = draw_threads(Recording(args.path, names=args.config, **how), by=args.by)
     text = Styled(partial(print_pictures, pictures, ascii_only=options.ascii_only(args)))

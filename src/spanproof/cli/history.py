@@ -62,6 +62,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.stores.sources import histories_in
 
     output = options.output(args, args.paths)
+    options.report_config(args)
     with options.reading(args, *args.paths) as how:
         found = list(
             histories_in(

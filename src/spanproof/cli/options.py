@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import sys
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import progress
@@ -127,6 +127,28 @@ def add_config(parser: argparse._ActionsContainer, *older_names: str) -> None:
         help="read the project's settings from this TOML file (default: spanproof.toml, or "
         "[tool.spanproof] in the nearest pyproject.toml)",
     )
+
+
+def report_config(args: argparse.Namespace) -> None:
+    """Unless a file was named, report settings files in parent folders, which `ls` does not show.
+
+    With --verbose, the file that applies is named wherever it is.
+    """
+    from spanproof.errors import UsageError
+    from spanproof.recording.settings import find_unread_file, settings
+
+    if args.config or getattr(args, "mapping", None):
+        return
+    with suppress(UsageError):  # a mistake in the file matters only if the input needs settings
+        found = settings()
+        is_wanted = found.path.startswith("..") or getattr(args, "verbose", False)
+        if found.text and is_wanted and not args.quiet:
+            sys.stderr.write(f"note: found settings in {found.path}\n")
+    if unread := find_unread_file():
+        sys.stderr.write(
+            f"note: {unread} was not read, because it is in a parent folder; "
+            f"to use it, add --config {unread}\n"
+        )
 
 
 def add_paths(parser: argparse.ArgumentParser, metavar: str = "PATH") -> None:

@@ -55,7 +55,7 @@ def read_mappings(path: str | None = None) -> list[Mapping]:
     Raises UsageError, with file and line, for what cannot be meant.
     """
     found = settings(path)
-    tables = found.told.get(_TABLE, {})
+    tables = found.tables.get(_TABLE, {})
     mappings = [_Reader(found, _TABLE, name).mapping(table) for name, table in tables.items()]
     if path:
         return mappings

@@ -33,19 +33,21 @@ _VOCABULARIES: Final = (
 
 
 def read_names(path: str | None = None) -> dict[str, str]:
-    """Their name → the conventions' name, from the file; from `spanproof.toml` in the working
-    directory where none is named, and nothing where there is none.
+    """Their name → the conventions' name, from `[map]` of this file. By default the file is
+    `spanproof.toml` in the working directory, or else the nearest `pyproject.toml` that has
+    `[tool.spanproof]`. Without a file there are no names.
 
     Raises UsageError, with file and line, for a file that cannot be read or says something else.
     """
     found = settings(path)
-    names: dict[str, Any] = found.told.get(_TABLE, {})
+    names: dict[str, Any] = found.tables.get(_TABLE, {})
     for key, value in names.items():
+        if key and value and isinstance(value, str):
+            continue
         where = f"{found.at(_TABLE, key)}: {key!r}"
         if isinstance(value, dict):
             raise UsageError(f"{where} holds a table", 'put a name with dots in quotes: "a.b"')
-        if not isinstance(value, str) or not value or not key:
-            raise UsageError(f"{where} is mapped to {value!r}, which is not a name", _SHAPE)
+        raise UsageError(f"{where} is mapped to {value!r}, which is not a name", _SHAPE)
     return names
 
 

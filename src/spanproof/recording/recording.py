@@ -56,9 +56,10 @@ class Recording:
     The source is files, directories and globs; a file's bytes or its parsed JSON; the finished
     spans of OpenTelemetry's SDK, or their `InMemorySpanExporter`; a table of any signal, a `Mixed`
     (such as one window of a stream) or an `Order`, which is taken as it is. `names` is the TOML
-    file that maps names and describes histories: by default `spanproof.toml` if it is there, with
-    False none. With `trace`, the first digits of a trace id, the recording holds only the spans and
-    log records of that trace.
+    file that maps names and describes histories: by default `spanproof.toml` in the working
+    directory, or else `[tool.spanproof]` of the nearest `pyproject.toml`; with False, none. With
+    `trace`, the first digits of a trace id, the recording holds only the spans and log records of
+    that trace.
     Each part is made when it is first asked for, and that is when reading may raise TraceError.
     `check`, `skew`, `draw` and the other questions take a recording in place of paths;
     `convert` and `read`, which repair nothing, do not. Files of histories go to `consistency`.
@@ -292,7 +293,7 @@ class Recording:
     @cached_property
     def mappings(self) -> list[Mapping]:
         """Internal: which spans are operations on stores, as far as the file of names says it."""
-        if self.names is False or not (self.names or settings().told.keys() - {"check"}):
+        if self.names is False or not (self.names or settings().tables.keys() - {"check"}):
             return []
         from spanproof.recording.history_mappings import read_mappings
 

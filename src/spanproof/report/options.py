@@ -32,10 +32,10 @@ class Settled(NamedTuple):
 
 
 def settled(path: str | None, *, wanted: bool = True) -> Settled:
-    """Of the file, or of `spanproof.toml` if it is there. Raises UsageError with file and line."""
+    """`[check]` of this file, or of the one that is found. Raises UsageError with file and line."""
     found = settings(path) if wanted else None
     values: dict[str, Any] = {}
-    for key, value in found.told.get(_TABLE, {}).items() if found else ():
+    for key, value in found.tables.get(_TABLE, {}).items() if found else ():
         assert found is not None
         place: tuple[str, ...] = (key,)
         try:

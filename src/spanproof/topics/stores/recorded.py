@@ -151,7 +151,7 @@ def decide_recorded(
         raise UsageError(
             f"{recorded.found_at}: {recorded.history.object!r} is Python code, which is imported "
             "only if you name this file on the command line",
-            "if you trust the file, name it: check --names FILE, consistency --mapping FILE",
+            "if you trust the file, name it with --config FILE",
         )
     clocks = timing.clocks(recorded)
     return _apart(

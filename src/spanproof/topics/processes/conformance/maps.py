@@ -78,10 +78,10 @@ class EventMap(NamedTuple):
 def read_map(path: str) -> EventMap:
     """Raises UsageError, with file and line."""
     found = parsed(*read_source(path), ("trace", "spans", "event"), _SHAPE)
-    events, spans = found.told.get("event", {}), found.told.get("spans", {})
+    events, spans = found.tables.get("event", {}), found.tables.get("spans", {})
     rules = [_Reader(found, "event", name).rule(table) for name, table in events.items()]
     rules += [_Reader(found, "spans", name).by_name(event) for name, event in spans.items()]
-    return _Reader(found, "trace").event_map(found.told.get("trace", {}), tuple(rules))
+    return _Reader(found, "trace").event_map(found.tables.get("trace", {}), tuple(rules))
 
 
 def spelt(value: object) -> str:
