@@ -18,24 +18,25 @@ if TYPE_CHECKING:
 FORMATS: Final = ("text", "json", "ndjson", "sarif", "junit", "html")
 EVENTS_MAX: Final = 30  # of a window whose orders are all tried
 
+_EPILOG: Final = f"""\
+To set options for a whole project, put trust, distrust, same-clock, ignore, baseline, fail-on,
+only and thresholds under `[check]` in spanproof.toml, or under `[tool.spanproof.check]` in
+pyproject.toml.
+
+{usage.SEE_FORMATS}
+
+Exit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown.
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "check",
-        "Check traces and say what is wrong, where, and what to do: N+1 calls, lost context,\n"
-        "retry storms, queues, where errors began, clock skew and broken traces. In recordings of\n"
-        "threads, channels and actors: data races, deadlocks, lost messages. In logs of Raft and\n"
-        "Paxos: broken promises.\n"
-        "The verdict is passed, failed or unknown; every finding comes with its evidence.",
-        "try:\n"
-        "  spanproof check traces.json\n"
-        "  curl -s jaeger:16686/api/v3/traces/TRACE_ID | spanproof check -\n"
-        "  spanproof check traces.json -o report.html\n"
-        "  spanproof check traces/ --baseline known.json -o findings.sarif\n\n"
-        "[check] in spanproof.toml sets trust, distrust, same-clock, ignore, baseline, fail-on,\n"
-        "only and thresholds for a whole project.\n\n"
-        + usage.SEE_FORMATS
-        + "\nexit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown",
+        "Check traces for N+1 calls, lost context, retry storms, clock skew and other faults. "
+        "Report each finding with its evidence, and a verdict: passed, failed or unknown.\n\n"
+        "In recordings of threads, channels and actors, find data races, deadlocks and lost "
+        "messages. In logs of Raft and Paxos, find violations of the protocol's guarantees.",
+        _EPILOG,
     )
     options.add_paths(parser)
     options.add_trace(parser)

@@ -16,22 +16,21 @@ if TYPE_CHECKING:
 
 _FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
-examples:
-  spanproof collector config.yaml                        what can be lost, and the fix
-  spanproof collector config.yaml --runs                 each answer step by step
-  spanproof collector new.yaml --against old.yaml        did a change alter any fate?
-  spanproof collector agent.yaml --gateway gateway.yaml  two tiers as one system
-  helm template … | spanproof collector -                what a chart deploys
-
 FILE is YAML or JSON: a configuration, a ConfigMap, an OpenTelemetryCollector resource or Helm
-values. FILE:NAME picks one of several. Your environment and ${file:…} are never read.
+values. FILE:NAME selects one of several configurations in a file. spanproof never reads your
+environment or the files named in `${file:…}`.
 
-events: ack.RECEIVER, refuse.RECEIVER.CAUSE, retry.RECEIVER.CAUSE, out.EXPORTER (delivered),
-dup.EXPORTER, lost.COMPONENT.CAUSE, drop.COMPONENT.CAUSE (on purpose). A fate is all the events
-of one unit of data.
+The fate of a unit of data is the set of all its events:
+  ack.RECEIVER           the receiver acknowledged it
+  refuse.RECEIVER.CAUSE  the client received an error, and still has it
+  retry.RECEIVER.CAUSE   the receiver or its source keeps it
+  out.EXPORTER           it was delivered
+  dup.EXPORTER           it was delivered again after a crash
+  lost.COMPONENT.CAUSE   it was lost
+  drop.COMPONENT.CAUSE   it was dropped on purpose
 
-exit status: 0 only a crash or a permanent error can lose data (--against: no difference),
-1 other losses, a difference, or not well-formed, 2 usage or unreadable input, 3 unknown
+Exit status: 0 only a crash or a permanent error can lose data (with --against: no difference); 1
+other losses, a difference or an invalid configuration; 2 usage or unreadable input; 3 unknown.
 """
 
 
@@ -44,7 +43,7 @@ class _Reply(NamedTuple):
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "collector",
-        "Find where an OpenTelemetry Collector configuration can lose, repeat or hold up data.",
+        "Find where an OpenTelemetry Collector configuration can lose, duplicate or delay data.",
         _EPILOG,
     )
     parser.add_argument("path", metavar="FILE", help="a configuration, or - for standard input")

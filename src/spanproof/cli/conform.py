@@ -18,29 +18,34 @@ if TYPE_CHECKING:
 
 FORMATS: Final = ("text", "json", "ndjson")
 
+_EPILOG: Final = f"""\
+A map is a TOML file. Without one, a span stands for the event of the same name.
+  [spans]
+  "POST /order" = "order"    # the start of this span is the event order
+  [event.reply]              # reply.200, reply.404, …
+  select = {{ kind = "server" }}
+  at = "end"
+  data = ["attr:http.response.status_code"]
+
+A file of cases holds partial orders as JSON, and names their specifications:
+  [{{"id": "t1", "spec": "lock.csp", "process": "SPEC", "edges": [[0, 1]],
+    "events": [{{"id": 0, "chain": "a", "event": "acq"}},
+               {{"id": 1, "chain": "b", "event": "rel"}}]}}]
+
+{usage.SEE_FORMATS}
+
+Exit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown.
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "conform",
-        "Check recorded traces against a process. A trace is a partial order, so it has many\n"
-        "schedules. It conforms if the specification allows one of them (exists). If the\n"
-        "specification forbids another (forall), the run got away with a race.",
-        "a map is a TOML file; without one, a span that is named like an event is that event:\n"
-        "  [spans]\n"
-        '  "POST /order" = "order"            # the start of this span is the event order\n'
-        "  [event.reply]                      # reply.200, reply.404, …\n"
-        '  select = { kind = "server" }\n'
-        '  at = "end"\n'
-        '  data = ["attr:http.response.status_code"]\n\n'
-        "a file of cases holds partial orders as JSON, and names their specifications:\n"
-        '  [{"id": "t1", "spec": "lock.csp", "process": "SPEC", "edges": [[0, 1]], "events": [\n'
-        '   {"id": 0, "chain": "a", "event": "acq"}, {"id": 1, "chain": "b", "event": "rel"}]}]\n\n'
-        "try:\n"
-        "  spanproof conform traces.json --spec order.csp --map order.toml\n"
-        "  tail -f traces.jsonl | spanproof conform - --stream --spec order.csp --map order.toml\n"
-        "  spanproof conform cases.json --question forall --format ndjson\n\n"
-        + usage.SEE_FORMATS
-        + "\nexit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown",
+        "Check recorded traces against a specification in CSP, CCS or the π-calculus.\n\n"
+        "A trace orders its events only partially, so it has many possible schedules. It conforms "
+        "if the specification allows at least one of them (exists). If the specification forbids "
+        "another one (forall), the run contains a race.",
+        _EPILOG,
     )
     parser.add_argument(
         "paths", nargs="+", metavar="PATH", help="traces (a file, directory, glob, or -), or cases"

@@ -19,43 +19,35 @@ if TYPE_CHECKING:
 FORMATS: Final = ("text", "json", "ndjson", "svg", "html")
 _UNITS: Final = {"k": 10**3, "m": 10**6, "g": 10**9}
 _EPILOG: Final = """\
-A history lists each client's requests, their times and answers. Each level is a promise to
-clients; a stronger one implies the weaker ones. A level holds with an order that explains every
-answer, it is violated by a few operations that contradict each other, or it is unknown, with what
-was lacking.
-
-objects:
+objects (or module:attribute for a spanproof.Spec of your own):
 {objects}
 
 levels of single operations:
 {operations}
-of transactions:
+
+levels of transactions:
 {transactions}
-of transactions whose versions are known (list-append, rw-register):
+
+levels of transactions whose versions are known (list-append, rw-register):
 {versions}
-of a test's own arithmetic (bank, counter, set, log, broadcast, long-fork and others):
+
+invariants of workloads (bank, counter, set, log, broadcast and others):
 {workloads}
-A user's own object is named module:attribute, a spanproof.Spec.
 
-try:
-  spanproof consistency history.edn --object register
-  spanproof consistency store/latest --levels read-your-writes,monotonic-writes
-  spanproof consistency history.edn --why linearizable --around 20
-  spanproof consistency traces.jsonl --mapping spanproof.toml -o answer.html
-  spanproof consistency histories.jsonl --levels serializable --format ndjson
-
-exit status: 0 the levels asked for hold, 1 one is violated, 2 usage or unreadable input,
-3 unknown, or nothing was answered.
-Without --levels: linearizable, or strict-serializable; where nothing was timed, sequential,
-or serializable
+Exit status: 0 the requested levels hold, 1 one is violated, 2 usage or unreadable input, 3
+unknown, or no operation was answered. Without --levels, the deciding level is linearizable or
+strict-serializable; if the history has no times, it is sequential or serializable.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "consistency",
-        "Find the consistency levels that a store's answers satisfy: from linearizable down\n"
-        "to eventual consistency, from strict serializability down to read committed.",
+        "Find the consistency levels that a store's answers satisfy, from linearizable down to "
+        "eventual consistency, and from strict serializability down to read committed.\n\n"
+        "A history lists each client's requests with their times and answers. A level holds if "
+        "some order of the operations explains every answer. It is violated if a few operations "
+        "contradict each other. Otherwise it is unknown, and the output gives the reason.",
         _EPILOG.format(
             objects=_wrapped(OBJECTS),
             **{lattice: _wrapped(levels) for lattice, levels in LEVELS.items()},
@@ -298,5 +290,5 @@ def _wrapped(names: Iterable[str]) -> str:
     from textwrap import fill
 
     return fill(
-        ", ".join(names), 92, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False
+        ", ".join(names), 80, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import sys
+from typing import Final
 
 from spanproof.cli import options, usage
 from spanproof.cli.answers import Output
@@ -13,19 +14,28 @@ FORMATS = (
     "std",
 )  # fmt: skip
 
+_EPILOG: Final = f"""\
+formats:
+  otlp-json                .json
+  otlp-jsonl               .jsonl
+  otlp-protobuf            .pb; one message, which holds only one signal
+  otlp-protobuf-delimited  a stream of messages, as the Collector writes it
+  parquet                  .parquet
+  jaeger-json              the spans, for Jaeger's UI
+  std                      .std; the events of threads, as RAPID reads them
+
+{usage.SEE_FORMATS}
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "convert",
-        "Translate traces, metrics and logs into OTLP JSON (.json), JSON lines (.jsonl),\n"
-        "protobuf (.pb) or Parquet (.parquet), or what threads did into STD text (.std), which\n"
-        "RAPID reads as well. A protobuf message holds one signal: all of them take\n"
-        "--format otlp-protobuf-delimited, a stream of messages, as the Collector writes it.\n"
-        "--format jaeger-json writes the spans for Jaeger's UI.\n"
-        "Formats are translated (Zipkin's shared ids become two spans);\n"
-        "nothing is repaired unless --normalise says so, and no time is moved unless\n"
-        "--correct-skew does.",
-        usage.SEE_FORMATS,
+        "Convert traces, metrics and logs to OTLP, Parquet or Jaeger's JSON.\n\n"
+        "Nothing is repaired without --normalise, and no timestamp changes without "
+        "--correct-skew. Only the representation changes: for example, a Zipkin span with a "
+        "shared id becomes two spans.",
+        _EPILOG,
     )
     options.add_paths(parser, "IN")
     last = parser.add_argument("out", metavar="OUT", help="the file to write; - is standard output")

@@ -10,25 +10,24 @@ from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json", "svg")
 
+_EPILOG: Final = f"""\
+An operation's exclusive time is its time on the critical paths, minus the time in its calls.
+spanproof assumes that a span waited for the calls that ended before it continued. Spans that only
+wait, such as message polls, heartbeats and open streams, are left out and listed.
+
+{usage.SEE_FORMATS}
+
+Exit status: 0 paths were found, 2 usage or unreadable input, 3 no span has a trace id, a start and
+an end.
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "critical-path",
-        "Find the operations that make requests slow: add up the critical paths of all traces.\n"
-        "For a single trace, also show its path segment by segment.",
-        "An operation's exclusive time is its time on the paths, less the time in its calls.\n"
-        "spanproof assumes that a span waited for the calls that ended before it continued.\n"
-        "It leaves out, and lists, spans that only wait: for the client or for a message,\n"
-        "heartbeats, open streams.\n\n"
-        "try:\n"
-        "  spanproof critical-path traces.json\n"
-        "  spanproof critical-path --by context --top 40 'exports/*.jsonl.gz'\n"
-        "  spanproof critical-path traces.json --trace 4bf92f\n"
-        "  spanproof critical-path traces.json -o flame.svg\n"
-        "  spanproof critical-path traces.json --what-if 'cart · GET /items=50%'\n\n"
-        + usage.SEE_FORMATS
-        + "\nexit status: 0 paths were found, 2 usage or unreadable input, 3 unknown: no span\n"
-        "has a trace id, a start and an end",
+        "Find the operations that make requests slow, by adding up the critical paths of all "
+        "traces. For a single trace, also show its path segment by segment.",
+        _EPILOG,
     )
     options.add_paths(parser)
     options.add_trace(parser)

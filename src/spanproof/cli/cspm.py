@@ -10,23 +10,20 @@ from spanproof.cli.answers import Answer, Forms, as_text
 
 _FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
-examples:
-  spanproof cspm model.csp                         check it, and show its print declarations
-  spanproof cspm model.csp --print 'card(Events)'  evaluate an expression as well
-  spanproof cspm model.csp --parse                 check only the grammar and the includes
+Types are checked when values are evaluated, so some errors appear only when a process is explored.
+To explore it, run `spanproof refine model.csp` or `spanproof lts info model.csp:P`.
 
-Types are checked as values are evaluated, so some errors in a process show only when it is
-explored: run spanproof refine model.csp, or spanproof lts info model.csp:P.
+Timed sections, prioritise, `[+ +]`, `/+ +\\` and the models V, VD, R and RD are not supported.
 
-Not supported: Timed sections, prioritise, [+ +], /+ +\\, and the models V, VD, R and RD.
-
-exit status: 0 no error, 2 an error, reported as FILE:LINE:COLUMN.
+Exit status: 0 no error, 2 an error, which is reported as FILE:LINE:COLUMN.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
-        "cspm", "Check a CSPm script for errors, and evaluate expressions in it.", _EPILOG
+        "cspm",
+        "Check a CSPm script for errors, show its print declarations, and evaluate expressions.",
+        _EPILOG,
     )
     parser.add_argument("path", metavar="FILE.csp", help="a script, or - for standard input")
     depth = parser.add_mutually_exclusive_group()

@@ -10,22 +10,24 @@ from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json")
 
+_EPILOG: Final = f"""\
+Two recordings of the same trace are compared by span id. Two runs of a program are compared by the
+places of their spans in the tree. If the files hold several traces, diff compares those whose id
+is in both files, or the two that --trace and --trace-b name.
+
+{usage.SEE_FORMATS}
+
+Exit status: 0 the order is the same, 1 it is different, 2 usage or unreadable input, 3 no
+difference was found, but not everything could be compared.
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "diff",
-        "Compare the orders of two traces: which spans vanished, appeared or moved, and which\n"
-        "pairs of spans changed order. Durations and attributes are not compared.",
-        "The same trace, recorded twice, is compared span by span; two runs of one program by\n"
-        "the places of their spans in the tree. If a file holds several traces, those whose id\n"
-        "is in both files are compared, or the two that --trace and --trace-b name.\n\n"
-        "try:\n"
-        "  spanproof diff before-collector.json after-collector.json\n"
-        "  spanproof diff monday.jsonl tuesday.jsonl --trace 0f3a --trace-b 77c1\n"
-        "  spanproof diff --causal old.json new.json\n\n"
-        + usage.SEE_FORMATS
-        + "\nexit status: 0 the order is the same, 1 it is different, 2 usage or unreadable\n"
-        "input, 3 unknown: no difference was found, but not everything could be compared",
+        "Compare two traces: which spans disappeared, appeared or moved, and which pairs of spans "
+        "changed order. Durations and attributes are not compared.",
+        _EPILOG,
     )
     parser.add_argument("a", metavar="A", help="a file, directory or glob; - is standard input")
     parser.add_argument("b", metavar="B", help="the file to compare it with")

@@ -15,20 +15,20 @@ if TYPE_CHECKING:
 FORMATS: Final = ("text", "svg")
 _ROWS: Final = {"text": 60, "svg": 500}
 
+_EPILOG: Final = f"""\
+Violations are red, and the critical path is bold. In text, time runs downwards, with one row for
+each start or end. In SVG, time runs to the right, to scale except for idle periods.
+
+{usage.SEE_FORMATS}
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "draw",
-        "Draw a trace as a space-time diagram: a line for each process, and arrows for calls\n"
-        "and messages. Violations are red, the critical path is heavy. Without TRACE, the\n"
-        "trace with the worst findings, else the first.",
-        "In text, time runs down, one row for each start or end. In SVG, it runs to the right,\n"
-        "to scale except for idle stretches.\n\n"
-        "try:\n"
-        "  spanproof draw traces.json\n"
-        "  spanproof draw traces.json 4bf92f -o trace.svg\n"
-        "  spanproof draw --axis logical events.log\n"
-        "  spanproof draw --threads run.std\n\n" + usage.SEE_FORMATS,
+        "Draw a trace as a space-time diagram, with a line for each process and arrows for calls "
+        "and messages. The default is the trace with the worst findings, or else the first.",
+        _EPILOG,
     )
     options.add_file_and_trace(parser)
     options.add_config(parser)

@@ -99,7 +99,7 @@ _TRACES: Final = {
 
 _PROGRAMS: Final = {
     "record": Brief(
-        "--output -m --deadlock-after --memory",
+        "--output --deadlock-after --memory",
         "spanproof record -o run.jsonl shop.py --port 8080",
         "spanproof record -o run.jsonl --deadlock-after 5 -m shop.server",
         "spanproof record -o run.jsonl --memory Account.total shop.py",
@@ -122,11 +122,11 @@ _STORES: Final = {
         "spanproof consistency history.edn --object register",
         "spanproof consistency store/latest --levels read-your-writes",
         "spanproof consistency history.edn --why linearizable --around 20",
-        "spanproof consistency traces.jsonl --mapping spanproof.toml -o answer.html",
+        "spanproof consistency traces.jsonl --config spanproof.toml -o answer.html",
     ),
     "history": Brief(
-        "--mapping --explain --output",
-        "spanproof history traces.jsonl --mapping spanproof.toml --explain 5",
+        "--config --explain --output",
+        "spanproof history traces.jsonl --config spanproof.toml --explain 5",
         "spanproof history traces.jsonl -o history.edn",
     ),
     "workload": Brief(
@@ -166,8 +166,8 @@ _STORES: Final = {
         "spanproof run raft -h  # each system has its own options",
     ),
     "run PROTOCOL": Brief(
-        "--seed --seeds --nodes --faults --mutant --output",
-        "spanproof run paxos --seed 7 -o run.jsonl",
+        "--seed --seeds --nodes --faults --mutant --traces",
+        "spanproof run paxos --seed 7 --traces run.jsonl",
         "spanproof run paxos --seeds 1..1000",
         "spanproof run paxos --faults loss=0.2,partition=3 --nodes 5",
         "spanproof run raft --mutant figure-8 --strategy guided",

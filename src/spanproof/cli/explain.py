@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
-        "explain", "Explain a finding's code: what it means, how sure it is, what to do."
+        "explain",
+        "Explain a finding: what it means, how certain it is, and how to fix it.",
     )
     parser.add_argument(
         "code",

@@ -11,30 +11,25 @@ from spanproof.cli import options, protocols, usage
 from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
-_EPILOG: Final = (
-    f"protocols: {', '.join(protocols.PROTOCOLS)}, or FILE.py:NAME\n"
-    """
-Any message may overtake any other, or never arrive; any timer may fire. A bound of 0 is no bound.
-The defaults of each protocol take less than half a minute. States per second go to standard error.
+_EPILOG: Final = """\
+Any message may overtake another or never arrive, and any timer may fire. A bound of 0 means no
+limit. With its default bounds, each protocol takes less than half a minute. The number of states
+per second is printed to standard error.
 
-try:
-  spanproof explore two-phase-commit --nodes 5 --symmetry
-  spanproof explore two-phase-commit --stops 1          why it blocks
-  spanproof explore raft --mutant vote-not-persisted --crashes 1
-
-exit status: 0 passed within the bounds, 1 failed, 2 usage, 3 unknown
+Exit status: 0 passed within the bounds, 1 failed, 2 usage, 3 unknown.
 """
-)
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "explore",
-        "Walk all interleavings of a few nodes, and check the protocol's properties in every "
+        "Explore all interleavings of a few nodes, and check the protocol's properties in every "
         "state.",
         _EPILOG,
     )
-    parser.add_argument("protocol", metavar="PROTOCOL", help="one of those below")
+    parser.add_argument(
+        "protocol", metavar="PROTOCOL", help=f"{', '.join(protocols.PROTOCOLS)}, or FILE.py:NAME"
+    )
     protocols.add_setup(parser)
     bounds = parser.add_argument_group("bounds")
     for option, what in (

@@ -16,22 +16,23 @@ if TYPE_CHECKING:
 FORMATS: Final = ("text", "ndjson", "json", "edn", "plume", "otlp-jsonl")
 _OF_ONE: Final = ("json", "edn", "plume")
 _EPILOG: Final = """\
-A client span with a key, an argument and an answer is an operation. [history.NAME] in
-spanproof.toml names those spans; spans with spanproof.history.* attributes need no mapping.
-This command also converts history files: ndjson is spanproof's own format, json is
-Elle's, edn is Jepsen's, plume is text for transaction checkers, otlp-jsonl is spans.
+An operation is a client span with a key, an argument and an answer. `[history.NAME]` in the
+settings file selects those spans. Spans with `spanproof.history.*` attributes need no mapping.
 
-try:
-  spanproof history traces.jsonl --mapping spanproof.toml --explain 5
-  spanproof history traces.jsonl --format edn -o history.edn
+formats of histories:
+  ndjson      spanproof's own
+  json        Elle's
+  edn         Jepsen's
+  plume       text for transaction checkers
+  otlp-jsonl  spans
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "history",
-        "List the store operations in traces, and how spans became operations:\n"
-        "a mapping is wrong more often than a store.",
+        "List the store operations in traces, and show how spans became operations. Use it to "
+        "verify a mapping, or to convert a history for another tool.",
         _EPILOG,
     )
     parser.add_argument(

@@ -10,9 +10,10 @@ from spanproof.cli.answers import Answer
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
-        "info", "Count spans, services, missing parents and more. Nothing is repaired or checked.",
+        "info",
+        "Count spans, services, missing parents and more. Nothing is repaired or checked.",
         usage.SEE_FORMATS,
-    )  # fmt: skip
+    )
     options.add_paths(parser)
     options.add_trace(parser)
     options.add_output(parser, ("text", "json"))

@@ -26,25 +26,29 @@ _PAUSE_S: Final = 0.1
 _EPILOG: Final = """\
 requests:
   read KEY, write KEY VALUE, cas KEY EXPECTED NEW, status
-  of crdt also: add KEY NUMBER, count KEY, insert KEY ELEMENT, members KEY, siblings KEY
-An argument is JSON if it can be, else text. The first node that accepts a connection is asked; a
-read is tried again until --timeout, and a write is never sent twice.
 
-try:
-  spanproof kv 7101 write greeting hello
-  spanproof kv 7101,7102,7103 read greeting
+further requests for crdt:
+  add KEY NUMBER, count KEY, insert KEY ELEMENT, members KEY, siblings KEY
 
-exit status: 0 done; 1 no such key, or another value; 2 usage, or refused; 3 no answer, so a write
-may or may not have happened
+An argument is read as JSON if it is valid JSON, and as text otherwise. The request goes to the
+first node that accepts a connection. A read is retried until --timeout, but a write is never sent
+twice.
+
+Exit status: 0 done; 1 the key does not exist, or has another value; 2 usage, or the request was
+refused; 3 no answer, so a write may or may not have happened.
 """
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = usage.parser("kv", "Read or write a key of a store of `spanproof node`.", _EPILOG)
+    parser = usage.parser(
+        "kv",
+        "Read or write a key of the store that `spanproof node` runs.",
+        _EPILOG,
+    )
     parser.add_argument(
         "nodes", metavar="[HOST:]PORT,…", help="the address of one node, or of several"
     )
-    parser.add_argument("request", choices=_REQUESTS, metavar="REQUEST", help="one of those below")
+    parser.add_argument("request", choices=_REQUESTS, metavar="REQUEST", help=", ".join(_REQUESTS))
     parser.add_argument(
         "arguments", nargs="*", metavar="ARGUMENT", help="the request's key and values"
     )

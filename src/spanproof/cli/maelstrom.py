@@ -14,35 +14,29 @@ from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 WORKLOADS: Final = {  # as in `experiments/maelstrom/workloads.py`, which --help does not load
-    "broadcast": "in the end every node has every acknowledged message, and no other",
-    "echo": "what was sent comes back",
-    "g-counter": "in the end every node reads the sum",
-    "g-set": "in the end every node has every acknowledged element, and no other",
-    "kafka": "an offset holds one message, and polls skip none",
+    "broadcast": "every node ends with all acknowledged messages, and no others",
+    "echo": "every message is returned unchanged",
+    "g-counter": "every node ends with the correct sum",
+    "g-set": "every node ends with all acknowledged elements, and no others",
+    "kafka": "each offset holds one message, and polls skip none",
     "lin-kv": "reads, writes and compare-and-sets are linearizable",
-    "pn-counter": "as g-counter, with negative amounts",
+    "pn-counter": "like g-counter, with negative amounts",
     "txn-list-append": "transactions that append to lists are strictly serializable",
     "txn-rw-register": "transactions that read and write are strictly serializable",
-    "unique-ids": "no id is given twice",
+    "unique-ids": "no id is issued twice",
 }
 _FAULTS: Final = ("partition", "kill", "pause")
 _NODES_MAX, _CLIENTS_MAX, _KEYS_MAX = 99, 1000, 10_000
-_EPILOG: Final = (
-    "workloads:\n"
-    + "".join(f"  {name:<15}  {what}\n" for name, what in WORKLOADS.items())
-    + """
-A node reads a JSON message a line, prints its own, and logs to standard error. It may call the
-services lin-kv, seq-kv, lww-kv and lin-tso. One that was killed gets `init` again; the directory
-$SPANPROOF_DATA survives that.
+_EPILOG: Final = f"""\
+workloads, and what each checks:
+{usage.listed(WORKLOADS)}
 
-try:
-  spanproof maelstrom echo -- python my_node.py
-  spanproof maelstrom lin-kv --nemesis partition,kill -- spanproof node raft --maelstrom
-  spanproof maelstrom lin-kv --nemesis partition -- spanproof node lww --maelstrom
+A node reads one JSON message per line from standard input, writes its messages to standard output,
+and logs to standard error. It may call the services lin-kv, seq-kv, lww-kv and lin-tso. A node
+that was killed receives `init` again, and its directory $SPANPROOF_DATA is kept.
 
-exit status: 0 passed, 1 failed, 2 usage, 3 unknown
+Exit status: 0 passed, 1 failed, 2 usage, 3 unknown.
 """
-)
 
 
 class _Parser(usage.Parser):
@@ -63,14 +57,12 @@ def parser() -> argparse.ArgumentParser:
     parser = _Parser(
         prog="spanproof maelstrom",
         usage="%(prog)s WORKLOAD [options] -- NODE…",
-        description="Run copies of a program as the nodes of a distributed system,\n"
-        "under Maelstrom's workloads and faults, and check the answers that their clients get.",
+        description="Run copies of a program as the nodes of a distributed system, "
+        "under Maelstrom's workloads and faults, and check the answers that their clients receive.",
         epilog=_EPILOG,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-        allow_abbrev=False,
     )
     parser.add_argument(
-        "workload", choices=WORKLOADS, metavar="WORKLOAD", help="one of those below"
+        "workload", choices=WORKLOADS, metavar="WORKLOAD", help=", ".join(WORKLOADS)
     )
 
     def add(group: Any, name: str, kind: Any, default: Any, metavar: str, what: str) -> None:

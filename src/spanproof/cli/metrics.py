@@ -10,26 +10,27 @@ from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json", "svg")
 
+_EPILOG: Final = """\
+A histogram's quantile is known only to within a bucket; the JSON output has its bounds. A
+counter's rate is its growth between points. A dash in a table means that there is no value.
+
+The input is OTLP protobuf, OTLP/JSON, or Parquet written by spanproof. It may be compressed with
+gzip or zstd.
+
+Exit status: 0 done, 2 usage or unreadable input. For a verdict, run `spanproof check --only
+metric`.
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "metrics",
-        "Add up the points of metrics: totals and rates of counters, extremes and means of\n"
-        "gauges, quantiles of histograms, and their trend over the input's time range. Points\n"
-        "that were delivered twice count once, and their order of arrival does not matter. Where\n"
-        "points cannot be added up (two writers, deltas that overlap), it says so.",
-        "A histogram's quantile lies within a bucket; the JSON has its bounds. A counter's rate "
-        "is\n"
-        "its growth between points. In a table, – means that there is no value.\n\n"
-        "try:\n"
-        "  spanproof metrics metrics.json\n"
-        "  spanproof metrics --metric 'http.*' --by service.name,http.route exports/\n"
-        "  spanproof metrics --by service.name metrics.pb -o metrics.svg\n"
-        "  spanproof metrics --series --format json metrics.pb\n\n"
-        "formats: OTLP protobuf, OTLP/JSON (a document or lines, as the Collector writes it) and\n"
-        "Parquet that spanproof wrote; each plain, gzip or zstd\n\n"
-        "exit status: 0; 2 usage or unreadable input. For a verdict: spanproof check --only "
-        "metric.",
+        "Summarise metrics: totals and rates of counters, extremes and means of gauges, quantiles "
+        "of histograms, and their trends over time.\n\n"
+        "Points that were delivered twice count once, and their order of arrival does not matter. "
+        "Points that cannot be added up, such as overlapping deltas or those of two writers, are "
+        "reported.",
+        _EPILOG,
     )
     options.add_paths(parser)
     options.add_output(parser, FORMATS)

@@ -15,33 +15,27 @@ if TYPE_CHECKING:
 STORES: Final = ("raft", "multi-paxos", "abd", "quorum", "lww", "crdt")
 _EPILOG: Final = """\
 protocols:
-  raft, multi-paxos  linearizable: read, write and cas, while a majority can talk
-  abd                linearizable without a leader: read and write
-  quorum             --set r=R,w=W,write_back=true|false
-  lww, crdt          always answer, and converge; crdt has counters and sets too
+  raft, multi-paxos  linearizable read, write and cas; they need a majority
+  abd                linearizable read and write, without a leader
+  quorum             tunable: --set r=R,w=W,write_back=true|false
+  lww, crdt          available and convergent; crdt adds counters and sets
 
-Clients may ask any node, with `spanproof kv` or a line of JSON:
+Clients can connect to any node, with `spanproof kv` or by sending a line of JSON:
   {"type": "write", "key": "x", "value": 1}
-The port has no authentication: keep it on the loopback interface or a private network.
 
-try:
-  for i in 1 2 3; do spanproof node raft --id $i --peers 7101,7102,7103 --data data/$i & done
-  spanproof kv 7101 write x 1
-  spanproof maelstrom lin-kv --nemesis partition -- spanproof node raft --maelstrom
-
-exit status: 0 stopped by a signal, or by the end of its input; 1 the node failed; 2 usage
+Exit status: 0 stopped by a signal or by the end of its input, 1 the node failed, 2 usage.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "node",
-        "Run one node of a replicated key-value store: the simulator's protocol code, over TCP "
-        "and\n"
-        "with an fsync before every answer.",
+        "Run one node of a replicated key-value store. It uses the simulator's protocol code over "
+        "TCP, with an fsync before every answer. The port has no authentication, so keep it on a "
+        "private network.",
         _EPILOG,
     )
-    parser.add_argument("protocol", choices=STORES, metavar="PROTOCOL", help="one of those below")
+    parser.add_argument("protocol", choices=STORES, metavar="PROTOCOL", help=", ".join(STORES))
     parser.add_argument(
         "--id", type=options.rows, metavar="N", help="this node's id among the peers"
     )

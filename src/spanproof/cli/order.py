@@ -10,22 +10,25 @@ from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json", "dot")
 
+_EPILOG: Final = f"""\
+The kinds for --edges are within, parent-start, sync-end, internal-end, link-start, link-end,
+sequence, thread and clock. `definite` selects those that always hold, and `usual` adds sync-end
+and link-start.
+
+{usage.SEE_FORMATS}
+
+Exit status: 0 done, 2 usage or unreadable input.
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "order",
-        "Order the starts, ends and events of every trace by parents and links, and show\n"
-        "how much of it is ordered: pairs, the longest chain (height), and how much may have\n"
-        "happened at once (width). Timestamps are not used.",
-        "kinds for --edges: within, parent-start, sync-end, internal-end, link-start, link-end,\n"
-        "sequence, thread, clock; `definite` are those that always hold, `usual` these, sync-end\n"
-        "and link-start.\n\n"
-        "try:\n"
-        "  spanproof order traces.json\n"
-        "  spanproof order traces.json --span 74280ae0\n"
-        "  spanproof order traces.json --trace 1e223ff1 --format dot | dot -Tsvg > order.svg\n\n"
-        + usage.SEE_FORMATS
-        + "\nexit status: 0 done, 2 usage or unreadable input",
+        "Show which spans are ordered by parents and links, and which may have run at the same "
+        "time. Timestamps are not used.\n\n"
+        "For each trace, count the ordered pairs of starts, ends and events, the longest chain "
+        "(height), and the most events that may be concurrent (width).",
+        _EPILOG,
     )
     options.add_paths(parser)
     options.add_output(parser, FORMATS, "dot is the transitive reduction, for Graphviz")

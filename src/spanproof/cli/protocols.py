@@ -14,15 +14,15 @@ if TYPE_CHECKING:
     from spanproof.simulation.schedules import Replay
 
 PROTOCOLS: Final = {  # as in `protocols/catalogue.py`, which --help does not load
-    "raft": "elections, replication, snapshots, membership changes, reads",
+    "raft": "a replicated log, with snapshots and membership changes",
     "paxos": "single-decree Paxos",
     "multi-paxos": "a replicated log, with leases and reconfiguration",
-    "ben-or": "consensus on a bit, by coin flips",
-    "chandra-toueg": "consensus by a rotating coordinator and a failure detector",
+    "ben-or": "randomised consensus on one bit",
+    "chandra-toueg": "consensus with a rotating coordinator",
     "two-phase-commit": "a coordinator (node 0) and N participants",
     "reliable-broadcast": "all correct nodes deliver the same messages",
-    "causal-broadcast": "and none before its causes",
-    "total-order-broadcast": "all in the same order, by Multi-Paxos",
+    "causal-broadcast": "messages are delivered after their causes",
+    "total-order-broadcast": "all nodes deliver in the same order, by Multi-Paxos",
     "abd": "a linearizable store without a leader",
     "quorum": "a store that reads from r and writes to w of its nodes",
     "lww": "a store in which the last writer wins",

@@ -11,14 +11,10 @@ from spanproof.cli import options, usage
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "record",
-        "Run a Python program, unchanged, and write what its threads and asyncio tasks do with\n"
-        "locks, and with the variables that are named, as OTLP spans.",
-        "If the program hangs, press Ctrl-C and run `spanproof check FILE`: it names the line.\n\n"
-        "try:\n"
-        "  spanproof record shop.py --port 8080\n"
-        "  spanproof record -o run.jsonl --deadlock-after 5 -m shop.server\n"
-        "  spanproof record --memory balance --memory Account.total shop.py\n\n"
-        "exit status: the program's; 2 if it cannot be started",
+        "Run an unchanged Python program, and record as OTLP spans what its threads and asyncio "
+        "tasks do with locks. If it hangs, press Ctrl-C and run `spanproof check FILE` to see the "
+        "line.",
+        "The exit status is the program's, or 2 if the program cannot be started.",
     )
     options.add_output_file(
         parser,

@@ -17,28 +17,25 @@ if TYPE_CHECKING:
 
 _FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
-assertions; each may begin with "not":
-  Spec [T= Impl               Impl has only traces that Spec has
-  Spec [F= Impl               and refuses only what Spec can refuse
-  Spec [FD= Impl              and diverges only where Spec can
-  P :[deadlock free [F]]      [FD]: and divergence free
+assertions (each may begin with "not"):
+  Spec [T= Impl               every trace of Impl is a trace of Spec
+  Spec [F= Impl               also, Impl refuses only what Spec can refuse
+  Spec [FD= Impl              also, Impl diverges only where Spec can
+  P :[deadlock free [F]]      with [FD], P is also divergence free
   P :[divergence free]
-  P :[deterministic [FD]]     [F]: divergence is allowed
-  P :[has trace [T]]: <a, b>  [F]: and cannot refuse it; [FD], the default: nor diverge
+  P :[deterministic [FD]]     with [F], divergence is allowed
+  P :[has trace [T]]: <a, b>  with [F], P cannot refuse it; with [FD], the
+                              default, P cannot diverge on it either
 
-examples:
-  spanproof refine protocol.csp
-  spanproof refine protocol.csp --only --assert 'System :[deadlock free]' --emit-trace out.json
-
-exit status: 0 all passed, 1 one failed, 2 an error in the script, 3 one is unknown.
-After an error in one assertion, the others are still answered.
+Exit status: 0 all passed, 1 one failed, 2 the script has an error, 3 one is unknown. After an
+error in one assertion, the others are still checked.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "refine",
-        "Check the assertions of a CSPm script. A failure comes with a shortest counterexample.",
+        "Check the assertions of a CSPm script. Each failure comes with a shortest counterexample.",
         _EPILOG,
     )
     parser.add_argument("path", metavar="FILE", help="a script, or - for standard input")

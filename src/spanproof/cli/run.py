@@ -4,25 +4,34 @@ from __future__ import annotations
 
 import argparse
 from importlib import import_module
+from typing import Final
 
 from spanproof.cli import usage
 from spanproof.cli.protocols import PROTOCOLS
 from spanproof.cli.systems import SYSTEMS
 from spanproof.errors import suggestion
 
+_EPILOG: Final = f"""\
+systems:
+{usage.listed(SYSTEMS)}
+
+protocols, which run with simulated faults (or FILE.py:NAME for your own):
+{usage.listed(PROTOCOLS)}
+"""
+
 
 def parser() -> argparse.ArgumentParser:
-    width = max(map(len, [*SYSTEMS, *PROTOCOLS]))
     parser = usage.parser(
         "run",
         "Simulate a system in virtual time, and report what happened.",
-        "systems:\n"
-        + "".join(f"  {name:<{width}}  {what}\n" for name, what in SYSTEMS.items())
-        + "\nprotocols, in a simulated world of faults; or FILE.py:NAME for one of yours:\n"
-        + "".join(f"  {name:<{width}}  {what}\n" for name, what in PROTOCOLS.items())
-        + "\n`spanproof run SYSTEM --help` shows a system's options.",
+        _EPILOG,
     )
-    parser.add_argument("system", metavar="SYSTEM", type=_system, help="one of those below")
+    parser.add_argument(
+        "system",
+        metavar="SYSTEM",
+        type=_system,
+        help=f"{', '.join([*SYSTEMS, *PROTOCOLS])}, or FILE.py:NAME",
+    )
     rest = parser.add_argument("rest", metavar="…", nargs=argparse.REMAINDER, help="its options")
     rest.required = False
     return parser

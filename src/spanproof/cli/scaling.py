@@ -13,25 +13,31 @@ if TYPE_CHECKING:
 
 FORMATS: Final = ("text", "json", "svg")
 
+_EPILOG: Final = f"""\
+A run is a span named `parallel_execution`, as `spanproof run parallel` and
+spanproof.runtime.parallel write it. Without such spans, the root of each trace is a run.
+
+columns:
+  serial     the serial fraction that would explain the speed-up (Karp-Flatt)
+  single     the share of the time with at most one active span
+  idle       the share of the time after the first worker ran out of work
+  imbalance  how far the busiest worker is above the mean
+  slower     the tasks' durations, compared with the same tasks run alone
+
+{usage.SEE_FORMATS}
+
+Exit status: 0 runs were found, 2 usage or unreadable input, 3 no run was found.
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "scaling",
-        "Measure how much faster work got with more workers, what limited the speed-up,\n"
-        "and what more workers would bring: speed-up, efficiency, active spans over time, and\n"
-        "the laws of Amdahl, Gustafson and Gunther (USL) where the runs can support them.",
-        "A run is a span `parallel_execution`, as `spanproof run parallel` and\n"
-        "spanproof.runtime.parallel write it; where there is none, the root of each trace.\n\n"
-        "columns: serial: the part that would explain the speed-up if it ran serially\n"
-        "(Karp and Flatt); single: share of the time with one span active, or none; idle:\n"
-        "share of it after the first worker had nothing left to do; imbalance: the busiest worker\n"
-        "above the mean; slower: the tasks' own times, against the same tasks alone\n\n"
-        "try:\n"
-        "  spanproof run parallel cpu -o cpu.jsonl && spanproof scaling cpu.jsonl\n"
-        "  spanproof scaling cpu.jsonl --predict 16,32 -o cpu.svg\n"
-        "  spanproof scaling --run 'nightly import' --workers import.pool_size exports/\n\n"
-        + usage.SEE_FORMATS
-        + "\nexit status: 0 there are runs, 2 usage or unreadable input, 3 unknown: there are none",
+        "Measure how much faster work got with more workers, what limited the speed-up, and what "
+        "more workers would gain.\n\n"
+        "The report shows speed-up, efficiency and active spans over time. With enough runs, it "
+        "fits the laws of Amdahl, Gustafson and Gunther (USL).",
+        _EPILOG,
     )
     options.add_paths(parser)
     parser.add_argument(

@@ -11,7 +11,10 @@ from spanproof.cli.answers import Answer
 def parser() -> argparse.ArgumentParser:
     from spanproof.report.schema import NAMES
 
-    parser = usage.parser("schema", "Print the JSON Schema of a report in JSON.")
+    parser = usage.parser(
+        "schema",
+        "Print the JSON Schema of a JSON report.",
+    )
     parser.add_argument(
         "name",
         metavar="NAME",

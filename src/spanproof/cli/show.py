@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "show",
-        "Draw a trace in the terminal as a waterfall, violations marked.\n"
-        "Without TRACE, the trace with the worst findings, else the first.\n"
-        "Three or more equal siblings share a row, unless they failed or have a finding\n"
-        "other than N+1.",
+        "Draw a trace in the terminal as a waterfall, with its findings marked. The default is "
+        "the trace with the worst findings, or else the first.\n\n"
+        "Three or more equal siblings share a row, unless they failed or have a finding other "
+        "than N+1.",
         usage.SEE_FORMATS,
     )
     options.add_file_and_trace(parser)

@@ -10,23 +10,24 @@ from spanproof.cli.answers import Answer, Forms
 
 FORMATS: Final = ("text", "json", "svg")
 
+_EPILOG: Final = f"""\
+A clock's offset is its reading minus the reference clock's reading at the same instant. A clock is
+named after its host, container or instance, or else after its service.
+
+{usage.SEE_FORMATS}
+
+Exit status: 0 passed, 1 no clock offset or drift explains the order of the spans, 2 usage or
+unreadable input, 3 unknown.
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "skew",
-        "Find clock offsets from the order of spans: a parent starts before its child.\n"
-        "Each clock gets the interval in which its offset lies; where no offsets fit, the\n"
-        "spans that conflict are shown.",
-        "An offset is what a clock shows minus what the reference shows at that instant. A\n"
-        "clock is named by its host, container or instance, else by its service.\n\n"
-        "try:\n"
-        "  spanproof skew traces.json\n"
-        "  spanproof skew --model drift --reference db-1 'exports/*.jsonl.gz'\n"
-        "  spanproof skew --same-clock 5f2d886ca819,b1ebc66777d5 traces.json -o clocks.svg\n"
-        "  spanproof convert --correct-skew traces.json corrected.json\n\n"
-        + usage.SEE_FORMATS
-        + "\nexit status: 0 passed, 1 no clock offset or drift explains the order of the spans,\n"
-        "2 usage or unreadable input, 3 unknown",
+        "Find clock offsets from the order of spans, since a parent starts before its child. Each "
+        "clock gets an interval for its offset. If no offsets fit, the conflicting spans are "
+        "shown.",
+        _EPILOG,
     )
     options.add_paths(parser)
     options.add_trace(parser)

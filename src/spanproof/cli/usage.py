@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import argparse
 import sys
+from collections.abc import Mapping
 from itertools import takewhile
 from typing import Any, Final, NoReturn
 
 from spanproof.cli.terminal import complain
 
-SEE_FORMATS: Final = "input formats: see `spanproof help formats`\n"
+SEE_FORMATS: Final = "`spanproof help formats` lists the input formats."
 
 
 class Parser(argparse.ArgumentParser):
@@ -20,7 +21,7 @@ class Parser(argparse.ArgumentParser):
     """
 
     def __init__(self, **settings: Any) -> None:
-        super().__init__(**{**settings, "add_help": False, "allow_abbrev": False})
+        super().__init__(**settings, add_help=False, allow_abbrev=False)
         group = self.add_argument_group("help")
         group.add_argument("-h", action=_Help, help="show examples and the main options")
         group.add_argument("--help", action=_Help, help="show all options")
@@ -52,3 +53,9 @@ class _Help(argparse._HelpAction):  # noqa: SLF001 - shtab recognises help by th
 
 def parser(command: str, description: str, epilog: str = "") -> Parser:
     return Parser(prog=f"spanproof {command}", description=description, epilog=epilog)
+
+
+def listed(meanings: Mapping[str, str]) -> str:
+    """Names and their meanings as an indented table, for an epilog."""
+    width = max(map(len, meanings))
+    return "\n".join(f"  {name:<{width}}  {meaning}" for name, meaning in meanings.items())

@@ -12,23 +12,25 @@ from spanproof.cli.progress import doing
 
 STORES: Final = ("sqlite", "postgresql", "redis", "replicas")
 _EPILOG: Final = """\
-Each client is a thread with its own connection. Its requests and their answers go into
-OTLP, as an instrumented program writes it, and the verdict comes from that file alone: keep it
-with --traces, and ask `spanproof consistency` for more.
+Each client is a thread with its own connection. Its requests and answers are recorded as OTLP
+spans, and the verdict is based on those spans alone. Keep them with --traces to examine them with
+`spanproof consistency`.
 
-stores: sqlite (a file of its own), postgresql and redis (at --url; examples/stores starts one on
-this machine), replicas (a toy whose faults are real)
-objects: register; list-append and transactions of sqlite and postgresql, list-append of redis
-faults: kill (ends connections); of replicas lag (followers are late) and split (two leaders)
+stores, and the objects that each supports:
+  sqlite      register, list-append, transactions; uses a file of its own
+  postgresql  register, list-append, transactions; at --url
+  redis       register, list-append; at --url
+  replicas    register; a built-in replicated store for trying out faults
 
-try:
-  spanproof workload sqlite
-  spanproof workload replicas --faults lag
-  spanproof workload postgresql --isolation repeatable-read --interleaved
-  spanproof workload redis --replica redis://127.0.0.1:6380/0 --format html -o redis.html
+The folder examples/stores has scripts that start PostgreSQL and Redis locally.
 
-exit status: 0 the store kept what it promises, 1 it did not, 2 usage, or the store cannot be
-reached, 3 unknown
+faults:
+  kill   closes connections
+  lag    makes followers apply writes late (replicas only)
+  split  creates two leaders (replicas only)
+
+Exit status: 0 the store kept its promise, 1 it did not, 2 usage or an unreachable store, 3
+unknown.
 """
 
 

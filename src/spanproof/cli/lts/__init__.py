@@ -14,8 +14,8 @@ ACTIONS: Final = {  # name: what it does; its code is the module of that name he
     "info": "count states, transitions and deadlocks",
     "draw": "list or draw the states: text, SVG, DOT",
     "explain": "derive each transition of a CCS term from the rules",
-    "compare": "decide whether two systems behave alike, and show why",
-    "check": "decide a formula of Hennessy–Milner logic with fixed points",
+    "compare": "decide whether two systems are equivalent, and show why",
+    "check": "check a formula of Hennessy–Milner logic with fixed points",
     "play": "play the game behind compare or check",
     "minimise": "find the smallest equivalent system",
     "determinise": "find a deterministic system with the same traces",
@@ -23,22 +23,24 @@ ACTIONS: Final = {  # name: what it does; its code is the module of that name he
     "models": "list or print the models that come with spanproof",
 }
 
+_EPILOG: Final = f"""\
+actions:
+{usage.listed(ACTIONS)}
+"""
+
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "lts",
-        "Ask about a CCS, CSP or π process, or a labelled transition system (LTS).",
-        "actions:\n"
-        + "".join(f"  {name:<11}  {what}\n" for name, what in ACTIONS.items())
-        + "\ntry:\n  spanproof lts compare --language ccs 'a.(b.0 + c.0)' 'a.b.0 + a.c.0'\n"
-        + "\n`spanproof lts ACTION --help` shows an action's options.",
+        "Analyse a CCS, CSP or π-calculus process, or a labelled transition system (LTS).",
+        _EPILOG,
     )
     parser.add_argument(
         "action",
         metavar="ACTION",
         type=lambda name: name.replace("ize", "ise"),
         choices=ACTIONS,
-        help="one of those below",
+        help=", ".join(ACTIONS),
     )
     rest = parser.add_argument("rest", metavar="…", nargs=argparse.REMAINDER, help="its options")
     rest.required = False

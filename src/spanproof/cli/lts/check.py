@@ -18,20 +18,24 @@ if TYPE_CHECKING:
 _EPILOG: Final = """\
 formulas:
   tt, ff, F and G, F or G, not F
-  <a>F, [a]F              after some, after every step a; `a,b` is either, `-` is any
-  <<a>>F, [[a]]F          the same, with any tau before and after
-  X min= F; Y max= G      least and greatest fixed points
+  <a>F, [a]F          F holds after some step a, or after every step a
+  <a,b>F, <->F        the step is a or b, or any action
+  <<a>>F, [[a]]F      tau steps may precede and follow a
+  X min= F; Y max= G  least and greatest fixed points
 
-try:
-  D min= [-]ff or <->D                a deadlock can be reached
-  S max= [error]ff and [-]S           error never happens
-  E min= <done>tt or <->tt and [-]E   every run comes to offer done
+common properties:
+  D min= [-]ff or <->D               a deadlock can be reached
+  S max= [error]ff and [-]S          error never happens
+  E min= <done>tt or <->tt and [-]E  every run eventually offers done
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = common.parser(
-        "lts check", "Decide a formula of Hennessy–Milner logic with fixed points.", _EPILOG, "+"
+        "lts check",
+        "Check a formula of Hennessy–Milner logic with fixed points.",
+        _EPILOG,
+        "+",
     )
     common.add_formula(parser, required=True)
     parser.add_argument(

@@ -17,11 +17,11 @@ if TYPE_CHECKING:
 _EPILOG: Final = f"""\
 relations:
 {catalogue.listed(tuple(catalogue.RELATIONS))}
-preorders, in which the second system is the specification:
-  {", ".join(catalogue.PREORDERS)}
+In a preorder, the second system is the specification. The preorders are
+{", ".join(catalogue.PREORDERS)}.
 
-`all` asks every one that applies. Without a question: strong, branching, weak and weak-trace;
-for π, its six.
+`all` selects every relation that applies. The default is strong, branching, weak and weak-trace,
+or for π processes the six π relations.
 """
 _USUAL: Final = ("strong", "branching", "weak", "weak-trace")
 _SHORT: Final = 40  # characters of a name that is used in sentences
@@ -30,7 +30,7 @@ _SHORT: Final = 40  # characters of a name that is used in sentences
 def parser() -> argparse.ArgumentParser:
     parser = common.parser(
         "lts compare",
-        "Decide whether two systems behave alike. A formula or a trace shows each difference.",
+        "Decide whether two systems are equivalent. A formula or a trace shows each difference.",
         _EPILOG,
         2,
     )

@@ -16,9 +16,8 @@ _FORMS: Final = ("text", "svg", "dot")
 def parser() -> argparse.ArgumentParser:
     parser = common.parser(
         "lts draw",
-        "List or draw the states nearest to the initial one.",
-        "To see a large system, draw its minimal form:\n"
-        "  spanproof lts minimise SYSTEM --relation branching -o minimal.svg",
+        "List or draw the states nearest to the initial state.",
+        "To see the whole of a large system, draw its minimal form with `spanproof lts minimise`.",
     )
     parser.add_argument(
         "--states",

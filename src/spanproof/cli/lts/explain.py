@@ -13,8 +13,9 @@ from spanproof.errors import UsageError
 def parser() -> argparse.ArgumentParser:
     parser = common.parser(
         "lts explain",
-        "Derive each transition of a CCS term. A line follows from those indented below it.",
-        "For a later state, give the actions that lead there, or its term: 'FILE.ccs:b.P | Q'.",
+        "Derive each transition of a CCS term from the rules. Each line follows from the lines "
+        "indented below it.",
+        "To explain a later state, use --after, or give the state's term: 'FILE.ccs:b.P | Q'.",
     )
     parser.add_argument(
         "--after",

@@ -15,8 +15,9 @@ def parser() -> argparse.ArgumentParser:
     parser = common.parser(
         "lts info",
         "Count the states, transitions and deadlocks of each system.",
-        "Deterministic: no action, tau included, leads from a state to two.\n"
-        "A deadlock is a reachable state without transitions that has not terminated.",
+        "A system is deterministic if no action, including tau, leads from one state to two "
+        "different states. A deadlock is a reachable state that has no transitions and has not "
+        "terminated.",
         "+",
     )
     options.add_output(parser, common.ANSWERS)

@@ -13,7 +13,6 @@ def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "lts models",
         "List the models that come with spanproof, or print one to start from.",
-        "try:\n  spanproof lts models philosophers.csp > dining.csp\n  spanproof refine dining.csp",
     )
     parser.add_argument("name", metavar="NAME", nargs="?", help="the model to print")
     options.add_output(parser, ("text", "json"), by_extension=False)

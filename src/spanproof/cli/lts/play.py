@@ -14,19 +14,23 @@ if TYPE_CHECKING:
     from spanproof.topics.processes.logic.arenas import Arena
 
 _EPILOG: Final = f"""\
-Two systems: the attacker takes a step on either side, the defender matches it on the other.
-Relations: {", ".join(catalogue.GAMES)}.
+With two systems, the attacker takes a step in either system, and the defender matches it in the
+other. The relations are {", ".join(catalogue.GAMES)}.
 
-One system and a formula: the defender chooses at `or` and `<a>`, the attacker at `and` and `[a]`.
+With one system and a formula, the defender chooses at `or` and `<a>`, and the attacker at `and`
+and `[a]`.
 
-A player who cannot move loses. The defender wins an endless play, unless it unfolds a `min=`.
-The exit status is the verdict, whichever side won.
+A player who cannot move loses. The defender wins an infinite game, unless the game keeps returning
+to a `min=` equation. The exit status is the verdict, whichever side won.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = common.parser(
-        "lts play", "Doubt a verdict? Play the losing side, and see why it loses.", _EPILOG, "+"
+        "lts play",
+        "Play the losing side of the game behind a verdict, to see why that side loses.",
+        _EPILOG,
+        "+",
     )
     game = parser.add_mutually_exclusive_group()
     game.add_argument(

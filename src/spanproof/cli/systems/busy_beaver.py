@@ -12,22 +12,19 @@ from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
-Every machine begins on the blank tape, and either halts or gets a certificate that it never does.
-Machines that differ in names or by mirroring only, or in entries that are never met, are one. If
-none is left undecided, the longest run that halts is the longest of that size there is.
+Every machine starts on a blank tape. It either halts, gets a certificate that it never halts, or
+stays undecided. Machines that differ only in names, by mirroring or in unreachable entries count
+as one. If no machine is undecided, the longest halting run is the maximum for that size.
 
-try:
-  spanproof run busy-beaver 3x2               # a second; 4x2 has four million machines: minutes
-  spanproof run busy-beaver 2x3 --format json
-
-exit status: 0 every machine is decided, 2 usage, 3 some are not
+Exit status: 0 every machine is decided, 2 usage, 3 some are undecided.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "run busy-beaver",
-        "Enumerate all Turing machines of a size: which halt last, and which never do.",
+        "Enumerate all Turing machines of a size, to find those that run longest and those that "
+        "never halt.",
         _EPILOG,
     )
     parser.add_argument(

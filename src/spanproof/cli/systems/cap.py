@@ -11,26 +11,24 @@ from spanproof.cli.progress import doing
 
 _N_MAX, _RATE_MAX = 9, 2000
 _EPILOG: Final = """\
-stores: raft, lww, crdt, quorum[:R:W], quorum-no-write-back[:R:W]; R and W are majorities by default
+The stores are raft, lww, crdt, `quorum[:R:W]` and `quorum-no-write-back[:R:W]`. R and W default to
+a majority.
 
-Three windows of 3 s each, in the simulator: healthy, partition, healed. A read is stale if a newer
-write was acknowledged before it began. An acknowledged write is lost if its key ends with an older
-value. Then OTLP's own pipeline runs in real processes, over the loopback interface.
+The simulation has three windows of 3 seconds each: healthy, partitioned and healed. A read is
+stale if a newer write was acknowledged before the read began. An acknowledged write is lost if its
+key ends with an older value. Afterwards, an OTLP pipeline is measured in real processes, over the
+loopback interface.
 
-try:
-  spanproof run cap --picture cap.svg
-  spanproof run cap --stores quorum:2:4,quorum:4:2 --pipeline none --verbose
-  spanproof run cap --traces cap.jsonl && spanproof consistency cap.jsonl --id lww
-
-exit status: 0 every store kept its promise, 1 one did not, 2 usage
+Exit status: 0 every store kept its promise, 1 one did not, 2 usage.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "run cap",
-        "Under a partition a store is linearizable or available, not both (Gilbert & Lynch).\n"
-        "Measure that from the spans of clients on both sides.",
+        "Demonstrate the CAP theorem (Gilbert and Lynch): during a partition, a store cannot be "
+        "both linearizable and available. Both are measured from the spans of clients on each "
+        "side.",
         _EPILOG,
     )
     parser.add_argument(

@@ -11,26 +11,26 @@ from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
 
 _EPILOG: Final = """\
-models: none, asynchrony, partial-synchrony, loss, duplication, partition, send-omission,
+The models are none, asynchrony, partial-synchrony, loss, duplication, partition, send-omission,
 receive-omission, general-omission, deaf-leader, timing, clocks, gray, crash-stop, crash-recovery,
-lying-fsync, byzantine
+lying-fsync and byzantine.
 
-`unsafe`: a safety property failed. `stuck`: a liveness property failed, although the network had
-become calm. Each such cell has a command that repeats and shrinks its run. `unknown`: nothing
-happened that a judge knows; a protocol of yours needs a `request`, and must note events.
+results:
+  unsafe   a safety property failed
+  stuck    a liveness property failed, although the network had stabilised
+  unknown  the run had no event that a check examines
 
-try:
-  spanproof run failures --picture failures.svg
-  spanproof run failures --protocols two-phase-commit,paxos --models crash-stop --runs 100
+Each unsafe or stuck result comes with a command that repeats and shrinks its run. To avoid
+unknown, your own protocol must have a `request` and must record events.
 
-exit status: 0, whatever the cells say; 2 usage
+Exit status: 0 for any results, 2 usage.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "run failures",
-        "Run every protocol under every failure model, and judge its safety and its liveness.",
+        "Run every protocol under every failure model, and check its safety and liveness.",
         _EPILOG,
     )
     parser.add_argument(

@@ -22,33 +22,32 @@ _N_MAX, _WINDOW_MAX, _SELF_CHECK = 9, 20, 10_000
 _EPILOG: Final = """\
 protocols:
   paxos                 nodes 1 and 2 propose; the adversary fires their timers
-  rotating-coordinator  or chandra-toueg; the adversary chooses the suspected node
+  rotating-coordinator  or chandra-toueg; the adversary picks suspected nodes
   ben-or                the adversary flips the coins
-  wait-for-all, all-but-one, always-zero
-                        first attempts, which lack termination, agreement and validity
-  FILE.py:NAME          yours, with `binary=Binary(…)`
+  wait-for-all          a naive protocol that lacks termination
+  all-but-one           a naive protocol that lacks agreement
+  always-zero           a naive protocol that lacks validity
+  FILE.py:NAME          your own, with binary=Binary(…)
 
 A configuration is 0-valent or 1-valent if only that decision can still be reached, and bivalent if
-both can. Configurations per second go to standard error.
+both can. The number of configurations per second is printed to standard error.
 
-try:
-  spanproof run flp --protocol paxos --n 3 --picture flp.svg
-  spanproof run flp --replay paxos-3.certificate.json
-  spanproof run flp --protocol wait-for-all
-
-exit status: 0 the flaw was found, or the certificate accepted; 1 it was refused; 2 usage;
-3 no flaw within the window
+Exit status: 0 the flaw was found, or the certificate was accepted; 1 the certificate was rejected;
+2 usage; 3 no flaw was found within the window.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "run flp",
-        "No deterministic consensus protocol always ends if one node may crash (Fischer, Lynch &\n"
-        "Paterson). Build a protocol's configuration graph, and find the run in which it fails.",
+        "Demonstrate the FLP theorem (Fischer, Lynch and Paterson): no deterministic consensus "
+        "protocol always terminates if one node may crash. Search a protocol's configurations for "
+        "a failing run.",
         _EPILOG,
     )
-    parser.add_argument("--protocol", metavar="P", help="one of those below (default: paxos)")
+    parser.add_argument(
+        "--protocol", metavar="P", help="the protocol to search; --help lists them (default: paxos)"
+    )
     parser.add_argument("--n", "--nodes", type=options.rows, metavar="N", help="nodes (default: 3)")
     parser.add_argument(
         "--window",

@@ -11,18 +11,20 @@ from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
-Level 0 is the tracer of a program alone. On level 1 each of its operations is a span, on level 2
-each operation that writes those, and so on: twice as many a level. Times are those of a span with
-three attributes and an event, on this machine and now: the median, and the quartiles.
+Level 0 is the program's tracer alone. At level 1, each of its operations is a span. At level 2,
+each operation that writes those spans is a span too, so the number doubles with each level. The
+times are the median and quartiles, on this machine, for one span with three attributes and an
+event.
 
-docs/machines.md says how a program's tracer is wrapped.
+docs/machines.md describes how to wrap a program's tracer.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "run meta-tracing",
-        "Trace a tracer, the tracer that does it, and so on; measure what each level costs.",
+        "Trace a tracer, then the tracer of that tracer, and so on. Measure the cost of each "
+        "level.",
         _EPILOG,
     )
     parser.add_argument(

@@ -13,22 +13,19 @@ if TYPE_CHECKING:
     from spanproof.experiments.mutants import Hunt
 
 _EPILOG: Final = """\
-A mutant is caught when a property that it is known to break fails. `first alarm` is another
-property that failed sooner, if one did. The real protocol then runs from the same seeds, and on the
-shrunk schedule; it must raise no alarm.
+A mutant is caught when a property that it is known to break fails. The column `first alarm` names
+another property if that one failed sooner. The correct protocol then runs with the same seeds and
+the shrunk schedule, and must raise no alarm.
 
-try:
-  spanproof run mutants --list
-  spanproof run mutants paxos figure-8
-
-exit status: 0 all were caught, with no false alarm; 1 otherwise; 2 usage
+Exit status: 0 all were caught without a false alarm, 1 otherwise, 2 usage.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "run mutants",
-        "Plant known bugs in the protocols, and catch each with a shrunk schedule.",
+        "Inject known bugs (mutants) into the protocols, and catch each one with a shrunk "
+        "schedule.",
         _EPILOG,
     )
     parser.add_argument(

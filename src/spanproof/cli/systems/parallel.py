@@ -11,35 +11,34 @@ from spanproof.cli.scaling import add_output, answer_of
 
 EXECUTORS: Final = ("threads", "processes", "asyncio", "free-threads")
 _EPILOG: Final = """\
-Each run has the same tasks twice: in parallel, then alone, which is what a speed-up is measured
-against. The answer is that of `spanproof scaling`, from the traces; keep them with --traces.
+Each run executes its tasks twice: in parallel, and then one at a time as the baseline. The report
+is that of `spanproof scaling` for the recorded traces. Keep them with --traces.
 
 workloads:
-  cpu      hashing, which runs at once on several processors
-  python   a loop in plain Python: threads take turns, unless Python is free-threaded
-  wait     waiting, as for a network: it needs no processor
-  mixed    as much waiting as hashing
-  serial   hashing, of which the caller does a fifth alone at the end
-  skewed   hashing, the last task as long as a quarter of all others
-  module:function   your own, called with the task's number; on asyncio, a coroutine function
+  cpu              hashing, which can use several processors
+  python           a pure Python loop, which needs the GIL if there is one
+  wait             waiting, as for a network
+  mixed            equal parts of waiting and hashing
+  serial           hashing, a fifth of which the caller does alone at the end
+  skewed           hashing; the last task takes a quarter of the others' total
+  module:function  your own, called with the task's number; on asyncio, it must
+                   be a coroutine function
 
-try:
-  spanproof run parallel cpu
-  spanproof run parallel python --on processes --workers 1,2,4
-  spanproof run parallel wait --on asyncio --workers 1,4,16,64 --tasks 256 --traces wait.jsonl
-  spanproof run parallel shop.images:resize --tasks 100 -o resize.svg
-
-exit status: 0 it ran, 2 usage, or a task failed
+Exit status: 0 done, 2 usage or a failed task.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "run parallel",
-        "Run tasks on more and more workers, and measure the speed-up, and what limits it.",
+        "Run tasks on increasing numbers of workers, and measure the speed-up and what limits it.",
         _EPILOG,
     )
-    parser.add_argument("workload", metavar="WORKLOAD", help="one of those below")
+    parser.add_argument(
+        "workload",
+        metavar="WORKLOAD",
+        help="cpu, python, wait, mixed, serial, skewed, or module:function",
+    )
     parser.add_argument(
         "--on", choices=EXECUTORS, default="threads", help="what runs the tasks (default: threads)"
     )

@@ -12,44 +12,39 @@ from spanproof.cli.progress import doing
 FORMATS: Final = ("text", "json", "svg")
 MODELS: Final = ("erew", "crew", "crcw-common", "crcw-arbitrary", "crcw-priority")
 PROGRAMS: Final = {  # name: (the strictest model it is made for, what it does)
-    "prefix-sum": ("crew", "sums up to each number, in the fewest steps"),
-    "prefix-sum-tree": ("erew", "the same with the least work"),
-    "list-ranking": ("crew", "how many come after each element of a linked list"),
-    "matrix-product": ("crew", "of two n×n matrices"),
-    "odd-even-merge-sort": ("erew", "by a network of comparators"),
+    "prefix-sum": ("crew", "running totals, in the fewest steps"),
+    "prefix-sum-tree": ("erew", "running totals, with the least work"),
+    "list-ranking": ("crew", "each element's distance to a list's end"),
+    "matrix-product": ("crew", "the product of two n×n matrices"),
+    "odd-even-merge-sort": ("erew", "sorting with a network of comparators"),
     "or": ("crcw-common", "whether any bit is set, in one step"),
-    "maximum": ("crcw-common", "of n numbers, in two steps"),
+    "maximum": ("crcw-common", "the largest of n numbers, in two steps"),
     "first": ("crcw-priority", "the first set bit, in one step"),
 }
 
-_EPILOG: Final = (
-    "programs, each with the strictest model that allows it:\n"
-    + "".join(f"  {name:<19}  {model:<14}  {what}\n" for name, (model, what) in PROGRAMS.items())
-    + """
-A step is all reads, then all writes. steps: T; work: steps of all processors together; alone: the
-steps of one processor that solves the same problem as well as it can. Speed-up is alone / steps,
-efficiency that by processor. All of it is read off the trace; keep that with --traces.
+_SUMMARIES: Final = {name: f"{model:<13}  {what}" for name, (model, what) in PROGRAMS.items()}
+_EPILOG: Final = f"""\
+programs, each with the strictest model that allows it:
+{usage.listed(_SUMMARIES)}
 
-try:
-  spanproof run pram prefix-sum
-  spanproof run pram prefix-sum --model erew          what goes wrong there, and where
-  spanproof run pram prefix-sum-tree --size 4,16,64,256
-  spanproof run pram odd-even-merge-sort -o sort.svg  each step, each cell, as a picture
-  spanproof run pram examples/machines/broadcast.py:BROADCAST
+In each step, all reads happen before all writes. The column `work` counts the steps of all
+processors together, and `alone` the steps of the best program for one processor. Speed-up is alone
+divided by steps, and efficiency is speed-up per processor. All figures come from the trace, which
+--traces keeps.
 
-exit status: 0 the model allows it, 1 processors were in conflict, 2 usage
+Exit status: 0 the model allows the program, 1 processors were in conflict, 2 usage.
 """
-)
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "run pram",
-        "Play a parallel program on processors in lockstep over a shared memory (a PRAM).",
+        "Simulate a PRAM: a parallel program on processors that run in lockstep and share a "
+        "memory.",
         _EPILOG,
     )
     parser.add_argument(
-        "program", metavar="PROGRAM", help="one of those below, or FILE.py:NAME for one of yours"
+        "program", metavar="PROGRAM", help=f"{', '.join(PROGRAMS)}, or FILE.py:NAME"
     )
     parser.add_argument(
         "--model",

@@ -25,9 +25,10 @@ _STEPS_MAX: Final = 1_000_000
 def parser() -> argparse.ArgumentParser:
     parser = common.parser(
         "run process",
-        "Walk a process, and show which components take each step.",
-        "A file without :P runs its process System or Main, or else the last one that it defines.\n"
-        "One run proves nothing, so the exit status is 0 even if it ends in a deadlock.",
+        "Run a CCS, CSP or π process step by step, and show which components take each step.",
+        "For a file without :P, the process is System or Main, or else the last one that the file "
+        "defines. A single run proves nothing, so the exit status is 0 even if it ends in a "
+        "deadlock.",
     )
     how = parser.add_mutually_exclusive_group()
     how.add_argument("--seed", type=int, default=0, metavar="N", help="random seed (default: 0)")

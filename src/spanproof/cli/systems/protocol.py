@@ -20,23 +20,19 @@ if TYPE_CHECKING:
     from spanproof.simulation.world import World
 
 _EPILOG: Final = """\
-faults: `random` draws rates, timing and settings anew for each seed; `none` injects nothing.
-NAME=VALUE,… sets some, alone or after `random`; a TOML file can also plan faults at given times.
-  per second:  crash stop partition flap omission pause slow slow_disk lossy jump lying_fsync
-               byzantine requests
-  chances:     loss duplicate reorder deaf drift
-  times:       duration delay disk gst
-  timing=synchronous|lock-step|asynchronous|partial  tie=fifo|random  signatures=true|false
-  omits=any|send|receive|both
+`--faults random` draws new rates, timing and settings for each seed, and `--faults none` injects
+nothing. A TOML file can also schedule faults at given times. NAME=VALUE,… sets these values, alone
+or after `random`:
+  rates per second  crash stop partition flap omission pause slow slow_disk
+                    lossy jump lying_fsync byzantine requests
+  probabilities     loss duplicate reorder deaf drift
+  times             duration delay disk gst
+  timing            synchronous, lock-step, asynchronous or partial
+  tie               fifo or random
+  signatures        true or false
+  omits             any, send, receive or both
 
-try:
-  spanproof run {name} --seed 7 -o run.jsonl        the same bytes every time
-  spanproof run {name} --seeds 1..1000
-  spanproof run {name} --faults loss=0.2,partition=3 --nodes 5
-  spanproof run raft --mutant figure-8 --strategy guided
-  spanproof run raft --replay raft-figure-8-0.replay.json --mutant none
-
-exit status: 0 passed, 1 failed, 2 usage, 3 unknown
+Exit status: 0 passed, 1 failed, 2 usage, 3 unknown.
 """
 _OF_A_SEARCH: Final = (
     "nodes",
@@ -54,9 +50,9 @@ _OF_A_SEARCH: Final = (
 def parser(name: str) -> argparse.ArgumentParser:
     parser = usage.parser(
         f"run {name}",
-        "Run a protocol in a simulated world of clocks, disks and a network, and judge its trace.\n"
-        "A run is a function of its seed. One that fails is shrunk to the fewest steps that fail.",
-        _EPILOG.format(name=name),
+        "Run a protocol with simulated clocks, disks and network, and check its trace. The seed "
+        "determines the run. A failing run is shrunk to a short schedule.",
+        _EPILOG,
     )
     parser.set_defaults(protocol=name, cases=None)
     if name == "raft":

@@ -9,22 +9,16 @@ from spanproof.cli import options, usage
 from spanproof.cli.answers import Answer, Forms, as_json
 
 FORMATS: Final = ("text", "json")
-_EPILOG: Final = """\
-The predicate is a function of one argument, a span with a `name` and the text of the `program`
-that may trace it; it says True if that span will be traced. The program asks the predicate about
-this very span, and does the opposite (Turing 1936, §8).
-
-try:
-  spanproof run self-reference examples/machines/predicates.py:always
-  spanproof run self-reference examples/machines/predicates.py:simulates --traces wrong.json
-"""
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
         "run self-reference",
-        "Find the trace on which a predicate is wrong that claims to know what will be traced.",
-        _EPILOG,
+        "Refute a predicate that claims to predict which spans a program will trace.",
+        "The predicate is a function of one argument: a span, which has a `name` and the text of "
+        "the `program` that may trace it. It returns True if that span will be traced. The "
+        "constructed program calls the predicate on this same span, and does the opposite (Turing "
+        "1936, §8).",
     )
     parser.add_argument("predicate", metavar="FILE.py:NAME", help="a function in a Python file")
     parser.add_argument(

@@ -13,40 +13,37 @@ from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json", "svg")
 _EPILOG: Final = """\
-A MACHINE is one line of the busy beaver community's format, or a file: such lines, or a table.
+A MACHINE is a line in the busy beaver community's format, a file of such lines, or a YAML file. In
+a line such as `1RB1LB_1LA1RZ`, underscores separate the states A, B and so on. For each symbol, a
+state lists the symbol to write, L or R, and the next state. `---` is undefined, Z halts, and the
+tape starts blank.
 
-  1RB1LB_1LA1RZ       states A, B, … between _; for the symbols 0, 1, … what is written, L or R,
-                      the next state; --- is undefined, Z halts. It begins on a blank tape
-
-  states: [even, odd, yes, no]         # even.yaml: accepts an even number of ones
+This YAML file accepts an even number of ones:
+  states: [even, odd, yes, no]
   input_alphabet: [1]
   tape_alphabet: [1, _]
   blank: _
   start: even
-  accept: yes                          # reject and halt (neither) may be left out, or all three
+  accept: yes    # accept, reject and halt are optional
   reject: no
-  delta:                               # state: {symbol: [next state, what is written, L or R]}
+  delta:         # state: {symbol: [next state, symbol to write, L or R]}
     even: {1: [odd, 1, R], _: [yes, _, R]}
     odd: {1: [even, 1, R], _: [no, _, R]}
 
-The tape is infinite both ways; the input starts at cell 0. A time-out says that a machine does
-not halt within so many steps; `non_termination` is a proof that it never does.
+The tape is infinite in both directions, and the input starts at cell 0. A timeout means only that
+the machine did not halt within the step limit. `non_termination` is a proof that it never halts.
 
-try:
-  spanproof run turing 1RB1LB_1LA1RZ
-  spanproof run turing examples/machines/palindrome.yaml --input abba
-  spanproof run turing machines.txt --max-steps 1000000 --format json
-  spanproof run turing 1RB1LC_1RC1RB_1RD0LE_1LA1LD_1RZ0LA --picture tape.png --diagram states.svg
-  spanproof run turing 1RB2LA1LC_0LA2RB1LB_1RZ1RA1RC --accelerate
-  spanproof run turing examples/machines/copy.yaml --inputs 1..40 --complexity
-  spanproof run turing 1RB1LB_1LA1RZ --traces run.jsonl && spanproof show run.jsonl
-
-exit status: 0 every machine halts or is proved not to, 2 usage or no machine, 3 unknown of some
+Exit status: 0 every machine halts or is proved not to, 2 usage or no machine, 3 some are
+undecided.
 """
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = usage.parser("run turing", "Run Turing machines, and show how each one ends.", _EPILOG)
+    parser = usage.parser(
+        "run turing",
+        "Run Turing machines, and show how each one ends.",
+        _EPILOG,
+    )
     parser.add_argument("machines", nargs="+", metavar="MACHINE", help="a line, a file, or -")
     parser.add_argument(
         "--input", default="", metavar="WORD", help="the input on the tape (default: nothing)"

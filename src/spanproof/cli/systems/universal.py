@@ -12,28 +12,30 @@ from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
-A MACHINE is what `spanproof run turing` takes: a line such as 1RB1LB_1LA1RZ, or a file. It is
-written on the tape of the universal machine, an ordinary one with 55 states and 10 symbols, which
-runs it. Whenever that is about to look up the next rule, the machine's configuration is read off
-the tape and compared with the one that it has by itself.
+A MACHINE is written as for `spanproof run turing`. It is encoded on the tape of the universal
+machine, which is an ordinary machine with 55 states and 10 symbols. Before each simulated step,
+the configuration is read from that tape and compared with a direct run of the machine. To run the
+universal machine yourself, pass the output of --encode to `spanproof run turing
+examples/machines/universal.yaml --input`.
 
-step: of the machine; taken: by the universal machine until then; applied: the rule that led here;
-left, right: what the machine has on each side, in binary, the symbol nearest to its head at the
-outer end. The head stands on the end of the side that the rule moved to (1: right).
+columns:
+  step         the step of the simulated machine
+  taken        the steps of the universal machine so far
+  applied      the rule that led to this configuration
+  left, right  the two halves of the simulated tape in binary, with the symbol
+               nearest to the head at the outer end; the head is at the end of
+               the half that the rule moved to (1 is right)
 
-try:
-  spanproof run universal 1RB1LB_1LA1RZ
-  spanproof run universal examples/machines/palindrome.yaml --input abba
-  spanproof run universal 1RZ--- --encode        what is written on the tape, for `run turing
-                                                 examples/machines/universal.yaml --input …`
-
-exit status: 0 every machine halts, 1 the two disagree, 2 usage or no machine, 3 some do not halt
+Exit status: 0 every machine halts, 1 the two runs disagree, 2 usage or no machine, 3 some do not
+halt.
 """
 
 
 def parser() -> argparse.ArgumentParser:
     parser = usage.parser(
-        "run universal", "Let the universal Turing machine run others, step by step.", _EPILOG
+        "run universal",
+        "Run Turing machines on the universal Turing machine, step by step.",
+        _EPILOG,
     )
     parser.add_argument("machines", nargs="+", metavar="MACHINE", help="a line, a file, or -")
     parser.add_argument(
