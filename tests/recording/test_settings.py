@@ -200,3 +200,11 @@ def test_every_command_with_settings_reports_an_unread_file(command, capsys):
 def test_broken_settings_do_not_stop_an_input_that_needs_none():
     write("spanproof.toml", "[broken")
     assert cli.main(["history", str(ROOT / "examples/consistency/lost-update.jsonl")]) == 0
+
+
+def test_the_projects_mappings_do_not_apply_to_traces_that_spanproof_makes(capsys):
+    cap = ["run", "cap", "--stores", "lww", "--rate", "20", "--pipeline", "none", "--json"]
+    without = cli.main(cap), capsys.readouterr().out
+    write("../pyproject.toml", '[tool.spanproof.history.h]\nf = "attr:x"\nselect = { x = "*" }')
+    assert (cli.main(cap), capsys.readouterr().out) == without
+    assert cli.main(["workload", "sqlite", "--operations", "40"]) == 0

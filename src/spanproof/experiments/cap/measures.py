@@ -17,6 +17,7 @@ from spanproof.experiments.cap.schedule import (
     node_of,
 )
 from spanproof.history import Operation
+from spanproof.recording import Recording
 from spanproof.table import Table
 from spanproof.table.facts import ORIGIN_NS
 from spanproof.topics.stores.answer import consistency
@@ -95,7 +96,7 @@ def _ms(ns: int) -> float:
 def measured(schedule: Schedule, store: Store) -> Measured:
     """Run a store under the schedule, and judge its consistency and each operation by the trace."""
     spans = schedule.spans(store)
-    (judged,) = consistency(spans, budget=_BUDGET)
+    (judged,) = consistency(Recording(spans, names=False), budget=_BUDGET)
     by_key: defaultdict[Any, list[Operation]] = defaultdict(list)
     for op in _operations(spans):
         by_key[op.key].append(op)

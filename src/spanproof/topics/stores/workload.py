@@ -12,6 +12,7 @@ from tempfile import TemporaryDirectory
 from opentelemetry.trace import Tracer
 
 from spanproof.errors import UsageError
+from spanproof.recording import Recording
 from spanproof.runtime.recorder import Recorder
 from spanproof.runtime.stores import STORES, store_of
 from spanproof.runtime.stores.interleavings import interleave
@@ -81,7 +82,7 @@ def workload(
             path = _copy_from(Path(path), earlier, Path(folder))
         return tuple(
             replace(judged, asked=(promised,)) if promised in judged.answers else judged
-            for judged in consistency(path, told=progress)
+            for judged in consistency(Recording(path, names=False, told=progress))
         )
 
 
