@@ -109,7 +109,7 @@ def _diagram(args: argparse.Namespace, spans_max: int) -> Answer:
         )
     hints = []
     if len(picture.diagram.stays) < picture.diagram.n_spans:
-        hints.append("--rows N draws more spans, -o FILE.svg a picture that has room for them")
+        hints.append("--rows N draws more spans, and -o FILE.svg writes a larger picture")
     if picture.n_traces > 1 and not trace:
         count = f"{picture.n_traces:,} traces are in {args.path}"
         hints.append(f"{count}; spanproof show FILE --list shows them")
