@@ -23,6 +23,7 @@ from sphinx.pycode import ModuleAnalyzer
 
 _MARKDOWN: Final = MarkdownIt("commonmark", {"html": False}).enable("table")
 _PREFORMATTED: Final = re.compile(r"^>>> |\S {2,}\S", re.MULTILINE)  # a session, or columns
+_OPAQUE: Final = re.compile(r"<(?:[^<>]|<[^<>]*>)*>")
 _COLLECTIONS: Final = ("spanproof.runtime", "spanproof.framework")  # of other modules' names
 _LONGEST_VALUE: Final = 60
 
@@ -109,6 +110,12 @@ def _render_docstring(
     lines[:] = [".. raw:: html", "", *indent(html, "   ").splitlines(), ""]
 
 
+def _elide_defaults(*arguments: Any) -> tuple[str, str | None] | None:
+    """Sphinx cannot parse a signature with a default such as `<factory>`, and would garble it."""
+    *_, signature, result = arguments
+    return (_OPAQUE.sub("...", signature), result) if signature else None
+
+
 def _skip_internal(_app: Sphinx, _kind: str, _name: str, value: object, *_: Any) -> bool | None:
     return (value.__doc__ or "").startswith("Internal") or None
 
@@ -123,6 +130,7 @@ def setup(app: Sphinx) -> dict[str, bool]:
     app.setup_extension("sphinx.ext.autodoc")
     app.connect("source-read", _add_entries, priority=100)  # before the navigation is added
     app.connect("autodoc-process-docstring", _render_docstring)
+    app.connect("autodoc-process-signature", _elide_defaults)
     app.connect("autodoc-skip-member", _skip_internal)
     app.connect("doctree-read", _link_exact_names)
     return {"parallel_read_safe": True}
