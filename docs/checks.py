@@ -32,12 +32,12 @@ def finding(name: str) -> str:
     from spanproof.report.pages import page
     from spanproof.topics.registry import CODES
 
+    title = CODES[name].title
     body = page(name).strip().partition("\n")[2]
+    if (opening := body.partition("\n\n"))[0].strip(" \n.").lower() == title.lower():
+        body = f"\n{opening[2]}"  # it would repeat the title
     body = body.replace("\n| | |\n", "\n| Property | Value |\n", 1)
-    return (
-        f"# {name}: {CODES[name].title}\n{body}\n\n"
-        "See also [all finding codes](../reference/findings.md).\n"
-    )
+    return f"# {name}: {title}\n{body}\n\nSee also [all finding codes](../reference/findings.md).\n"
 
 
 def page() -> str:

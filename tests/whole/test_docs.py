@@ -116,7 +116,8 @@ def test_links_lead_somewhere(path: Path) -> None:
 
 def test_every_page_is_in_the_index_or_the_readme() -> None:
     linked = set()
-    for index in (ROOT / "docs/README.md", ROOT / "README.md", REFERENCE / "findings.md"):
+    lists = (REFERENCE / "findings.md", REFERENCE / "python.md")
+    for index in (ROOT / "docs/README.md", ROOT / "README.md", *lists):
         for link in LINK.findall(index.read_text("utf-8")):
             linked.add((index.parent / link.partition("#")[0]).resolve())
     missing = {name_of(path) for path in PAGES if path.resolve() not in linked}
@@ -261,6 +262,13 @@ def test_the_speed_page_refuses_a_size_that_was_not_measured() -> None:
     )
     with pytest.raises(ValueError, match="10,000"):
         speed._cells(row._replace(task="Check 10,000 spans"), *stored)
+
+
+@pytest.mark.parametrize("path", PAGES, ids=name_of)
+def test_a_page_has_one_title(path: Path) -> None:
+    """A second one would be an entry of its own in the site's navigation."""
+    text = CODE.sub("", path.read_text("utf-8"))
+    assert len(re.findall(r"^# |^=+$", text, re.MULTILINE)) == 1
 
 
 def test_the_readme_names_both_commands() -> None:

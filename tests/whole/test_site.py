@@ -120,7 +120,7 @@ def test_the_site_publishes_no_script_of_the_generator(site: Path) -> None:
     ("query", "wanted"),
     [
         ("N+1", {"docs/requests.html", "docs/findings/pattern.n_plus_one.html"}),
-        ("deadlock", {"docs/races.html", "docs/findings/deadlock.actual.html"}),
+        ("deadlock", {"docs/hangs.html", "docs/races.html"}),
         ("unknown", {"docs/verdicts.html"}),
     ],
 )
@@ -134,4 +134,4 @@ def test_the_search_ranks_the_right_page_near_the_top(
         [shutil.which("chromium"), *options, address], capture_output=True, check=True, timeout=120
     ).stdout
     links = bs4.BeautifulSoup(html, "html.parser").select("ul.search > li > a")
-    assert wanted <= {urlsplit(link["href"]).path for link in links[:6]}
+    assert wanted <= {urlsplit(link["href"]).path for link in links[:4]}
