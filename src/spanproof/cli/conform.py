@@ -98,7 +98,7 @@ def run(args: argparse.Namespace) -> int:
     inputs = [*args.paths, *filter(None, (spec, args.map))]
     output = options.output(args, inputs)
     if args.stream and output.format == "json":
-        raise UsageError("one JSON document cannot be streamed", "use --format ndjson")
+        raise UsageError("--stream cannot write a single JSON document", "use --format ndjson")
     models.check_emit_trace(args, inputs)
     summary = Summary(args.question)
 
@@ -172,4 +172,6 @@ def _judged(args: argparse.Namespace, summary: Summary) -> Iterator[Judged]:
     if keys := sorted(judges.ignored_keys):
         summary.ignored.append(f"ignored these keys of the cases: {', '.join(keys)}")
     if mapping and mapping.rules and summary.n_traces and not summary.rules:
-        summary.ignored.append("the rules of the map are for spans, and do not apply to cases")
+        summary.ignored.append(
+            "ignored the rules of the map, which apply to spans and not to cases"
+        )

@@ -27,7 +27,7 @@ def parser() -> argparse.ArgumentParser:
     )
     parser.add_argument("path", metavar="FILE.csp", help="a script, or - for standard input")
     depth = parser.add_mutually_exclusive_group()
-    depth.add_argument("--parse", action="store_true", help="check grammar and includes, not names")
+    depth.add_argument("--parse", action="store_true", help="check syntax and includes, not names")
     depth.add_argument(
         "--print",
         action="append",
@@ -52,8 +52,10 @@ def run(args: argparse.Namespace) -> int:
         models.write_notes(args, script.notes)
         script.check_types()
         prints = script.prints() + [Printed(text, script.evaluate(text)) for text in args.print]
-    checked = "grammar and includes" if args.parse else "grammar, names and declared types"
-    lines = [f"{text} = {value}" for text, value in prints] or [f"passed: {args.path}, {checked}"]
+    checked = "syntax and includes" if args.parse else "syntax, names and declared types"
+    lines = [f"{text} = {value}" for text, value in prints] or [
+        f"passed: {args.path} (checked {checked})"
+    ]
     forms: Forms = {
         "text": lambda: as_text(lines),
         "json": lambda: {"prints": [each._asdict() for each in prints]},

@@ -54,7 +54,7 @@ def run(args: argparse.Namespace) -> int:
     output = options.output(args, common.inputs(args))
     models.check_emit_trace(args, common.inputs(args))
     if args.witness and len(args.systems) > 1:
-        raise UsageError("a file holds one witness", "name one system")
+        raise UsageError("--witness needs a single system", "check one system at a time")
     witness_output = args.witness and common.system_output(args.witness, args)
     answers = list(zip(args.systems, _checked(args), strict=True))
     lines = (line for answer in answers for line in _lines(*answer))
@@ -97,12 +97,12 @@ def _lines(system: str, checked: Checked) -> Iterator[str]:
     yield f"{verdict.word}: {system}"
     if witness and not witness.is_one_run:
         size = common.size(common.counts(witness.part))
-        yield f"  the proof covers {size}; --witness FILE writes them"
+        yield f"  the proof covers {size}; write it with --witness FILE"
     if witness and (witness.is_one_run or verdict is Verdict.VIOLATED):
         path, loop = (", ".join(map(str, steps)) for steps in (witness.path, witness.loop))
-        yield f"  run: <{path}>" + f", then <{loop}> for ever" * bool(loop)
+        yield f"  run: <{path}>" + f", then <{loop}> repeats forever" * bool(loop)
         if witness.claim:
             truth = "true" if verdict is Verdict.HOLDS else "false"
-            yield f"  {witness.claim} is {truth} in its last state: {witness.state}"
+            yield f"  {witness.claim} is {truth} in the last state: {witness.state}"
     if reason:
         yield f"  {reason}"

@@ -35,12 +35,14 @@ def run(args: argparse.Namespace) -> int:
     process, trace = common.load(args, *args.systems), args.after.replace(",", " ").split()
     if not isinstance(process, CcsProcess):
         raise UsageError(
-            "derivations are for CCS",
-            "see which component takes each step with spanproof run process",
+            "derivations are available only for CCS",
+            "use spanproof run process to see which components take each step",
         )
     ways = paths(process, trace, models.bounds(args), weak=False)
     if not (states := [way[-1][1] if way else process.initial for way in ways]):
-        raise UsageError(f"{process.name} cannot do {args.after!r}", "name each step, tau too")
+        raise UsageError(
+            f"{process.name} cannot perform {args.after!r}", "list every step, including tau"
+        )
     proofs = [
         [
             {

@@ -56,4 +56,4 @@ def _line(facts: dict[str, Any]) -> str:
     if n := facts["states"] - facts["reachable"]:
         parts.append(plural(n, "unreachable state"))
     parts.append("deterministic" if facts["deterministic"] else "nondeterministic")
-    return f"{facts['system']}: {', '.join(parts)}" + ", can do tau for ever" * facts["divergent"]
+    return f"{facts['system']}: {', '.join(parts)}" + ", can diverge" * facts["divergent"]

@@ -54,7 +54,7 @@ def _minimal_system(args: argparse.Namespace, relations: list[str]) -> Answer:
     from spanproof.topics.processes.relations.minimisation import minimal
 
     if len(relations) > 1:
-        raise UsageError("a file holds one system", "name one relation")
+        raise UsageError("only one minimised system can be written", "choose one relation")
     process, bounds = common.load(args, *args.systems), models.bounds(args)
     result = minimal(process.lts(bounds), relations[0], bounds).lts
     return common.answer_of_system(result, f"{process.name}, {relations[0]}")

@@ -26,7 +26,7 @@ def run(args: argparse.Namespace) -> int:
     texts = {file.name: file.read_text("utf-8") for file in sorted(folder.iterdir(), key=str)}
     if args.name and args.name not in texts:
         hint = suggestion(args.name, texts, "list them with spanproof lts models")
-        raise UsageError(f"there is no model {args.name!r}", hint)
+        raise UsageError(f"unknown model {args.name!r}", hint)
     titles = {name: text.splitlines()[0].lstrip("-*# ") for name, text in texts.items()}
     rows = {name: {"name": name, "description": title} for name, title in titles.items()}
     width = max(map(len, texts))

@@ -71,7 +71,7 @@ def _arena(args: argparse.Namespace) -> Arena[Any]:
 
     if len(args.systems) != (1 if args.formula else 2):
         raise UsageError(
-            "a game needs two systems, or one and --formula", "spanproof lts play --help"
+            "a game needs two systems, or one system and --formula", "see spanproof lts play --help"
         )
     left, *others = (common.load(args, system) for system in args.systems)
     if args.formula:

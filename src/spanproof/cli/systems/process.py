@@ -55,7 +55,7 @@ def run(args: argparse.Namespace) -> int:
     output = options.output(args, common.inputs(args))
     models.check_emit_trace(args, common.inputs(args))
     if (n_steps := args.steps or (_STEPS_MAX if args.by_hand else _STEPS)) > _STEPS_MAX:
-        raise UsageError(f"a run may have {_STEPS_MAX:,} steps at most", "lower --steps")
+        raise UsageError(f"a run may have at most {_STEPS_MAX:,} steps", "lower --steps")
     process = common.load(args, with_main(args.systems[0], args.language))
     seed = None if args.by_hand else int.from_bytes(os.urandom(3)) if args.random else args.seed
     steps, state, end = walk(process, _chooser(process, seed), n_steps, models.bounds(args))
