@@ -45,7 +45,10 @@ def test_a_message_that_is_taken_for_another_is_named(tmp_path, capfd):
     schedule["steps"][1]["nth"] = 5
     (tmp_path / "a.json").write_text(json.dumps(schedule))
     main(["run", "paxos", "--replay", str(tmp_path / "a.json")])
-    assert "`nth` is too large, so the oldest arrived: step 2\n" in capfd.readouterr().err
+    assert (
+        "`nth` is too large, so the oldest message was delivered: step 2\n"
+        in capfd.readouterr().err
+    )
 
 
 def test_files_of_faults(tmp_path):

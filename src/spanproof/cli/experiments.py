@@ -43,10 +43,11 @@ def output(args: argparse.Namespace) -> Output:
             f"{args.traces}: unknown file extension", "write .jsonl, .otlp or .parquet"
         )
     if args.picture and not args.picture.lower().endswith(".svg"):
-        raise UsageError(f"{args.picture}: the picture is SVG", "end its name in .svg")
+        raise UsageError(f"{args.picture}: --picture writes only SVG", "use the extension .svg")
     if not args.format and args.output.lower().endswith(TRACE_EXTENSIONS[1:]):
         raise UsageError(
-            f"{args.output}: -o takes the report", f"write --traces {shell_line(args.output)}"
+            f"{args.output}: -o writes the report, not traces",
+            f"use --traces {shell_line(args.output)}",
         )
     paths = list(filter(None, (args.output, args.picture, args.traces, getattr(args, "save", ""))))
     for nth, path in enumerate(paths):

@@ -33,13 +33,13 @@ def parser() -> argparse.ArgumentParser:
     protocols.add_setup(parser)
     bounds = parser.add_argument_group("bounds")
     for option, what in (
-        ("terms", "the highest term, or round of ballots (default: the protocol's)"),
+        ("terms", "the highest term or ballot round (default: the protocol's)"),
         (
             "messages",
             "messages in flight; beyond that, any may be lost (default: the protocol's)",
         ),
-        ("depth", "steps (default: the protocol's)"),
-        ("crashes", "crashes, each with a restart (default: none)"),
+        ("depth", "the most steps in a run (default: the protocol's)"),
+        ("crashes", "crashes followed by a restart (default: none)"),
         ("stops", "crashes without a restart (default: none)"),
         ("max-states", "states to keep in memory (default: 2000000)"),
     ):

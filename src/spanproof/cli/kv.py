@@ -97,7 +97,9 @@ def run(args: argparse.Namespace) -> int:
             if isinstance(error, RefusedError) and is_late:
                 raise UsageError(reason, "start the node: spanproof node --help") from None
             if isinstance(error, LostError) and (is_late or kind not in ("read", "status")):
-                doubt = "" if kind in ("read", "status") else "; it may or may not have happened"
+                doubt = (
+                    "" if kind in ("read", "status") else "; the write may or may not have happened"
+                )
                 complain(f"spanproof: {reason}{doubt}\n")
                 return 3
             time.sleep(_PAUSE_S)

@@ -104,9 +104,9 @@ def run(args: argparse.Namespace) -> int:
     if os.name != "posix":
         raise UsageError("spanproof node needs Linux or macOS")
     if args.maelstrom and (odd := [n for n in ("id", "peers", "listen") if getattr(args, n)]):
-        raise UsageError(f"--{odd[0]} does not go with --maelstrom", "Maelstrom names the nodes")
+        raise UsageError(f"--{odd[0]} cannot be used with --maelstrom", "Maelstrom names the nodes")
     if not args.maelstrom and not (args.id and args.peers and args.data):
-        hint = "write such as --id 1 --peers 7101,7102,7103 --data data/1, or --maelstrom"
+        hint = "for example, --id 1 --peers 7101,7102,7103 --data data/1, or --maelstrom"
         raise UsageError("a node needs --id, --peers and --data", hint)
     plan = _plan(args)
     gc.freeze()
@@ -157,12 +157,14 @@ async def _on_sockets(args: argparse.Namespace, plan: Plan) -> None:
     peers = addresses.peers(args.peers)
     if args.id not in peers:
         raise UsageError(
-            f"--id {args.id} is not among the peers", f"they are {', '.join(map(str, peers))}"
+            f"--id {args.id} is not among the peers", f"the peers are {', '.join(map(str, peers))}"
         )
     listen = addresses.address(args.listen) if args.listen else peers[args.id]
     with closing(Driver(plan, args.id, tuple(peers), args.data, args.traces or "")) as driver:
         if driver.disk and driver.disk.n_cut:
-            _say(f"note: cut {driver.disk.n_cut:,} bytes of a torn write from {driver.disk.path}")
+            _say(
+                f"note: removed {driver.disk.n_cut:,} bytes of a torn write from {driver.disk.path}"
+            )
         await Station(driver, peers, _say).serve(listen)
 
 

@@ -19,7 +19,7 @@ stale if a newer write was acknowledged before the read began. An acknowledged w
 key ends with an older value. Afterwards, an OTLP pipeline is measured in real processes, over the
 loopback interface.
 
-Exit status: 0 every store kept its promise, 1 one did not, 2 usage.
+Exit status: 0 every store met its guarantee, 1 a store did not, 2 usage.
 """
 
 
@@ -82,9 +82,9 @@ def run(args: argparse.Namespace) -> int:
     output = experiments.output(args)
     deadline_ns = nanoseconds(args.deadline, "--deadline")
     if not (3 <= args.n <= _N_MAX and 10 <= args.rate <= _RATE_MAX):
-        raise UsageError(f"--n goes from 3 to {_N_MAX}, and --rate from 10 to {_RATE_MAX}")
+        raise UsageError(f"--n must be from 3 to {_N_MAX}, and --rate from 10 to {_RATE_MAX}")
     if not 100 * MS <= deadline_ns <= 2 * SECOND:
-        raise UsageError("--deadline goes from 100ms to 2s")
+        raise UsageError("--deadline must be from 100ms to 2s")
     if args.pipeline == "sdk":
         _expect_sdk()
     schedule = Schedule(args.n, args.seed, args.rate, deadline_ns)
@@ -93,7 +93,7 @@ def run(args: argparse.Namespace) -> int:
     for store in {store.label: store for store in named}.values():
         doing(store.label)
         stores.append(measured(schedule, store))
-    doing("OTLP's pipeline")
+    doing("OTLP pipeline")
     result = report.Result(
         schedule, stores, None if args.pipeline == "none" else pipeline(args.pipeline)
     )

@@ -68,7 +68,7 @@ def run(args: argparse.Namespace) -> int:
     chosen = {name: protocols.protocol_of(name) for name in names}
     models = list(dict.fromkeys(args.models.split(",") if args.models else failures.MODELS))
     if strange := [model for model in models if model not in failures.MODELS]:
-        hint = suggestion(strange[0], failures.MODELS, f"there are {', '.join(failures.MODELS)}")
+        hint = suggestion(strange[0], failures.MODELS, f"choose from {', '.join(failures.MODELS)}")
         raise UsageError(f"there is no failure model {strange[0]!r:.40}", hint)
     with ExitStack() as stack:
         for name in chosen:

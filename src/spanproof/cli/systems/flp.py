@@ -65,7 +65,7 @@ def parser() -> argparse.ArgumentParser:
         "--runs",
         type=options.rows,
         metavar="N",
-        help="runs of each way around the impossibility (default: 100)",
+        help="runs of each workaround (default: 100)",
     )
     parser.add_argument(
         "--seed", type=protocols.seed, metavar="S", help="the first seed (default: 0)"
@@ -97,10 +97,10 @@ def _protocol(name: str, *, from_file: bool = False) -> Protocol:
         return NAIVE.get(name) or catalogue.protocol(name)
     if from_file:
         raise UsageError(
-            f"the certificate is of {name!r:.40}, which is not built in",
+            f"the certificate is for {name!r:.40}, which is not built in",
             "add --protocol FILE.py:NAME",
         )
-    return loaded(name, Protocol, "a protocol that decides on a bit", [*_OURS, *_ALIASES, *NAIVE])
+    return loaded(name, Protocol, "a binary consensus protocol", [*_OURS, *_ALIASES, *NAIVE])
 
 
 def run(args: argparse.Namespace) -> int:
@@ -118,9 +118,9 @@ def run(args: argparse.Namespace) -> int:
     output = experiments.output(args)
     name, n_nodes, seed = args.protocol or "paxos", args.n or 3, args.seed or 0
     if args.steps:
-        raise UsageError("--steps is the length of a replay", "add --replay CERTIFICATE")
+        raise UsageError("--steps applies only to a replay", "add --replay CERTIFICATE")
     if not 2 <= n_nodes <= _N_MAX or (args.window or 1) > _WINDOW_MAX:
-        raise UsageError(f"--n goes from 2 to {_N_MAX}, and --window to {_WINDOW_MAX}")
+        raise UsageError(f"--n must be from 2 to {_N_MAX}, and --window at most {_WINDOW_MAX}")
     protocol = _protocol(name)
     setup, began = setup_for(protocol, n_nodes), time.perf_counter()
     path = replay = None
@@ -133,7 +133,7 @@ def run(args: argparse.Namespace) -> int:
             try:
                 replayer.replayed(json.loads(saved), protocol, _SELF_CHECK)
             except replayer.RefusedError as error:
-                hint = "check what the protocol's Binary says of rounds and of messages' use"
+                hint = "check `round` and `use` in the protocol's Binary"
                 raise UsageError(f"the run that was found does not replay: {error}", hint) from None
         ways_out = list(escapes(proof, range(seed, seed + (args.runs or 100)), doing))
     if proof.endless:
@@ -167,17 +167,18 @@ def _replay(args: argparse.Namespace) -> int:
     for name in ("window", "max_configurations", "runs", "seed", "save", "picture", "traces"):
         if getattr(args, name) is not None:
             raise UsageError(
-                f"--{name.replace('_', '-')} does not go with --replay", "leave it out"
+                f"--{name.replace('_', '-')} cannot be used with --replay", "remove it"
             )
     output = options.output(args, args.replay, ("text", "json"))
     saved = replayer.read(args.replay)
     protocol = _protocol(args.protocol or saved["protocol"], from_file=not args.protocol)
     if (protocol.name, args.n or saved["nodes"]) != (saved["protocol"], saved["nodes"]):
         raise UsageError(
-            f"{args.replay} is a certificate of {saved['protocol']!r:.40} on {saved['nodes']} nodes"
+            f"{args.replay} is a certificate for {saved['protocol']!r:.40} on {saved['nodes']} "
+            "nodes"
         )
     if protocol.binary is None:
-        raise UsageError(f"{protocol.name} does not say how it decides on a bit")
+        raise UsageError(f"{protocol.name} is not declared as a binary consensus protocol")
     content: dict[str, object] = {"schema": "spanproof.flp-replay/1"}
     try:
         with owned(args.protocol or ""):
@@ -192,8 +193,8 @@ def _replay(args: argparse.Namespace) -> int:
         who = f"every node but {saved['stopped']}" if stopped else "every node"
         text = (
             f"accepted: no node decides in {done.steps:,} steps of {printable(protocol.name)}\n"
-            f"  {who} steps in each of {done.laps:,} laps; {done.delivered:,} messages arrive, and "
-            f"none waits for more than {done.longest_wait:,} steps\n"
+            f"  {who} takes a step in each of {done.laps:,} cycles; {done.delivered:,} messages "
+            f"arrive, and none waits for more than {done.longest_wait:,} steps\n"
         )
     forms: Forms = {"text": lambda: text, "json": lambda: content}
     return output.write(Answer(forms, int(not content["accepted"])))

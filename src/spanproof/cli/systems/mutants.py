@@ -117,12 +117,12 @@ def _text(rows: list[dict[str, Any]]) -> str:
 
     n_caught = sum(bool(row["caught_by"]) for row in rows)
     alarms = [
-        f"{code} in the real {row['protocol']}" for row in rows for code in row["false_alarms"]
+        f"{code} in unmodified {row['protocol']}" for row in rows for code in row["false_alarms"]
     ]
     clean = (
         f"false alarms: {', '.join(dict.fromkeys(alarms))}"
         if alarms
-        else "no alarm without them, from the same seeds"
+        else "no false alarms in the unmodified protocols"
     )
     word = "failed" if alarms or n_caught < len(rows) else "passed"
     cells = [

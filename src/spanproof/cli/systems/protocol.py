@@ -130,8 +130,8 @@ def run(args: argparse.Namespace) -> int:
     given = [name for name in _OF_A_SEARCH if getattr(args, name) not in (None, [])]
     if (args.cases or args.replay) and given:
         raise UsageError(
-            f"--{given[0]} does not go with {'--replay' if args.replay else 'a file of cases'}",
-            "leave it out",
+            f"--{given[0]} cannot be used with {'--replay' if args.replay else 'a file of cases'}",
+            "remove it",
         )
     if args.cases:
         return _cases(args)
@@ -144,7 +144,7 @@ def run(args: argparse.Namespace) -> int:
             )
         if args.seeds and "{seed}" not in args.traces:
             raise UsageError(
-                "--seeds makes a trace for each seed", "write such as -o 'run-{seed}.jsonl'"
+                "--seeds writes one trace per seed", "put {seed} in the name: -o 'run-{seed}.jsonl'"
             )
         if Path(args.traces).resolve() == Path(args.output).resolve():
             raise UsageError(f"{args.traces} is named for two outputs", "give each its own file")
@@ -178,7 +178,9 @@ def _replay(args: argparse.Namespace) -> Answer:
     left_out = set(replay.skipped)
     asked = (pair for pair in enumerate(steps, 1) if pair[0] not in left_out)
     if others := [str(n) for (n, a), b in zip(asked, replay.taken, strict=True) if a.nth != b.nth]:
-        sys.stderr.write(f"note: `nth` is too large, so the oldest arrived: step {_few(others)}\n")
+        sys.stderr.write(
+            f"note: `nth` is too large, so the oldest message was delivered: step {_few(others)}\n"
+        )
     if ignored:
         outcome.undecided["schedule"] = f"{plural(len(ignored), 'key')} not used: {_few(ignored)}"
     sought = outcome.first_of(protocol.mutants[setup.mutant].breaks if setup.mutant else ())
@@ -213,7 +215,7 @@ def _trial(args: argparse.Namespace) -> Trial:
     strategy = args.strategy or "random"
     if args.runs and strategy != GUIDED:
         raise UsageError(
-            "--runs bounds a guided search", "add --strategy guided, or write --seeds A..B"
+            "--runs applies only to a guided search", "add --strategy guided, or use --seeds A..B"
         )
     protocol = protocols.protocol_of(args.protocol)
     is_one = args.until in protocol.space.always  # a user's name may have a comma
