@@ -15,7 +15,7 @@ DIGITS: Final = digits + ascii_lowercase  # symbols by number, where a tape is a
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Cycle:
-    """A configuration comes back as it was: `period` steps after step `start`."""
+    """The configuration at step `start` repeats `period` steps later."""
 
     kind: ClassVar[str] = "cycle"
     start: int
@@ -25,11 +25,12 @@ class Cycle:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TranslatedCycle:
-    """All that the head will read comes back, moved by `shift` cells, to the right if positive.
+    """The part of the tape that the head reads repeats, moved right by `shift` cells.
 
-    After `start` steps and `period` steps later the state is the same, the tape ahead of the head
-    is blank, and the tape behind it is equal as far back as the head went in between.
-    Source: Lin and Radó 1965, Computer studies of Turing machine problems (partial recurrence).
+    At step `start` and `period` steps later, the state is the same and the tape ahead of the head
+    is blank. The tape behind the head is equal as far back as the head went in between. `start` is
+    one such step, not necessarily the first. Source: Lin and Radó 1965, Computer studies of Turing
+    machine problems (partial recurrence).
     """
 
     kind: ClassVar[str] = "translated_cycle"
@@ -40,10 +41,10 @@ class TranslatedCycle:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BackwardReasoning:
-    """On no tape at all do more than `depth` steps lead to a halt, and this run is longer.
+    """No tape allows more than `depth` steps before a halt, and this run is already longer.
 
-    With depth 0 no entry that halts can be reached from another, or there is none.
-    Source: Marxen and Buntrock 1990, Attacking the Busy Beaver 5.
+    Depth 0 means that no transition leads to a halting transition, or that there is none. Source:
+    Marxen and Buntrock 1990, Attacking the Busy Beaver 5.
     """
 
     kind: ClassVar[str] = "backward_reasoning"
@@ -52,11 +53,11 @@ class BackwardReasoning:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Neighbourhoods:
-    """Seen through a window of `length` cells on each side of the head, no halt can be reached.
+    """No halt is reachable when only `length` cells on each side of the head are tracked.
 
-    A cell that comes into view is taken to hold whatever makes a piece of tape that was once left
-    behind on that side. Source: The bbchallenge Collaboration 2025, Determination of the fifth
-    Busy Beaver value (n-gram closed position set).
+    A cell that enters this window may hold any symbol that completes a piece of tape which once
+    left the window on that side. Source: The bbchallenge Collaboration 2025, Determination of the
+    fifth Busy Beaver value (n-gram closed position set).
     """
 
     kind: ClassVar[str] = "closed_position_set"
@@ -65,12 +66,12 @@ class Neighbourhoods:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Halves:
-    """An automaton sorts what stands on one `side` of the head; by its classes no halt is reached.
+    """No halt is reachable when a finite automaton summarises the tape on one `side`.
 
-    classes[c][a] is the class of a half tape of class c with the symbol a added next to the head;
-    class 0 is the blank half. Source: bbchallenge, Correctness of bbchallenge's
-    deciders, §6 (finite automata reduction). What remains is a machine with one stack, for which
-    reachability is decidable (Bouajjani, Esparza and Maler 1997).
+    `classes[c][a]` is the class of a half tape of class c after the symbol a is added next to the
+    head. Class 0 is the blank half tape. What remains is a machine with one stack, for which
+    reachability is decidable (Bouajjani, Esparza and Maler 1997). Source: bbchallenge, Correctness
+    of bbchallenge's deciders, §6 (finite automata reduction).
     """
 
     kind: ClassVar[str] = "finite_automaton_reduction"
@@ -80,12 +81,13 @@ class Halves:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Bouncer:
-    """The tape keeps its shape and grows: between fixed `walls` stand more and more `repeaters`.
+    """The tape keeps its shape while more and more `repeaters` appear between fixed `walls`.
 
-    After `start` steps the head stands beyond all cells visited on that `side`, and behind it the
-    walls, one next to the other; `period` steps later there is a repeater between each two. From n
-    copies of each the machine always comes to n + 1. All read from left to right, a character a
-    symbol (0 to 9, a to z). Source: as for `Halves` (bouncers).
+    At step `start`, the head is beyond all visited cells on its `side`, and the walls lie next to
+    each other behind it. `period` steps later, one repeater separates each pair of walls. From n
+    copies of each repeater, the machine always reaches n + 1 copies. Walls and repeaters are read
+    from left to right, with one character per symbol (0 to 9, a to z). Source: bbchallenge,
+    Correctness of bbchallenge's deciders (bouncers).
     """
 
     kind: ClassVar[str] = "bouncer"
