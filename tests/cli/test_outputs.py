@@ -145,7 +145,7 @@ def test_what_was_not_searched_is_told_beside_what_was_found(tmp_path, monkeypat
     (check,) = package.check(tmp_path / "a.std", only="race").checks
     assert check.verdict is Verdict.VIOLATED
     assert check.reason.startswith("data race: two threads access one location")
-    assert "0 were searched" in check.reason
+    assert "locations without a common lock were searched" in check.reason
 
 
 @pytest.mark.compiled

@@ -43,7 +43,7 @@ def parser() -> argparse.ArgumentParser:
         dest="module",
         nargs=argparse.REMAINDER,
         metavar="MODULE",
-        help="run a module, as `python -m` does; the rest is its arguments",
+        help="run a module, as `python -m` does; all further arguments go to it",
     )
     parser.add_argument(
         "program",

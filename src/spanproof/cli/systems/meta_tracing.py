@@ -11,10 +11,9 @@ from spanproof.cli.progress import doing
 
 FORMATS: Final = ("text", "json")
 _EPILOG: Final = """\
-Level 0 is the program's tracer alone. At level 1, each of its operations is a span. At level 2,
-each operation that writes those spans is a span too, so the number doubles with each level. The
-times are the median and quartiles, on this machine, for one span with three attributes and an
-event.
+Level 0 is the program's tracer alone. Level 1 records each of its operations as a span, level 2
+does the same for level 1, and so on. Each level doubles the number of spans. The times are the
+median and quartiles for one span with three attributes and an event, measured on this machine.
 
 docs/machines.md describes how to wrap a program's tracer.
 """
@@ -51,7 +50,7 @@ def run(args: argparse.Namespace) -> int:
 
     output = options.output(args)
     found = costs(args.depth, max(args.repeats, 2), doing)
-    rows = [("level", "spans", "µs a span", "quartiles", "× level 0")]
+    rows = [("level", "spans", "µs per span", "quartiles", "× level 0")]
     rows += [
         (
             str(cost.level),

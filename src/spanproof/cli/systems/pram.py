@@ -83,7 +83,7 @@ def run(args: argparse.Namespace) -> int:
     sizes = args.size.split(",")
     if not all(size.isdecimal() and int(size) for size in sizes):
         raise UsageError(
-            f"{args.size!r} names no sizes", "use positive whole numbers, as in --size 4,16"
+            f"{args.size!r} is not a list of sizes", "use positive whole numbers, as in --size 4,16"
         )
     with owned(args.program):
         table, runs = played(

@@ -57,13 +57,13 @@ def run(args: argparse.Namespace) -> int:
         "said": found.said,
         "spans": spans,
     }
-    lines = [f"{name} knows nothing: {found.refuted.value}"]
+    lines = [f"{name} is refuted: {found.refuted.value}"]
     if found.said:
         lines.append(f"  {found.said}")
     if found.answer is not None:
         traced = "contrary" in spans
-        lines.append(f"  asked whether the span `contrary` will be traced, it says {found.answer}")
-        lines.append(f"  the span {'was' if traced else 'was not'} traced, by this program:")
+        lines.append(f"  will the span `contrary` be traced? The predicate returned {found.answer}")
+        lines.append(f"  this program {'traced' if traced else 'did not trace'} it:")
         lines += [f"    {line}" for line in PROGRAM.splitlines()[1:]]
     forms: Forms = {
         "text": lambda: "\n".join(lines) + "\n",

@@ -124,7 +124,9 @@ def _accelerated(args: argparse.Namespace) -> int:
     from spanproof.topics.machines.turing.answer import machines
 
     if args.complexity or args.inputs or args.traces or args.picture or args.diagram:
-        raise UsageError("--accelerate sees no configurations", "leave it out for traces, pictures")
+        raise UsageError(
+            "--accelerate records no configurations", "omit it for traces and pictures"
+        )
     output = options.output(args, _files(args), FORMATS[:2])
     statuses = {0}
 

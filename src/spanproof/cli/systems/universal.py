@@ -26,7 +26,7 @@ columns:
                nearest to the head at the outer end; the head is at the end of
                the half that the rule moved to (1 is right)
 
-Exit status: 0 every machine halts, 1 the two runs disagree, 2 usage or no machine, 3 some do not
+Exit status: 0 every machine halts, 1 the two runs disagree, 2 bad usage or input, 3 some do not
 halt.
 """
 

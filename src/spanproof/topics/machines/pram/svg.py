@@ -84,8 +84,8 @@ def _figures(run: Played) -> str:
     told = [
         plural(run.processors, "processor"),
         plural(run.steps, "step"),
-        f"{run.work:,} of work",
-        f"{run.sequential_steps:,} alone",
+        f"work {run.work:,}",
+        plural(run.sequential_steps, "sequential step"),
     ]
     if run.speedup is not None and run.efficiency is not None:
         told += [f"speed-up {run.speedup:.2f}", f"efficiency {run.efficiency:.0%}"]
