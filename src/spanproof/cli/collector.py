@@ -106,7 +106,9 @@ def _check_options(args: argparse.Namespace) -> None:
     if args.relation and args.against is None:
         raise UsageError("--relation needs a second configuration", "add --against OTHER")
     if args.against is not None and (args.fates or args.explore):
-        raise UsageError("--fates and --explore are about one configuration", "remove --against")
+        raise UsageError(
+            "--fates and --explore apply to a single configuration", "remove --against"
+        )
 
 
 def _reply(args: argparse.Namespace) -> _Reply:

@@ -28,7 +28,7 @@ levels of single operations:
 levels of transactions:
 {transactions}
 
-levels of transactions whose versions are known (list-append, rw-register):
+levels of transactions whose version order is known (list-append, rw-register):
 {versions}
 
 invariants of workloads (bank, counter, set, log, broadcast and others):
@@ -65,7 +65,7 @@ def parser() -> argparse.ArgumentParser:
         action="extend",
         type=_names,
         help="check only these levels, as one combined promise; they decide the exit status "
-        "(default: all, and the strongest that the data can answer decides it)",
+        "(default: check all levels; the strongest applicable one decides)",
     )
     _add_history(parser)
     add_output(parser).add_argument(

@@ -1,4 +1,4 @@
-"""`spanproof history FILE…`: the operations that traces, or files of histories, tell of."""
+"""`spanproof history FILE…`: list the operations in traces or history files."""
 
 from __future__ import annotations
 
@@ -80,9 +80,9 @@ def run(args: argparse.Namespace) -> int:
     several, form = len(found) > 1, output.format
     if not found or (several and form in _OF_ONE):
         raise UsageError(
-            f"these are {len(found)} histories, and {form} holds one" if several
-            else "there is no history" + f" {args.id!r}" * (args.id is not None),
-            "--id NAME chooses one, --format ndjson holds several" * several,
+            f"found {len(found)} histories, but {form} holds only one" if several
+            else "found no history" + f" {args.id!r}" * (args.id is not None),
+            "choose one with --id NAME, or use --format ndjson" * several,
         )  # fmt: skip
     forms: Forms = {
         "text": lambda: "\n".join(_as_text(each, args.explain) for each in found),
@@ -94,7 +94,7 @@ def run(args: argparse.Namespace) -> int:
     if args.output != "-" and form in (*_OF_ONE, "ndjson") and not several:
         path = f"./{args.output}" if args.output.startswith("-") else args.output
         output.inform(
-            f"judge it: spanproof consistency {shell_line(path, *_missing_flags(found[0]))}"
+            f"check it: spanproof consistency {shell_line(path, *_missing_flags(found[0]))}"
         )
     return 0
 

@@ -179,7 +179,7 @@ def _clients(text: str) -> tuple[int, bool]:
 def _faults(text: str) -> tuple[str, ...]:
     faults = tuple(dict.fromkeys(word.strip() for word in text.split(",")))
     if strange := [fault for fault in faults if fault not in _FAULTS]:
-        raise argparse.ArgumentTypeError(f"{strange[0]!r} is none of {', '.join(_FAULTS)}")
+        raise argparse.ArgumentTypeError(f"{strange[0]!r} is not one of {', '.join(_FAULTS)}")
     return faults
 
 
@@ -204,7 +204,7 @@ def run(args: argparse.Namespace) -> int:
         ("keys or steps", max(args.key_count, args.max_txn_length), _KEYS_MAX),
     ):
         if n > most:
-            raise UsageError(f"{n:,} {what}", f"at most {most:,} are possible")
+            raise UsageError(f"{n:,} {what}", f"use at most {most:,}")
     store = Path(args.store or f"store/{args.workload}")
     store.mkdir(parents=True, exist_ok=True)
     test = host.Test(

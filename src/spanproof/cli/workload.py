@@ -1,4 +1,4 @@
-"""`spanproof workload STORE`: let clients ask a store, and judge it from their traces."""
+"""`spanproof workload STORE`: run test clients against a store, and check their traces."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ spans, and the verdict is based on those spans alone. Keep them with --traces to
 `spanproof consistency`.
 
 stores, and the objects that each supports:
-  sqlite      register, list-append, transactions; uses a file of its own
+  sqlite      register, list-append, transactions; uses a temporary file
   postgresql  register, list-append, transactions; at --url
   redis       register, list-append; at --url
   replicas    register; a built-in replicated store for trying out faults
