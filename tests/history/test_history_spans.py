@@ -528,7 +528,7 @@ def test_every_key_of_a_mapping_is_read(tmp_path: Path) -> None:
 MISTAKES = {
     'objects = "queue"': "6: history.test.objects: 'objects' is not known here|object",
     'object = "quue"': "6: history.test.object: 'quue' is not a known object|queue",
-    "select = { kind = [] }": "6: history.test.select.kind: [] is no value of kind",
+    "select = { kind = [] }": "6: history.test.select.kind: [] is not a valid value of kind",
     'process = "session.id"': "6: history.test.process: 'session.id' is not a field|attr:KEY",
     "complete = 1": "6: history.test.complete: 1 is neither true nor false",
     'level = "linearisable"': "6: history.test.level: unknown value 'linearisable'|linearizable",
