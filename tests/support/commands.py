@@ -6,12 +6,9 @@ import argparse
 import re
 import shlex
 from collections.abc import Iterator
-from importlib import import_module
 from typing import Final, NamedTuple
 
-from spanproof.cli import COMMANDS
-from spanproof.cli.lts import ACTIONS
-from spanproof.cli.systems import SYSTEMS, protocol
+from spanproof.cli import tree
 
 TRACE: Final = "examples/shop/recorded/one.jsonl.gz"
 _STORE: Final = (
@@ -105,12 +102,9 @@ class FileArgument(NamedTuple):
 
 def parsers() -> Iterator[tuple[str, argparse.ArgumentParser]]:
     """Of every command, system and action; one protocol stands for all."""
-    groups = {"": COMMANDS.keys() - {"run", "lts"}, "run ": SYSTEMS, "lts ": ACTIONS}
-    for (prefix, names), home in zip(groups.items(), ("", "systems.", "lts."), strict=True):
-        for name in sorted(names):
-            module = import_module(f"spanproof.cli.{home}{name.replace('-', '_')}")
-            yield prefix + name, module.parser()
-    yield "run paxos", protocol.parser("paxos")
+    for name in tree.all_commands():
+        if not tree.subcommands(command := name.replace("PROTOCOL", "paxos")):
+            yield command, tree.parser_of(command)
 
 
 def file_arguments() -> Iterator[FileArgument]:
