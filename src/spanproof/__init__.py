@@ -1,4 +1,4 @@
-"""spanproof judges OpenTelemetry traces: a verdict, with the evidence for it.
+"""spanproof checks OpenTelemetry traces, and returns a verdict with the evidence for it.
 
     >>> import spanproof
     >>> report = spanproof.check("examples/shop/recorded/one-clock-set.jsonl.gz")

@@ -25,11 +25,13 @@ class UsageError(SpanproofError):
 
 
 class TraceError(SpanproofError):
-    """The input is not what it should be.
+    """An input is malformed or cannot be read.
 
-    `found` says what stands there, `place` where: a byte offset ("4182"), "line 3", or a
-    line and a JSON path; `hint` what to do. `path` is the file as the caller named it; the
-    one who opened the file adds it with `within`.
+    - `found`: a description of the problem.
+    - `place`: its position, as a byte offset ("4182"), a line ("line 3"), or a line and a JSON
+      path.
+    - `hint`: how to fix it.
+    - `path`: the file, as the caller named it. The code that opened the file adds it with `within`.
     """
 
     def __init__(self, found: str, place: str = "", hint: str = "", path: str = "") -> None:
@@ -37,7 +39,7 @@ class TraceError(SpanproofError):
         self.found, self.place, self.hint, self.path = found, place, hint, path
 
     def within(self, path: str) -> TraceError:
-        """The same mistake, its file named."""
+        """Return a copy of this error with `path` set."""
         return type(self)(self.found, self.place, self.hint, path)
 
     def __str__(self) -> str:
@@ -54,7 +56,7 @@ class NotATraceError(TraceError):
 
 
 class LimitError(TraceError):
-    """The input is larger than a limit allows; the limit's option is in `hint`."""
+    """An input exceeds a limit. `hint` names the option that sets the limit."""
 
 
 def suggestion(name: str, known: Iterable[str], otherwise: str, *, quoted: bool = False) -> str:

@@ -25,17 +25,17 @@ class Verdict(Enum):
 
     @property
     def exit_status(self) -> int:
-        """That of a command with this verdict: 0, 1 or 3."""
+        """The exit status of a command with this verdict: 0 (holds), 1 (violated) or 3."""
         return {"holds": 0, "violated": 1, "unknown": 3}[self.value]
 
     @property
     def word(self) -> str:
-        """As text has it: passed, failed or unknown."""
+        """The word that text reports use: "passed", "failed" or "unknown"."""
         return {"holds": "passed", "violated": "failed", "unknown": "unknown"}[self.value]
 
     @staticmethod
     def of(verdicts: list[Verdict]) -> Verdict:
-        """The whole: violated if any is, else unknown if any is, else holds."""
+        """Combine verdicts: VIOLATED if any is, otherwise UNKNOWN if any is, otherwise HOLDS."""
         for verdict in (Verdict.VIOLATED, Verdict.UNKNOWN):
             if verdict in verdicts:
                 return verdict
@@ -51,19 +51,22 @@ class Severity(IntEnum):
 
     @property
     def label(self) -> str:
-        """Its name in lower case."""
+        """The name in lower case."""
         return self.name.lower()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
-    """One thing that is wrong, with its witness.
+    """One problem that a check found, with the evidence for it.
 
-    `rows` are span rows of the table that was judged, the accused first; `evidence` is
-    plain data (numbers, text, lists, dicts) from which the claim can be checked by hand.
-    `details` are more sentences, `advice` replaces the code's. A cause `explains` so many
-    findings of other codes, and those are `explained_by` its code. `subject` is what the fault
-    is known by in a later run, where its spans are mere examples.
+    - `rows`: the spans involved, as rows of the checked table. The span at fault comes first.
+    - `evidence`: plain data (numbers, strings, lists and dicts) with which you can verify the
+      finding by hand.
+    - `details`: further sentences that follow `message`.
+    - `advice`: if not empty, replaces the standard advice for the finding's code.
+    - `explains`: if this finding is the cause of others, their number by code.
+    - `explained_by`: the code of the finding that is the cause of this one, if any.
+    - `subject`: identifies the problem in a later run, if its spans are only examples.
     """
 
     code: str

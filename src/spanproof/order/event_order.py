@@ -54,12 +54,17 @@ class PointStep(NamedTuple):
 
 @dataclass(frozen=True)
 class EventOrder:
-    """A partial order of p points; made by `build_events`. Immutable.
+    """The happens-before order of points: the starts, ends and events of spans.
 
-    edges     by kind, over points: first what was built here, then what others supplied
-    n_built   how many of them were built here
-    left_out  edges that take no part: "doubtful", "refuted" (an assumed one whose effect is
-              timed before its cause by one clock)
+    Create it with `build_events`. It is immutable. In array shapes, p is the number of points, and
+    n is the number of spans.
+
+    - `edges`: the edges between points, grouped by kind. Those that `build_events` derived come
+      first, followed by those that the caller supplied.
+    - `n_built`: how many of these groups `build_events` derived.
+    - `left_out`: the number of edges that were not used, by reason: "doubtful" or "refuted". An
+      assumed edge is refuted if one clock timed both of its ends, and its effect is earlier than
+      its cause.
     """
 
     identity: Identity
@@ -69,17 +74,23 @@ class EventOrder:
     left_out: dict[str, int]
 
     def happens_before(self, a: Any, b: Any) -> Any:
-        """Whether point a happens before point b; for arrays int32[q], bool[q], pair by pair.
+        """Return whether point `a` happens before point `b`.
 
-        On a circle of causes no point is before another. Building the index costs
-        O(points + edges) once, a question O(1) by vector clocks, and where the order has too
-        many chains for those, O(1) mostly (see `index`). Raises UsageError for a point that
-        does not exist.
+        Given two int32[q] arrays, compare them pair by pair and return bool[q]. Points on the same
+        cycle do not happen before each other.
+
+        The first call builds `index` in O(points + edges). A query then takes O(1) using vector
+        clocks. If the order has too many chains for vector clocks, most queries still take O(1).
+
+        Raises UsageError for a point that does not exist.
         """
         return self._asked(a, b, either=False)
 
     def concurrent(self, a: Any, b: Any) -> Any:
-        """Whether two different points are unordered. Arguments, cost and errors as above."""
+        """Return whether two different points are unordered.
+
+        Arguments, cost and errors are as for `happens_before`.
+        """
         return self._asked(a, b, either=True)
 
     def _asked(self, a: Any, b: Any, *, either: bool) -> Any:
@@ -97,7 +108,7 @@ class EventOrder:
 
     @cached_property
     def graph(self) -> Graph:
-        """Every edge, numbered so that questions are cheap."""
+        """All edges as one graph, numbered for fast queries."""
         cause, effect = (
             np.concatenate([np.zeros(0, np.int32), *(getattr(e, end) for e in self.edges)])
             for end in ("cause", "effect")
@@ -106,12 +117,12 @@ class EventOrder:
 
     @cached_property
     def process(self) -> Int32:
-        """int32[n]: number of the sequential process that each span ran in, as far as told."""
+        """int32[n]: the sequential process that each span ran in, as far as the data shows."""
         return processes_of(self.identity)[0]
 
     @cached_property
     def chains(self) -> Chains:
-        """A cover of the order by chains, along processes where it can."""
+        """A chain cover of the order. The chains follow processes where possible."""
         graph, place = self.graph, self.process[self.points.span]
         at = place[graph.point(np.arange(len(graph), dtype=np.int32))]
         effect = np.repeat(np.arange(len(graph)), np.diff(graph.in_ptr))
@@ -119,40 +130,42 @@ class EventOrder:
 
     @cached_property
     def index(self) -> Index:
-        """What answers questions of order."""
+        """The reachability index that `happens_before` and `concurrent` use."""
         return index_of(self.chains)
 
     @cached_property
     def lamport(self) -> Int32:
-        """int32[p]: Lamport's clock of each point: how many stand on a longest chain to it."""
+        """int32[p]: each point's Lamport clock, the length of the longest chain that ends at it."""
         clocks: Int32 = (self.graph.level + np.int32(1))[self.graph.node]
         return clocks
 
     def past(self, points: Any) -> Mask:
-        """bool[p]: what happened before any of these points. O(points + edges)."""
+        """Return a bool[p] mask of the points before any of `points`. O(points + edges)."""
         return self.graph.before(self._nodes(points))[self.graph.node]
 
     def future(self, points: Any) -> Mask:
-        """bool[p]: what any of these points happened before. O(points + edges)."""
+        """Return a bool[p] mask of the points after any of `points`. O(points + edges)."""
         return self.graph.after(self._nodes(points))[self.graph.node]
 
     def cut(self, points: Any) -> Mask:
-        """bool[p]: the least consistent cut with these points: they, all before them, and what
-        is on a circle with them."""
+        """Return the smallest consistent cut that contains `points`, as a bool[p] mask.
+
+        The cut consists of these points, their past, and any points on a cycle with them.
+        """
         node = self.graph.node
         return self.past(points) | np.isin(node, node[np.atleast_1d(points)])
 
     def is_consistent(self, cut: Mask) -> bool:
-        """Whether a cut (bool[p]) holds every cause of what it holds. O(edges).
+        """Return whether a cut (a bool[p] mask) contains all causes of its points. O(edges).
 
         Source: Chandy and Lamport 1985, Distributed snapshots; Mattern 1989, 4.
         """
         return not any((cut[e.effect] & ~cut[e.cause]).any() for e in self.edges)
 
     def path(self, a: int, b: int) -> tuple[PointStep, ...] | None:
-        """Why point a happens before point b: the fewest edges that lead there, or None.
+        """Return a shortest path from point `a` to `b`, or None if `a` does not happen before `b`.
 
-        `EDGE_KINDS[relation].says` puts each into a sentence. O(points + edges).
+        `EDGE_KINDS[relation].says` describes each step in words. O(points + edges).
         """
         self._nodes([a, b])
         if not self.happens_before(a, b):
@@ -171,34 +184,36 @@ class EventOrder:
 
     @cached_property
     def traces(self) -> Traces:
-        """The order of each trace by itself."""
+        """The order of each trace, considered separately from the other traces."""
         built, more = self.edges[: self.n_built], self.edges[self.n_built :]
         return Traces(self.identity, self.points, built, more, self.graph, self.process)
 
     def statistics(self) -> list[Statistics]:
-        """Of each trace: ordered and concurrent pairs, width, height, concurrency."""
+        """Return each trace's width, height, concurrency, and ordered and concurrent pair counts."""
         return self.traces.statistics()
 
     def reduction(self) -> tuple[Int32, Int32]:
-        """(causes int32[m], effects int32[m]): the fewest edges with the same order.
+        """Return the transitive reduction: the fewest edges that give the same order.
 
-        Of points on a circle the first stands for all. Raises LimitError where points have too
-        many causes. O(edges + pairs of causes).
+        The result is two int32[m] arrays, the causes and the effects. A cycle is represented by its
+        first point. Raises LimitError if points have too many causes. O(edges + pairs of causes).
         """
         return reduction(self.graph, self.index)
 
     def closure(self, *, bytes_max: int = CLOSURE_BYTES) -> Bytes:
-        """uint8[p, ⌈p/8⌉]: of each point those that happened before it, as bits (little endian).
+        """Return the transitive closure as a bit matrix, uint8[p, ⌈p/8⌉].
 
-        `np.unpackbits(row, bitorder="little")` gives them apart. Raises LimitError where it would
-        take more bytes. O((points + edges) · points / 8).
+        Row i has a bit set for each point that happens before point i. Unpack a row with
+        `np.unpackbits(row, bitorder="little")`. Raises LimitError if the computation needs more
+        than `bytes_max` bytes. O((points + edges) · points / 8).
         """
         return closure(self.graph, bytes_max=bytes_max)
 
     def antichain(self) -> Int32 | None:
-        """Points, ascending, of which none happened before another: as many as there can be.
+        """Return a largest set of mutually concurrent points, in ascending order.
 
-        What may have happened all at once. None where that takes too long to find.
+        These points may all have happened at the same time. Returns None if the search would take
+        too long.
         """
         return antichain(self.graph, self.chains.via)
 
@@ -211,7 +226,7 @@ class EventOrder:
         return np.unique(self.graph.node[chosen]).astype(np.int32)
 
     def counts(self) -> dict[str, int]:
-        """Edges by kind."""
+        """Return the number of edges of each kind."""
         return {edges.relation.name.lower(): len(edges) for edges in self.edges}
 
 
@@ -222,11 +237,14 @@ def build_events(
     more: Sequence[Edges] = (),
     tracer: Tracer | None = None,
 ) -> EventOrder:
-    """The order of a table's points by these kinds of edges, and by edges made elsewhere.
+    """Build the happens-before order of the starts, ends and events of a table's spans.
 
-    `more` are edges over `points_of(table)` of any kind; a `tracer` of OpenTelemetry gets a span
-    `build_hb_graph` of it. Raises UsageError for a relation that
-    no builder makes. O(spans · log spans + links + events).
+    - `relations`: the kinds of edges to derive from the spans.
+    - `more`: additional edges of any kind, between the points of `points_of(table)`.
+    - `tracer`: an OpenTelemetry tracer that records this call as a `build_hb_graph` span.
+
+    Raises UsageError for a kind of edge that cannot be derived. O(spans · log spans + links +
+    events).
     """
     unknown = [relation.label for relation in relations if relation not in EVERY_BUILDER]
     if unknown:

@@ -42,10 +42,11 @@ class Step(NamedTuple):
 
 @dataclass(frozen=True)
 class Order:
-    """The union of edge builders over one table; made by `build`. Immutable.
+    """The happens-before order of the spans in one table.
 
-    Causality (parents, links) and real time within a resource are relations of their own:
-    a question names the relations it is about.
+    Create it with `build`. It is immutable. Spans are identified by their row in `table`, and n is
+    the number of rows. Causality (parents and links) and real-time order within a resource are
+    separate relations, and the `relations` argument of a query selects which of them apply.
     """
 
     table: Table
@@ -55,15 +56,16 @@ class Order:
     vouched: Vouched = NOTHING
 
     def happens_before(self, a: int, b: int, relations: frozenset[Relation] = EVERY) -> bool:
-        """Whether a path of these relations leads from row a to row b.
+        """Return whether a path of these relations leads from row `a` to row `b`.
 
-        The first question about a costs O(spans + edges), those after it O(1), for the
-        last few a. On a cycle, each row happens before every other, but none before itself.
+        The first query from `a` costs O(spans + edges). Further queries cost O(1), because the
+        results for the last few values of `a` are cached. On a cycle, each row happens before every
+        other row, but not before itself.
         """
         return a != b and bool(self._reached(a, relations)[0][b] >= 0)
 
     def concurrent(self, a: int, b: int, relations: frozenset[Relation] = EVERY) -> bool:
-        """Whether neither of two different rows happens before the other. Cost as above."""
+        """Return whether two different rows are unordered. The cost is as for `happens_before`."""
         return (
             a != b
             and not self.happens_before(a, b, relations)
@@ -71,13 +73,16 @@ class Order:
         )
 
     def after(self, a: int, relations: frozenset[Relation] = EVERY) -> Mask:
-        """bool[n]: the rows that row a happens before; on a cycle, itself too. O(n + edges)."""
+        """Return a bool[n] mask of the rows that row `a` happens before.
+
+        If `a` is on a cycle, the mask includes `a`. O(n + edges).
+        """
         return self._reached(a, relations)[0] >= 0
 
     def path(
         self, a: int, b: int, relations: frozenset[Relation] = EVERY
     ) -> tuple[Step, ...] | None:
-        """A shortest path from row a to row b, or None; from a row to itself, its cycle."""
+        """Return a shortest path from row `a` to row `b`, or None. For `a == b`, it is a cycle."""
         via, how = self._reached(a, relations)
         if via[b] < 0:
             return None
@@ -88,8 +93,11 @@ class Order:
         return tuple(reversed(steps))
 
     def counts(self) -> dict[str, int]:
-        """Edges by kind, as the builders gave them; temporal ones as the interval order's
-        reduction has them, since the pairs are quadratic in number."""
+        """Return the number of edges of each kind.
+
+        Temporal edges are counted in the transitive reduction of the interval order, because the
+        number of ordered pairs is quadratic.
+        """
         counts = {edges.relation.name.lower(): len(edges) for edges in self.edges}
         if self.precedence is not None:
             counts["temporal"] = len(self.precedence)
@@ -97,11 +105,11 @@ class Order:
 
     @cached_property
     def cycles(self) -> tuple[tuple[Step, ...], ...]:
-        """A minimal cycle of each knot of causal edges, by the knots' first rows.
+        """One minimal cycle from each strongly connected component of the causal edges.
 
-        A knot is a strongly connected component of two spans or more; there are cycles if
-        and only if there are knots. Minimal: with any span less it is no cycle.
-        O(spans + edges), however many knots there are.
+        Only components of two or more spans count, and they are ordered by their first row. The
+        result is empty if and only if there is no cycle. Minimal means that no proper subset of the
+        cycle's spans forms a cycle. O(spans + edges) for any number of components.
         """
         component = self.components
         knotted = np.flatnonzero(np.bincount(component, minlength=1)[component] > 1)
@@ -114,7 +122,7 @@ class Order:
 
     @cached_property
     def components(self) -> Int32:
-        """int32[n]: strongly connected component of each row under the causal edges."""
+        """int32[n]: the strongly connected component of each row, using only causal edges."""
         n = len(self.table)
         if not any(len(e) for e in self.edges if e.relation is not Relation.PARENT):
             return self._parent_components
@@ -137,7 +145,10 @@ class Order:
         return component
 
     def successors(self, relations: frozenset[Relation]) -> Successors:
-        """(indptr int32[n+1], effect int32[m], relation uint8[m]) of the explicit edges."""
+        """Return the explicit edges of these relations in compressed sparse row form.
+
+        The result is `(indptr, effect, relation)`, of types int32[n+1], int32[m] and uint8[m].
+        """
         chosen = [edges for edges in self.edges if edges.relation in relations]
         return adjacency(len(self.table), chosen)
 
@@ -179,20 +190,22 @@ class Order:
 
     @cached_property
     def clocks(self) -> Clocks:
-        """Which clock timed each row. Raises UsageError where `vouched` names one that is
-        absent."""
+        """The clock that timed each row.
+
+        Raises UsageError if `vouched` names a clock that does not occur.
+        """
         return clocks_of(self.identity, self.vouched.same_clock)
 
     @cached_property
     def start(self) -> Int64:
-        """int64[n]: start of each row in Unix nanoseconds."""
+        """int64[n]: the start time of each row, in Unix nanoseconds."""
         return self.table.numbers("spans", "start_time_unix_nano")
 
     @cached_property
     def timed(self) -> Mask:
-        """bool[n]: rows with a start that can be compared with others.
+        """bool[n]: whether each row has a start time that can be compared with others.
 
-        Where no span of the table has a time other than 0, none has one at all.
+        If all start and end times in the table are 0, no row counts as timed.
         """
         end = self.table.numbers("spans", "end_time_unix_nano")
         some = bool(self.start.any() or end.any())
@@ -253,10 +266,13 @@ def build(
     vouched: Vouched = NOTHING,
     tracer: Tracer | None = None,
 ) -> Order:
-    """The order of a table: parents, links, and (unless told not to) real time on a resource.
+    """Build the happens-before order of a table's spans from their parents and links.
 
-    Takes the table's ids resolved, if they are; `vouched` is handed on to who judges the order;
-    a `tracer` of OpenTelemetry gets a span `build_hb_graph` of it.
+    - `source`: a table, or its `Identity` if the ids are already resolved.
+    - `temporal`: also order the spans of each resource by real time.
+    - `vouched`: the assumptions to pass on to the checks that use this order.
+    - `tracer`: an OpenTelemetry tracer that records this call as a `build_hb_graph` span.
+
     O(spans · log spans + links).
     """
     identity = source if isinstance(source, Identity) else identify(source)

@@ -86,10 +86,11 @@ def _model(name: str) -> Model:
 
 
 class Threads(NamedTuple):
-    """What a caller knows of the executions, and how far they are searched.
+    """Assumptions about the recorded threads, and how thoroughly to search for races.
 
-    `complete`: no thread did anything after the end of the recording. `non_reentrant`: names of
-    locks that their holder cannot take again. `exact`: events of a window that is searched whole.
+    - `complete`: no thread did anything after the recording ended.
+    - `non_reentrant`: the names of locks that their holder cannot acquire again.
+    - `exact`: if not 0, try every order within each window of this many events.
     """
 
     complete: bool = False

@@ -51,18 +51,26 @@ _NAMES: Final = (
 
 
 class Recording:
-    """One run, opened once: `Recording(source, *, names=None, trace="", **options)`.
+    """The data of one run, read once and shared by several analyses.
 
-    The source is files, directories and globs; a file's bytes or its parsed JSON; the finished
-    spans of OpenTelemetry's SDK, or their `InMemorySpanExporter`; a table of any signal, a `Mixed`
-    (such as one window of a stream) or an `Order`, which is taken as it is. `names` is the TOML
-    file that maps names and describes histories: by default `spanproof.toml` in the working
-    directory, or else `[tool.spanproof]` of the nearest `pyproject.toml`; with False, none. With
-    `trace`, the first digits of a trace id, the recording holds only the spans and log records of
-    that trace.
-    Each part is made when it is first asked for, and that is when reading may raise TraceError.
-    `check`, `skew`, `draw` and the other questions take a recording in place of paths;
-    `convert` and `read`, which repair nothing, do not. Files of histories go to `consistency`.
+    `source` is one of the following:
+
+    - files, directories and globs;
+    - the bytes of a file, or its parsed JSON;
+    - finished spans of the OpenTelemetry SDK, or an `InMemorySpanExporter`;
+    - a table of any signal, or a `Mixed`, such as one window of a stream;
+    - an `Order`, which is used unchanged.
+
+    `names` is the TOML file that maps names and describes histories, or False to use none. The
+    default is `spanproof.toml` in the working directory, or else `[tool.spanproof]` in the nearest
+    `pyproject.toml`. `trace` is a prefix of a trace id, and restricts the recording to the spans
+    and log records of that trace.
+
+    Each property is computed on first access, and may raise TraceError at that point.
+
+    `check`, `skew`, `draw` and the other analyses accept a recording in place of paths. `convert`
+    and `read` do not, because they work on unrepaired data. Pass files of histories directly to
+    `consistency`.
     """
 
     def __init__(
@@ -124,7 +132,7 @@ class Recording:
 
     @property
     def inputs(self) -> tuple[Input, ...]:
-        """Each file as it stood, or the table in memory."""
+        """A description of each input file as it was read, or of the table in memory."""
         return self._contents.inputs
 
     @property
@@ -134,7 +142,7 @@ class Recording:
 
     @property
     def left_out(self) -> tuple[TraceError, ...]:
-        """What `keep_going` passed over, and what an input says or shows that it lacks."""
+        """The errors that `keep_going` skipped, and the gaps that an input declares or reveals."""
         return tuple(error for read in self._contents.readings for error in read.left_out)
 
     @cached_property
@@ -151,17 +159,17 @@ class Recording:
 
     @property
     def spans(self) -> Table:
-        """The spans of all inputs, after every repair. Findings name rows of this table."""
+        """The spans of all inputs, after normalisation. Findings refer to rows of this table."""
         return self.identity.table
 
     @property
     def identity(self) -> Identity:
-        """By row of `spans`: its trace, its resource and its parent."""
+        """The trace, resource and parent of each row of `spans`."""
         return self._contents.repaired.identity
 
     @property
     def repairs(self) -> dict[str, int]:
-        """How many spans each rule of normalisation touched."""
+        """The number of spans that each normalisation rule affected."""
         return {rule: each.count for rule, each in self.touched.items()}
 
     @property
@@ -171,7 +179,7 @@ class Recording:
 
     @cached_property
     def order(self) -> Order:
-        """What happened before what."""
+        """The happens-before order of `spans`."""
         if isinstance(given := self.source, Order):
             return given if given.vouched == self.vouched else replace(given, vouched=self.vouched)
         self.how.progress(f"ordering {len(self.spans):,} spans")
@@ -179,7 +187,7 @@ class Recording:
 
     @cached_property
     def resolution_ns(self) -> Int64:
-        """By row of `spans`: how coarse its times are."""
+        """The resolution of the timestamps in each row of `spans`, in nanoseconds."""
         return resolution_ns(self.identity)
 
     @cached_property
@@ -202,12 +210,12 @@ class Recording:
         return Requests(self.identity, self.call_attributes)
 
     def input_of(self, row: int) -> str:
-        """The path of the input that a span came from."""
+        """Return the path of the input that this row of `spans` came from."""
         ends, resource = self._contents.repaired.resources, self.identity.resource[row]
         return self._contents.readings[int(np.searchsorted(ends, resource, side="right"))].path
 
     def mentions(self, *names: str) -> bool:
-        """Whether a span, an event or an attribute of one has any of these names."""
+        """Return whether any span, event, or attribute of either has one of these names."""
         return not self._mentioned.isdisjoint(names)
 
     @cached_property
@@ -258,7 +266,10 @@ class Recording:
 
     @cached_property
     def executions(self) -> tuple[tuple[str, Execution], ...]:
-        """What threads did: as spans say it, under the path "", and each file of events."""
+        """The operations of threads, as `(path, execution)` pairs.
+
+        There is one pair for each event file. The execution derived from spans has the path "".
+        """
         found = self.event_files
         if len(self.spans) or not found:
             from spanproof.execution.recorded import execution_of
@@ -274,9 +285,10 @@ class Recording:
 
     @cached_property
     def journals(self) -> tuple[tuple[str, Journal], ...]:
-        """What the nodes of each cluster did, with the path of the input that it begins in.
+        """The consensus events of each cluster, as `(path, journal)` pairs.
 
-        Each log is a run of its own, unless each is that of one node and no two of the same.
+        The path is the input in which the journal begins. Each log file counts as a separate run,
+        unless every file is the log of a single, different node.
         """
         from spanproof.journal.clusters import clusters_of
         from spanproof.journal.recorded import journals_of
@@ -301,9 +313,9 @@ class Recording:
 
     @cached_property
     def histories(self) -> tuple[Recorded, ...]:
-        """What clients asked of stores and of shared variables, and the answers.
+        """The histories of operations on stores and shared variables, with their results.
 
-        Raises TraceError where spans name an object that nobody knows.
+        Raises TraceError if spans name an unknown type of object.
         """
         from spanproof.history.recorded import histories
         from spanproof.history.recorded.accesses import accesses

@@ -106,13 +106,13 @@ class Report:
     overview: Overview | None = None  # the operations of the page; filled like `drawings`
 
     def text(self, *, every: bool = False, verbose: bool = False) -> str:
-        """As `spanproof check` prints it; `every` is `--all`."""
+        """Return the report as `spanproof check` prints it. `every` corresponds to `--all`."""
         from spanproof.report.text import render
 
         return render(self, every=every, verbose=verbose)
 
     def html(self) -> str:
-        """One page that needs no network, with the traces drawn."""
+        """Return the HTML report, with diagrams of the traces. It needs no network access."""
         from spanproof.report.html import render
 
         return render(self.pictures.draw(self) if self.pictures.draw else self)

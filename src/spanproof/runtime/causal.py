@@ -42,14 +42,19 @@ _SHOWN_MAX: Final = 10  # missing messages that an event names
 
 
 class CausalConsistencyTracker:
-    """A process's causality, live: `trace_operation`, `carry`, `receive_operation`.
+    """Maintain the vector clock of a running process, and check the order of its messages.
 
-    `node` names the process, anew at each start; `tracer` is an OpenTelemetry one, or None
-    for records alone; `groups` are the groups whose messages it gets. `records` keeps the
-    last 10,000 events. Threads and asyncio tasks may share a tracker: its clock advances
-    under a lock that is never held while anything waits, so that concurrent operations of
-    one node are counted one after another. Whoever wants them told apart gives each thread
-    a node of its own.
+    Use `trace_operation` for local work, `carry` to send a message and `receive_operation` to
+    receive one.
+
+    - `node`: the name of the process. Use a new name each time the process starts.
+    - `tracer`: an OpenTelemetry tracer. With None, events are kept in `records` but no spans are
+      written.
+    - `groups`: the groups whose messages this process receives.
+
+    Threads and asyncio tasks may share a tracker. The clock advances under a lock that is never
+    held during a wait, so concurrent operations of one node are counted one after another. To keep
+    them concurrent in the clocks, give each thread its own node.
     """
 
     def __init__(
@@ -68,7 +73,7 @@ class CausalConsistencyTracker:
 
     @property
     def records(self) -> tuple[Record, ...]:
-        """The events so far, the last 10,000, in the order of the node's own count."""
+        """The last 10,000 events, in the order in which this node counted them."""
         with self._lock:
             return tuple(self._records)
 
@@ -76,10 +81,11 @@ class CausalConsistencyTracker:
     def trace_operation(
         self, name: str, attributes: Mapping[str, Any] | None = None
     ) -> Iterator[Record]:
-        """An operation: one tick, and a span `causal_operation` while the block runs.
+        """Count a local operation, and trace the `with` block as a `causal_operation` span.
 
-        Gives the record. The span's `vector_clock` is that of its start; within the block
-        the context holds it, so that a `VectorClockPropagator` sends it on.
+        Yields the operation's `Record`. The span's `vector_clock` attribute is the clock at its
+        start. Inside the block, the current context contains that clock, so a
+        `VectorClockPropagator` sends it with outgoing requests.
         """
         record = self._operated(name)
         with self._span(OPERATION_SPAN, record, attributes, None):
@@ -92,15 +98,18 @@ class CausalConsistencyTracker:
         name: str = "receive",
         attributes: Mapping[str, Any] | None = None,
     ) -> Iterator[Record]:
-        """A receipt: the message's clock merged, one tick, a span `receive_causal_operation`.
+        """Receive a message, and trace the `with` block as a `receive_causal_operation` span.
 
-        `message` is what `carry` or `tick` gave, the message's headers (their names in any
-        case), or the context that they were extracted into (the span then continues its
-        trace). The record's `delivery`
-        says whether it came in causal order; where it did not, the span gets an event
-        `spanproof.causal_delivery.violated` naming what is missing. Nothing is raised for
-        it. Headers without a readable clock bring an empty one. Raises UsageError for a
-        message of another kind.
+        The message's clock is merged into this node's clock, which then advances by one. `message`
+        is the result of `carry` or `tick`, the message's headers (with names in any case), or the
+        context that the headers were extracted into. Given a context, the span continues that
+        context's trace. Headers without a readable clock count as an empty clock.
+
+        Yields a `Record` whose `delivery` shows whether the message arrived in causal order. If it
+        did not, no exception is raised, and the span gets a `spanproof.causal_delivery.violated`
+        event that lists the missing messages.
+
+        Raises UsageError if `message` has any other type.
         """
         stamp, context = _read(message)
         with self._lock:
@@ -112,21 +121,22 @@ class CausalConsistencyTracker:
             yield record
 
     def tick(self, name: str = "send") -> VectorClock:
-        """An event without a span of its own, such as a request; the clock to go with it.
+        """Count an event that has no span of its own, and return the clock to send with it.
 
-        For messages of which the sender does not know who gets them: causality is carried,
-        and delivery is not judged. The current span gets an event `spanproof.message.sent`.
+        Use this for a message, such as a request, whose receiver the sender does not know. The
+        clock carries causality, but the order of delivery is not checked. The current span gets a
+        `spanproof.message.sent` event.
         """
         clock = self._operated(name).clock
         self._tell_sent({VECTOR_CLOCK: clock.to_json()})
         return clock
 
     def carry(self, to: str = EVERYONE) -> Stamp:
-        """A send: one tick, and the stamp to go with the message to a node, a group or all.
+        """Count a send, and return the stamp to attach to the message.
 
-        Whoever is meant is expected to get it: what does not come is missing there. Every
-        message needs a stamp of its own. The current span gets an event
-        `spanproof.message.sent`.
+        `to` is a node, a group or, by default, all nodes. Every addressee is expected to receive
+        the message, and considers it missing until it arrives. Each message needs its own stamp.
+        The current span gets a `spanproof.message.sent` event.
         """
         with self._lock:
             record = self._process.send(to=to)
@@ -142,7 +152,7 @@ class CausalConsistencyTracker:
             trace.get_current_span().add_event(SENT, attributes)
 
     def join(self, stamp: Stamp) -> None:
-        """Take what was sent before that stamp as delivered: for one who joins others late."""
+        """Treat all messages sent up to `stamp` as delivered, for a node that joins late."""
         with self._lock:
             self._process.join(stamp)
 

@@ -20,12 +20,14 @@ from spanproof.vocabulary.clock_text import BAGGAGE_KEY, COUNT_MAX, MEMBER_BYTES
 
 
 class VectorClock:
-    """An immutable map from node to count. `VectorClock({"web": 3, "db": 1})`.
+    """An immutable map from node names to counts, such as `VectorClock({"web": 3, "db": 1})`.
 
-    Zeros equal absence. `a < b` is "a happened before b", a strict partial order; `a <= b`
-    adds equality. Iterating gives the nodes, sorted. Raises UsageError for names or counts
-    that are none (1 to 1,024 characters; 0 to 2⁶³ − 1), LimitError above 10,000 nodes.
-    Every operation costs O(nodes).
+    A count of 0 is the same as an absent node. `a < b` means "a happened before b", which is a
+    strict partial order, and `a <= b` also allows equality. Iteration yields the nodes in sorted
+    order. Every operation costs O(nodes).
+
+    Raises UsageError unless each name has 1 to 1,024 characters and each count is an integer from 0
+    to 2⁶³ − 1. Raises LimitError for more than 10,000 nodes.
     """
 
     __slots__ = ("_counts", "_hash")
@@ -50,9 +52,9 @@ class VectorClock:
         return clock
 
     def tick(self, node: str) -> Self:
-        """The clock after one more event of a node. Greater than before, in that entry alone.
+        """Return a new clock in which the count of `node` is one higher.
 
-        Raises LimitError for a count that would pass 2⁶³ − 1, or one node too many.
+        Raises LimitError if the count would exceed 2⁶³ − 1, or if there would be too many nodes.
         """
         count = self._counts.get(node)
         if count is None:
@@ -62,7 +64,7 @@ class VectorClock:
         return self._of({**self._counts, node: count + 1})
 
     def merge(self, other: VectorClock) -> Self:
-        """The least clock that is not less than either: of each node the greater count."""
+        """Return a clock that has the greater of the two counts for each node."""
         more = {n: c for n, c in other._counts.items() if c > self._counts.get(n, 0)}
         if not more:
             return self
@@ -74,11 +76,11 @@ class VectorClock:
         return self._of(merged)
 
     def happens_before(self, other: VectorClock) -> bool:
-        """Whether no count is greater than the other's and one is less."""
+        """Return whether no count is greater than in `other`, and at least one is less."""
         return self < other
 
     def concurrent(self, other: VectorClock) -> bool:
-        """Whether each has a count greater than the other's. Equal clocks are not."""
+        """Return whether neither clock happens before the other. Equal clocks give False."""
         return not self <= other and not other <= self
 
     def __getitem__(self, node: str) -> int:
@@ -95,7 +97,7 @@ class VectorClock:
         return node in self._counts
 
     def counts(self) -> dict[str, int]:
-        """A copy of the counts, nodes sorted, without zeros."""
+        """Return the non-zero counts as a new dict, sorted by node."""
         return {node: self._counts[node] for node in self}
 
     def __le__(self, other: object) -> bool:
@@ -130,18 +132,21 @@ class VectorClock:
         return f"{type(self).__name__}({self.counts()!r})"
 
     def to_json(self) -> str:
-        """The canonical JSON, keys sorted: the value of the attribute `vector_clock`."""
+        """Return canonical JSON with sorted keys, as stored in the `vector_clock` attribute."""
         return clock_text.clock_json(self._counts)
 
     @classmethod
     def from_json(cls, text: str | bytes) -> Self:
-        """The clock of a JSON object. Raises TraceError for anything else, LimitError."""
+        """Parse a clock from a JSON object.
+
+        Raises TraceError if the text is not a valid clock, and LimitError if it is too large.
+        """
         return cls._of(clock_text.clock_of_json(text))
 
     def to_baggage(self) -> str | None:
-        """The value of the baggage member `spanproof-vc`, percent-encoded for the header.
+        """Return the percent-encoded value of the baggage member `spanproof-vc`.
 
-        None where the member would be longer than 4,096 bytes: such a clock does not travel.
+        Returns None if the member would be longer than 4,096 bytes. Such a clock is not sent.
         """
         if len(self) * 2 > MEMBER_BYTES_MAX:  # a huge clock is not spelt out to be thrown away
             return None
@@ -150,15 +155,18 @@ class VectorClock:
 
     @classmethod
     def from_baggage(cls, value: str) -> Self:
-        """The clock of such a value. Raises TraceError for anything else, LimitError."""
+        """Parse a clock from a value that `to_baggage` returned.
+
+        Raises TraceError if the value is not a valid clock, and LimitError if it is too large.
+        """
         return cls._of(clock_text.clock_of_baggage(value))
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class LamportClock:
-    """An immutable count; `LamportClock(time)` with time from 0 to 2⁶³ − 1.
+    """An immutable Lamport clock, whose `time` is an integer from 0 to 2⁶³ − 1.
 
-    If an event happened before another, its time is less; the converse does not hold.
+    If one event happened before another, its time is less. The converse does not hold.
     """
 
     time: int = 0
@@ -171,15 +179,15 @@ class LamportClock:
             )
 
     def tick(self) -> Self:
-        """The clock after one more event (rule IR1)."""
+        """Return the clock after one more event (Lamport's rule IR1)."""
         if self.time >= COUNT_MAX:
             raise LimitError("the Lamport clock is at its end")
         return type(self)(self.time + 1)
 
     def merge(self, other: LamportClock) -> Self:
-        """The later of two clocks."""
+        """Return the later of the two clocks."""
         return type(self)(max(self.time, other.time))
 
     def receive(self, other: LamportClock) -> Self:
-        """The clock after receiving a message sent at that time (rule IR2)."""
+        """Return the clock after receiving a message sent at time `other` (Lamport's rule IR2)."""
         return self.merge(other).tick()

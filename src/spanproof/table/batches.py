@@ -21,11 +21,13 @@ _EMPTY: dict[tuple[str, str], pa.RecordBatch] = {}
 
 
 class Batches:
-    """Rows of one signal; a dataclass of its own names the batches, `signal` their schemas.
+    """The base class of the tables of each signal.
 
-    A batch is one contiguous chunk, so NumPy views of number columns cost nothing. Nothing
-    changes in place: `replacing` and `concat` give new tables that share buffers.
-    Raises ValueError where a batch has another schema.
+    A subclass is a dataclass whose fields are Arrow record batches, and its `signal` defines their
+    schemas. A batch is one contiguous chunk, so NumPy views of numeric columns need no copy. Tables
+    are immutable: `replacing` and `concat` return new tables that share buffers.
+
+    Raises ValueError if a batch has the wrong schema.
     """
 
     signal: ClassVar[Signal]
@@ -53,36 +55,37 @@ class Batches:
 
     @property
     def nbytes(self) -> int:
-        """Bytes that the columns refer to; a dictionary shared by two columns counts twice."""
+        """The size of all columns in bytes. A dictionary shared by two columns counts twice."""
         return sum(batch.nbytes for batch in self.batches.values())
 
     def equals(self, other: Self) -> bool:
-        """Same rows with the same values, however the dictionaries are numbered."""
+        """Return whether both tables have the same rows and values, ignoring dictionary codes."""
         return all(
             _plain(mine).equals(_plain(getattr(other, name))) for name, mine in self.batches.items()
         )
 
     @classmethod
     def empty(cls) -> Self:
-        """One without rows."""
+        """Return a table with no rows."""
         return cls(**{name: no_rows(cls.signal, name) for name in cls.signal.schemas})
 
     # -- reading columns
 
     def numbers(self, batch: str, column: str) -> npt.NDArray[Any]:
-        """A number column as a read-only NumPy array, without a copy (booleans are copied)."""
+        """Return a numeric column as a read-only NumPy array. Only boolean columns are copied."""
         return views.values(getattr(self, batch).column(column))
 
     def codes(self, batch: str, column: str) -> tuple[Int32, pa.StringArray]:
-        """A text column as (codes, texts); the code of a null is −1."""
+        """Return a string column as `(codes, dictionary)`. The code of a null is −1."""
         array = getattr(self, batch).column(column)
         return views.values(array.indices, null=-1), array.dictionary
 
     def attribute(self, batch: str, key: str) -> list[Any]:
-        """The value of an attribute for each row of its owner, None where there is none.
+        """Return the value of attribute `key` for each row of a batch, or None if the row lacks it.
 
-        `batch` is the owner ("resources", "spans", …). A key given twice is read as its
-        last value. Maps and slices come as their encoding, bytes. O(attributes + owners).
+        `batch` names the owner of the attributes, such as "resources" or "spans". If a row has the
+        key twice, the last value is used. Maps and arrays are returned as encoded bytes.
+        O(attributes + rows).
         """
         name = {"resources": "resource", "scopes": "scope"}.get(batch, batch[:-1]) + "_attributes"
         values: list[Any] = [None] * getattr(self, batch).num_rows
@@ -103,7 +106,11 @@ class Batches:
         return values
 
     def residue_of(self, owner: int, field: int) -> dict[int, bytes]:
-        """Row → the field's wire bytes, tag included; the last one where there are several."""
+        """Return the protobuf bytes of a field that fits no column, as a dict keyed by row.
+
+        `owner` is the type of message, and `field` is the field's number. The bytes include the
+        tag. If a row has the field several times, the last occurrence is used.
+        """
         residue = self.residue
         if not residue.num_rows:
             return {}
@@ -118,11 +125,11 @@ class Batches:
     # -- new tables
 
     def replacing(self, **batches: pa.RecordBatch) -> Self:
-        """The same table with other batches under these names."""
+        """Return a copy of the table with the named batches replaced."""
         return replace(self, **batches)
 
     def numbered(self, requests: Integers) -> Self:
-        """The same rows, what was request i now with the number requests[i], which ascend."""
+        """Return a copy in which request i has the number `requests[i]`. The numbers must ascend."""
         request = requests[self.numbers("resources", "request")].astype(np.int32)
         table = self.with_columns("resources", {"request": views.column(request)})
         own = self.numbers("residue", "owner") == Message.TRACES
@@ -133,15 +140,16 @@ class Batches:
         return table.with_columns("residue", {"row": views.column(row)})
 
     def with_columns(self, batch: str, columns: Mapping[str, pa.Array]) -> Self:
-        """The same table with other columns in one batch."""
+        """Return a copy of the table with these columns of one batch replaced."""
         old: pa.RecordBatch = getattr(self, batch)
         arrays = [columns.get(field.name, old.column(field.name)) for field in old.schema]
         return self.replacing(**{batch: pa.RecordBatch.from_arrays(arrays, schema=old.schema)})
 
     def keep(self, records: Mask, *, emptied: bool = True) -> Self:
-        """The table without the records where the mask is False, nor what belongs to them.
+        """Return a table of the records that the mask selects, with the rows that belong to them.
 
-        Resources and scopes stay, and with `emptied` those without records too. O(rows).
+        Resources and scopes that are left without records are kept, unless `emptied` is False.
+        O(rows).
         """
         own, parents = self.signal.records, self.signal.parents
         kept: dict[str, Mask] = {own: records}
@@ -172,9 +180,10 @@ class Batches:
 
     @classmethod
     def concat(cls, tables: Iterable[Self], requests: Sequence[int] | None = None) -> Self:
-        """One table of all rows, in order; dictionaries are unified. O(rows).
+        """Concatenate tables in order, and unify their dictionaries. O(rows).
 
-        `requests`: the number that each table's first request gets; by default they run on.
+        `requests` gives the number of each table's first request. By default, requests are numbered
+        consecutively.
         """
         parts = list(tables)
         if not parts:
@@ -206,7 +215,7 @@ class Batches:
 
     @property
     def n_requests(self) -> int:
-        """How many messages the rows came in (at least; a last, empty one leaves no row)."""
+        """The number of OTLP requests that the rows came from, not counting trailing empty ones."""
         requests = self.numbers("resources", "request")
         own = self.numbers("residue", "owner") == Message.TRACES
         last = [int(requests[-1])] if requests.size else []

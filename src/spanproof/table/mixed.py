@@ -19,7 +19,7 @@ from spanproof.table.table import Table
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mixed:
-    """One table for each signal. The table of an absent signal is empty."""
+    """Traces, metrics and logs, in a table each. The table of an absent signal is empty."""
 
     traces: Table = field(default_factory=Table.empty)
     metrics: Metrics = field(default_factory=Metrics.empty)
@@ -27,18 +27,18 @@ class Mixed:
 
     @property
     def tables(self) -> tuple[Batches, ...]:
-        """Those with any row, in this order; traces where there is none."""
+        """The non-empty tables, in the order traces, metrics, logs. If all are empty, `traces`."""
         every: tuple[Batches, ...] = (self.traces, self.metrics, self.logs)
         return tuple(t for t in every if t.resources.num_rows or t.residue.num_rows) or every[:1]
 
     @property
     def n_requests(self) -> int:
-        """How many messages the rows came in (at least; a last, empty one leaves no row)."""
+        """The number of OTLP requests that the rows came from, not counting trailing empty ones."""
         return max(table.n_requests for table in self.tables)
 
     @classmethod
     def concat(cls, parts: Iterable[Self]) -> Self:
-        """All rows, in order; the requests run on. O(rows)."""
+        """Concatenate the parts in order, numbering their requests consecutively. O(rows)."""
         several = list(parts)
         requests = [0, *accumulate(part.n_requests for part in several)]
         return cls(

@@ -14,11 +14,12 @@ from spanproof.table.schema import KEY_VALUE_OF, TRACES, Signal
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class Table(Batches):
-    """Traces as columns; each field an Arrow batch of the schema of that name.
+    """Traces in columnar form. Each field is an Arrow record batch with the schema of that name.
 
-    A batch is one contiguous chunk, so NumPy views of number columns cost nothing. Nothing
-    changes in place: `replacing`, `keep` and `concat` give new tables that share buffers.
-    Raises ValueError where a batch has another schema.
+    A batch is one contiguous chunk, so NumPy views of numeric columns need no copy. Tables are
+    immutable: `replacing`, `keep` and `concat` return new tables that share buffers.
+
+    Raises ValueError if a batch has the wrong schema.
     """
 
     resources: pa.RecordBatch

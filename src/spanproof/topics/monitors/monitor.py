@@ -12,10 +12,11 @@ Line = Mapping[str, Any]
 
 
 class Violation(NamedTuple):
-    """What `step` and `finish` return in place of a state: a short name, and a sentence.
+    """The value that a monitor's `step` or `finish` returns to report a violation.
 
-    One that is not `certain` rests on a line that is not there: it counts only in a complete
-    recording, and otherwise makes the answer unknown.
+    `kind` is a short name, and `message` is a sentence. Set `certain` to False if the violation is
+    inferred from a missing line. It then counts only in a complete recording, and otherwise makes
+    the verdict unknown.
     """
 
     kind: str
@@ -25,16 +26,18 @@ class Violation(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Monitor:
-    """One instance for each key runs over the lines that match `pattern`.
+    """A state machine that checks the lines of a log, with a separate instance for each key.
 
-    pattern  a regular expression with named groups, or several: the first that is found counts.
-             A group `time` lets the lines be sorted
-    key      the group that names the key, or a function from the line to all its keys
-    init     key → the first state
-    step     (state, line) → the next state, or a `Violation`, after which the state stays
-    finish   state → a `Violation` or None, at the end of the log
-    claims   a regular expression for lines that `pattern` must read: if one of them is skipped,
-             the monitor cannot pass
+    - `pattern`: a regular expression with named groups that selects the lines, or a tuple of them,
+      of which the first that matches is used. A group named `time` allows the lines to be sorted.
+    - `key`: the name of the group that contains the key, or a function that returns all keys of a
+      line.
+    - `init`: `init(key)` returns the initial state.
+    - `step`: `step(state, line)` returns the next state. It may return a `Violation` instead, which
+      leaves the state unchanged.
+    - `finish`: `finish(state)` is called at the end of the log, and returns a `Violation` or None.
+    - `claims`: a regular expression for the lines that `pattern` is expected to match. If `pattern`
+      misses such a line, the monitor cannot pass.
     """
 
     name: str

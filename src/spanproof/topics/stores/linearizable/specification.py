@@ -16,7 +16,10 @@ from spanproof.errors import UsageError
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Spec:
-    """A sequential object; a history of it is linearizable if some order of its operations is one.
+    """The sequential specification of an object, against which histories are checked.
+
+    A history is linearizable if the specification allows some order of its operations that respects
+    real time. This example specifies a register:
 
         def step(state, f, arg):
             if f == "write":
@@ -25,16 +28,20 @@ class Spec:
 
         cell = Spec(init=0, step=step)
 
-    init      the first state; states hash
-    step      (state, function, argument) → what may happen, as (answer, next state). None of them:
-              it is not allowed in this state. Several: any one of them. It must depend on nothing
-              else, since it is asked once for each state and operation that differ
-    key       (function, argument) → which object is meant, of several that do not know each other;
-              then `step` sees the operations of one. Histories are judged key by key
-    describe  state → text, for reports
+    The fields are:
 
-    Lists and maps in a history reach `step` as tuples, of a map the sorted pairs. Answers are
-    compared in the same form, a set with whatever lists its elements.
+    - `init`: the initial state. States must be hashable.
+    - `step`: `step(state, function, argument)` returns the possible outcomes, as `(result,
+      next_state)` pairs. If it returns none, the operation is not allowed in this state. If it
+      returns several, any of them may happen. It must be a pure function, because it is called only
+      once for each distinct state and operation.
+    - `key`: for a history of several independent objects, `key(function, argument)` returns the
+      object that an operation acts on. Each key is then checked separately, and `step` sees the
+      operations of one key.
+    - `describe`: `describe(state)` returns the text that reports show for a state.
+
+    Lists in a history are passed to `step` as tuples, and maps as tuples of sorted pairs. Results
+    are compared in the same form. A set matches any list of its elements.
     """
 
     init: Hashable
