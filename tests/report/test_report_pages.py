@@ -128,3 +128,12 @@ def test_the_events_offend_and_are_mended(code: str) -> None:
     )
     assert code in offending.counts
     assert not mended.counts
+
+
+@pytest.mark.parametrize("code", CODES)
+def test_a_page_defines_its_terms_and_only_the_notation_that_it_uses(code: str) -> None:
+    text = page(code)
+    examples = "\n".join(EXAMPLE.findall(text))
+    assert text.count("A *sound* check") == 1
+    assert ("Events are written as" in text) == bool(re.search(r"\|(acq|w)\(", examples))
+    assert ("Spans are written as" in text) == bool(SPAN.search(examples))

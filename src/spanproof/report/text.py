@@ -294,7 +294,8 @@ def _where(told: NamedFinding, indent: int, more: str, *, spans: bool) -> Iterat
         yield Line(indent, (place, "dim"))
     if frontier := told.evidence.get("cone_frontier"):
         ends = ", ".join(
-            f"node {printable(node)} up to {at}" for node, at in list(frontier.items())[:_SPANS_MAX]
+            f"node {printable(node)} up to line {at}"
+            for node, at in list(frontier.items())[:_SPANS_MAX]
         )
         size = plural(told.evidence["cone_events"], "span" if told.spans else "line")
         yield Line(indent, (f"causal cone: {size}" + ("" if told.spans else f"; {ends}"), "dim"))
