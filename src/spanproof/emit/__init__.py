@@ -1,4 +1,4 @@
-"""Released path of `spanproof.runtime.recorder`."""
+"""An import path for `spanproof.runtime.recorder`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

@@ -22,9 +22,9 @@ __all__ = ["ReadWrite"]
 
 
 class ReadWrite:
-    """Turns at one lock, and what was written of those who have it now.
+    """The base class of readers-writer locks: their queue, and the spans of their holders.
 
-    `guard` keeps others out while the turns change; it is held for moments only.
+    `guard` protects the queue while it changes, and is held only briefly.
     """
 
     def __init__(
@@ -35,7 +35,7 @@ class ReadWrite:
         self._held: dict[tuple[tasks.Proc, bool], list[tuple[int, Span]]] = {}
 
     def holders(self) -> list[str]:
-        """The names of those who have it; any thread may ask."""
+        """Return the names of the current holders. Any thread may call this."""
         return [proc.name for (proc, _writes), held in list(self._held.items()) if held]
 
     def _waiting(

@@ -1,4 +1,4 @@
-"""The synchronisation of `asyncio`, drop-in and traced: each operation is a span.
+"""Traced replacements for the primitives of `asyncio`. Each operation records a span.
 
 An event loop runs one step at a time, so what is counted between two awaits is counted with
 the operation. `locks`, `condition`, `signals` and `rwlock` mirror the package for threads;

@@ -23,7 +23,11 @@ __all__ = ["Condition"]
 
 @transparent_methods
 class Condition(asyncio.Condition):
-    """`asyncio.Condition`, traced. `Condition(lock=None, name=None, tracer=None)`."""
+    """A traced `asyncio.Condition`.
+
+    If `lock` is a traced lock, as it is by default, the checks see that it is released during
+    `wait`. They see no operations of any other lock.
+    """
 
     _waiters: Any  # futures; the result of each is the number of its notification
     _get_loop: Any
@@ -38,7 +42,7 @@ class Condition(asyncio.Condition):
         self._n_notified = 0
 
     async def wait(self) -> Any:
-        """As the plain condition's."""
+        """Release the lock and wait for a notification, as `asyncio.Condition.wait` does."""
         if not self.locked():
             raise RuntimeError("cannot wait on un-acquired lock")
         waiter = self._get_loop().create_future()
@@ -78,11 +82,11 @@ class Condition(asyncio.Condition):
                 return None, cancelled
 
     def notify(self, n: int = 1) -> None:
-        """As the plain condition's."""
+        """Wake up to `n` waiters, as `asyncio.Condition.notify` does."""
         self._notify_some(n, everyone=False)
 
     def notify_all(self) -> None:
-        """As the plain condition's."""
+        """Wake all waiters, as `asyncio.Condition.notify_all` does."""
         self._notify_some(len(self._waiters), everyone=True)
 
     def _notify_some(self, n: int, *, everyone: bool) -> None:

@@ -20,7 +20,7 @@ T = TypeVar("T")
 
 @transparent_methods
 class Future(asyncio.Future[T]):
-    """`asyncio.Future`, traced as an event that is set once."""
+    """A traced `asyncio.Future`. It is recorded as an event that is set once."""
 
     def __init__(
         self,
@@ -33,19 +33,19 @@ class Future(asyncio.Future[T]):
         self.spans = LockSpans("event", name, tracer)
 
     def set_result(self, result: T) -> None:
-        """As the plain future's."""
+        """Set the result, as `asyncio.Future.set_result` does."""
         begun_ns = time_ns()
         super().set_result(result)
         self._settled(begun_ns)
 
     def set_exception(self, exception: type[BaseException] | BaseException) -> None:
-        """As the plain future's."""
+        """Set an exception, as `asyncio.Future.set_exception` does."""
         begun_ns = time_ns()
         super().set_exception(exception)
         self._settled(begun_ns)
 
     def cancel(self, msg: Any = None) -> bool:
-        """As the plain future's."""
+        """Cancel the future, as `asyncio.Future.cancel` does."""
         begun_ns = time_ns()
         if not super().cancel(msg):
             return False

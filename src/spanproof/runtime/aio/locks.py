@@ -17,9 +17,10 @@ __all__ = ["Lock"]
 
 
 class Lock(asyncio.Lock):
-    """`asyncio.Lock`, traced. `Lock(name=None, tracer=None)`; any task may release it.
+    """A traced `asyncio.Lock`.
 
-    A cancelled `acquire` leaves the lock as if it had not been asked for.
+    Any task may release it. A cancelled `acquire` has no effect on the lock. `name` identifies the
+    lock in traces. `tracer` defaults to that of the global tracer provider.
     """
 
     _waiters: Any  # as `asyncio` has them
@@ -33,7 +34,7 @@ class Lock(asyncio.Lock):
 
     @transparent
     async def acquire(self) -> Any:
-        """As the plain lock's."""
+        """Acquire the lock, as `asyncio.Lock.acquire` does."""
         wait = None
         if self.locked() or self._waiters:
             with self.spans.waiting(holder=self._holder) as wait:
@@ -45,7 +46,7 @@ class Lock(asyncio.Lock):
 
     @transparent
     def release(self) -> None:
-        """As the plain lock's."""
+        """Release the lock, as `asyncio.Lock.release` does."""
         if not self.locked() or here.writing:
             super().release()
             return
@@ -54,21 +55,21 @@ class Lock(asyncio.Lock):
         self.spans.released(begun_ns, step, seq, told)
 
     def holding(self) -> tuple[str | None, Span | None]:
-        """Who has it, and the span of that acquisition; any thread may ask."""
+        """Return the holder's name and the span of its acquisition. Any thread may call this."""
         return self._holder, self._told
 
     def suspend(self) -> None:
-        """Give it up and write nothing: a condition waits."""
+        """Release the lock without recording a span. `Condition.wait` uses this."""
         self._holder = self._told = None
         super().release()
 
     async def resume(self) -> int:
-        """Have it again, written by the caller. The number of this acquisition."""
+        """Reacquire the lock, and return the acquisition's number. The caller records the span."""
         await super().acquire()
         return self._count()
 
     def told(self, span: Span) -> None:
-        """The span that tells of the present acquisition."""
+        """Set the span that records the current acquisition."""
         self._told = span
 
     def _count(self) -> int:

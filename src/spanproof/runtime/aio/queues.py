@@ -23,7 +23,7 @@ __all__ = ["LifoQueue", "PriorityQueue", "Queue"]
 
 @transparent_methods
 class _Traced(asyncio.Queue[Any]):
-    """To stand before one of `asyncio`'s queues."""
+    """A mixin that traces an `asyncio` queue. It must precede the queue in the list of bases."""
 
     def __init__(
         self, maxsize: int = 0, *, name: str | None = None, tracer: Tracer | None = None
@@ -37,7 +37,7 @@ class _Traced(asyncio.Queue[Any]):
         self._waits: dict[tasks.Proc, Wait] = {}  # of those who wait for an item
 
     async def put(self, item: Any) -> None:
-        """As the plain queue's."""
+        """Add an item, waiting for a free slot, as `asyncio.Queue.put` does."""
         if self.full():
             with self._room.waiting() as wait:
                 await super().put(item)
@@ -46,7 +46,7 @@ class _Traced(asyncio.Queue[Any]):
             await super().put(item)
 
     def put_nowait(self, item: Any) -> None:
-        """As the plain queue's."""
+        """Add an item without waiting, as `asyncio.Queue.put_nowait` does."""
         begun_ns = time_ns()
         super().put_nowait(item)
         self._n_put += 1
@@ -54,7 +54,7 @@ class _Traced(asyncio.Queue[Any]):
         self.spans.released(begun_ns, tasks.current().step(), self._n_put)
 
     async def get(self) -> Any:
-        """As the plain queue's."""
+        """Remove and return an item, waiting for one, as `asyncio.Queue.get` does."""
         if not self.empty():
             return await super().get()
         proc = tasks.current()
@@ -65,7 +65,7 @@ class _Traced(asyncio.Queue[Any]):
                 self._waits.pop(proc, None)
 
     def get_nowait(self) -> Any:
-        """As the plain queue's; `get` ends here, too."""
+        """Remove and return an item without waiting, as `asyncio.Queue.get_nowait` does."""
         begun_ns = time_ns()
         item = super().get_nowait()
         puts = self._puts[id(item)]
@@ -78,7 +78,10 @@ class _Traced(asyncio.Queue[Any]):
         return item
 
     def task_done(self) -> None:
-        """As the plain queue's. Each hands on what those before it have done."""
+        """Mark an item as processed, as `asyncio.Queue.task_done` does.
+
+        In the trace, each call is ordered after the earlier calls, so `join` follows them all.
+        """
         begun_ns = time_ns()
         super().task_done()
         if self._n_done:
@@ -87,7 +90,7 @@ class _Traced(asyncio.Queue[Any]):
         self._work.released(begun_ns, tasks.current().step(), self._n_done)
 
     async def join(self) -> None:
-        """As the plain queue's."""
+        """Wait until all items are processed, as `asyncio.Queue.join` does."""
         wait = None
         if self._n_done < self._n_put:
             with self._work.waiting() as wait:
@@ -99,12 +102,15 @@ class _Traced(asyncio.Queue[Any]):
 
 
 class Queue(_Traced):
-    """`asyncio.Queue`, traced. `Queue(maxsize=0, name=None, tracer=None)`."""
+    """A traced `asyncio.Queue`.
+
+    `name` identifies it in traces. `tracer` defaults to that of the global tracer provider.
+    """
 
 
 class LifoQueue(_Traced, asyncio.LifoQueue[Any]):
-    """`asyncio.LifoQueue`, traced."""
+    """A traced `asyncio.LifoQueue`."""
 
 
 class PriorityQueue(_Traced, asyncio.PriorityQueue[Any]):
-    """`asyncio.PriorityQueue`, traced."""
+    """A traced `asyncio.PriorityQueue`."""

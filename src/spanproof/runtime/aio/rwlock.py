@@ -19,10 +19,11 @@ __all__ = ["ReadWriteLock", "Side"]
 
 
 class ReadWriteLock(ReadWrite):
-    """`async with lock.read: …` shares it, `async with lock.write: …` has it alone.
+    """A traced readers-writer lock for asyncio tasks.
 
-    As the one for threads, but for the time-outs, which `asyncio.timeout` gives: a cancelled
-    `acquire` leaves the lock as if it had not been asked for.
+    Use `async with lock.read` for shared access, and `async with lock.write` for exclusive access.
+    It behaves like `spanproof.runtime.locks.ReadWriteLock`, but has no timeout arguments. Use
+    `asyncio.timeout` instead. A cancelled `acquire` has no effect on the lock.
     """
 
     def __init__(self, *, name: str | None = None, tracer: Tracer | None = None) -> None:

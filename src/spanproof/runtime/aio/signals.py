@@ -20,7 +20,10 @@ __all__ = ["Barrier", "BoundedSemaphore", "Event", "Semaphore"]
 
 @transparent_methods
 class Semaphore(asyncio.Semaphore):
-    """`asyncio.Semaphore`, traced. `Semaphore(value=1, name=None, tracer=None)`."""
+    """A traced `asyncio.Semaphore`.
+
+    `name` identifies it in traces. `tracer` defaults to that of the global tracer provider.
+    """
 
     def __init__(
         self, value: int = 1, *, name: str | None = None, tracer: Tracer | None = None
@@ -30,7 +33,7 @@ class Semaphore(asyncio.Semaphore):
         self._n_acquired = self._n_released = 0
 
     async def acquire(self) -> Literal[True]:
-        """As the plain semaphore's."""
+        """Acquire a permit, as `asyncio.Semaphore.acquire` does."""
         wait = None
         if self.locked():
             with self.spans.waiting() as wait:
@@ -42,7 +45,7 @@ class Semaphore(asyncio.Semaphore):
         return True
 
     def release(self) -> None:
-        """As the plain semaphore's."""
+        """Release a permit, as `asyncio.Semaphore.release` does."""
         begun_ns = time_ns()
         super().release()
         self._n_released += 1
@@ -51,7 +54,7 @@ class Semaphore(asyncio.Semaphore):
 
 @transparent_methods
 class BoundedSemaphore(Semaphore, asyncio.BoundedSemaphore):
-    """`asyncio.BoundedSemaphore`, traced."""
+    """A traced `asyncio.BoundedSemaphore`."""
 
     def __init__(
         self, value: int = 1, *, name: str | None = None, tracer: Tracer | None = None
@@ -61,9 +64,9 @@ class BoundedSemaphore(Semaphore, asyncio.BoundedSemaphore):
 
 @transparent_methods
 class Event(asyncio.Event):
-    """`asyncio.Event`, traced. `Event(name=None, tracer=None)`.
+    """A traced `asyncio.Event`.
 
-    Only a `set` that found the flag down is written: any other frees nobody.
+    A `set` is recorded only if the flag was clear, because any other `set` wakes no waiter.
     """
 
     def __init__(self, *, name: str | None = None, tracer: Tracer | None = None) -> None:
@@ -72,7 +75,7 @@ class Event(asyncio.Event):
         self._n_raised = 0
 
     def set(self) -> None:
-        """As the plain event's."""
+        """Set the flag, as `asyncio.Event.set` does."""
         if self.is_set():
             return
         begun_ns = time_ns()
@@ -81,7 +84,7 @@ class Event(asyncio.Event):
         self.spans.released(begun_ns, tasks.current().step(), self._n_raised)
 
     async def wait(self) -> Literal[True]:
-        """As the plain event's."""
+        """Wait until the flag is set, as `asyncio.Event.wait` does."""
         wait, awaited = None, self._n_raised
         if not self.is_set():
             awaited += 1  # it may be cleared, and set again, before we run
@@ -93,7 +96,10 @@ class Event(asyncio.Event):
 
 @transparent_methods
 class Barrier(asyncio.Barrier):
-    """`asyncio.Barrier`, traced; all that leave together have the same number."""
+    """A traced `asyncio.Barrier`.
+
+    The spans of tasks that pass the barrier together have the same sequence number.
+    """
 
     def __init__(
         self, parties: int, *, name: str | None = None, tracer: Tracer | None = None
@@ -103,7 +109,7 @@ class Barrier(asyncio.Barrier):
         self._generation = 0
 
     async def wait(self) -> Any:
-        """As the plain barrier's."""
+        """Wait for the other parties, as `asyncio.Barrier.wait` does."""
         with self.spans.waiting() as wait:
             index = await super().wait()
         # The last to arrive is the first to leave, and nobody enters until all have left.

@@ -25,7 +25,10 @@ T = TypeVar("T")
 
 
 class Task(asyncio.Task[T]):
-    """`asyncio.Task`, traced; the first argument writes its spans. `task_factory` makes them."""
+    """A traced `asyncio.Task`. Use `task_factory` to create such tasks.
+
+    `spans` is the object that writes the task's spans.
+    """
 
     _exception: BaseException | None  # as `asyncio` has it
     _made = False  # not where it was given no coroutine
@@ -63,12 +66,12 @@ class Task(asyncio.Task[T]):
             self._spans.ended(self._run, proc, error)
 
     def joining(self) -> AbstractContextManager[None]:
-        """Around the running task's wait for this one."""
+        """Return a context manager that records the current task's wait for this task."""
         self._known_to.add(tasks.current().name)
         return self._spans.joining(tasks.of_task(self).name, super().done)
 
     def join(self) -> None:
-        """The running task learns that this one has ended; written once for each that does."""
+        """Record that the current task has seen this task end, once for each observing task."""
         if super().done() and not here.writing and tasks.current().name not in self._known_to:
             self._end()  # its loop may stop before it calls back
             with self.joining():
@@ -85,20 +88,20 @@ class Task(asyncio.Task[T]):
     __iter__ = __await__
 
     def done(self) -> bool:
-        """As the plain task's."""
+        """Return whether the task has ended, as `asyncio.Task.done` does."""
         self.join()
         return super().done()
 
     @transparent
     def result(self) -> T:
-        """As the plain task's."""
+        """Return the task's result, as `asyncio.Task.result` does."""
         if not _is_handed_on():
             self.join()
         return super().result()
 
     @transparent
     def exception(self) -> BaseException | None:
-        """As the plain task's."""
+        """Return the task's exception, as `asyncio.Task.exception` does."""
         self.join()
         return super().exception()
 
@@ -110,7 +113,7 @@ def _is_handed_on() -> bool:
 
 
 def task_factory(tracer: Tracer | None = None) -> Callable[..., Task[Any]]:
-    """For `loop.set_task_factory`: every task that the loop starts is traced."""
+    """Return a factory for `loop.set_task_factory` that traces every task the loop starts."""
     spans = TaskSpans(SpanWriter(tracer))
 
     def make(loop: asyncio.AbstractEventLoop, coro: Any, **options: Any) -> Task[Any]:

@@ -1,4 +1,4 @@
-"""The synchronisation of `threading`, drop-in and traced: each operation is a span.
+"""Traced replacements for the primitives of `threading`. Each operation records a span.
 
 Decides what is written when threads wait for one another; the waiting itself is the standard
 library's. `mutex` has the locks, `condition`, `signals` and `queue` what is built on them,

@@ -48,10 +48,10 @@ class _Waiter:
 
 @transparent_methods
 class Condition(PlainCondition):
-    """`threading.Condition`, traced. `Condition(lock=None, name=None, tracer=None)`.
+    """A traced `threading.Condition`.
 
-    With a lock that is itself traced, judges see the lock given up while its holder waits; of
-    any other lock they see nothing.
+    If `lock` is a traced lock, as it is by default, the checks see that it is released during
+    `wait`. They see no operations of any other lock.
     """
 
     # As `threading` has them, though its stubs do not say so.
@@ -70,7 +70,7 @@ class Condition(PlainCondition):
         self.generation = 0  # how many notifications there were
 
     def wait(self, timeout: float | None = None) -> bool:
-        """As the plain condition's."""
+        """Release the lock and wait for a notification, as `threading.Condition.wait` does."""
         if here.writing:
             return super().wait(timeout)
         if not self._is_owned():
@@ -96,11 +96,11 @@ class Condition(PlainCondition):
         return notified
 
     def notify(self, n: int = 1) -> None:
-        """As the plain condition's."""
+        """Wake up to `n` waiters, as `threading.Condition.notify` does."""
         self._notify(n, everyone=False)
 
     def notify_all(self) -> None:
-        """As the plain condition's."""
+        """Wake all waiters, as `threading.Condition.notify_all` does."""
         self._notify(len(self._waiters), everyone=True)
 
     def _notify(self, n: int, *, everyone: bool) -> None:

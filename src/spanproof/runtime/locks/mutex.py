@@ -28,7 +28,7 @@ Held = tuple[int, Span | None]  # the acquisition's number, and the span that te
 
 
 class Mutex:
-    """What `Lock` and `RLock` share: a plain lock, and what is known of its present holder."""
+    """The base class of `Lock` and `RLock`: a standard lock, and a record of its holder."""
 
     __slots__ = ("__weakref__", "_count", "_held", "_holder", "_lock", "spans")
 
@@ -42,7 +42,10 @@ class Mutex:
         self._holder: str | None = None
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
-        """As the plain lock's. Without blocking first: only who must wait says so beforehand."""
+        """Acquire the lock, as `threading.Lock.acquire` does.
+
+        It first tries without blocking, so a wait is recorded only if the thread has to wait.
+        """
         try:
             lock = self._lock
             if here.writing or _is_refused(blocking, timeout):
@@ -76,7 +79,7 @@ class Mutex:
             raise
 
     def release(self) -> None:
-        """As the plain lock's."""
+        """Release the lock, as `threading.Lock.release` does."""
         try:
             self._release()
         except BaseException as error:
@@ -105,16 +108,22 @@ class Mutex:
         self.spans.released(begun_ns, step, seq, span, count=depth)
 
     def holding(self) -> tuple[str | None, Span | None]:
-        """Who has it, and the span of that acquisition; any thread may ask."""
+        """Return the holder's name and the span of its acquisition. Any thread may call this."""
         return self._holder, next((span for _seq, span in self._held[:1]), None)
 
     def suspend(self) -> tuple[Any, list[Held]]:
-        """For the holder: give the lock up, however often it is held, and write nothing."""
+        """Release the lock completely, without recording a span, and return its state.
+
+        Only the holder may call this. `Condition.wait` uses it together with `resume`.
+        """
         held, self._held, self._holder = self._held, [], None
         return self._give_up(), held
 
     def resume(self, state: tuple[Any, list[Held]]) -> int:
-        """Have it again as it was, written by the caller. The number of this acquisition."""
+        """Reacquire the lock with the state from `suspend`, and return the acquisition's number.
+
+        The caller records the span.
+        """
         plain, held = state
         self._take_back(plain)
         seq = next(self._count)
@@ -123,7 +132,7 @@ class Mutex:
         return seq
 
     def told(self, span: Span) -> None:
-        """The span that tells of the acquisition which `resume` made."""
+        """Set the span that records the acquisition made by `resume`."""
         if self._held:
             self._held[0] = (self._held[0][0], span)
 
@@ -151,7 +160,11 @@ class Mutex:
 
 
 class Lock(Mutex):
-    """`threading.Lock`, traced. `Lock(name=None, tracer=None)`; any thread may release it."""
+    """A traced `threading.Lock`.
+
+    Any thread may release it. `name` identifies the lock in traces. `tracer` defaults to that of
+    the global tracer provider.
+    """
 
     __slots__ = ()
 
@@ -161,7 +174,7 @@ class Lock(Mutex):
         super().__init__(PlainLock(), name, tracer)
 
     def locked(self) -> bool:
-        """Whether it is held."""
+        """Return whether the lock is held."""
         return self._lock.locked()
 
     _is_locked = _is_owned = locked  # a condition takes a held lock for its caller's
@@ -176,7 +189,10 @@ class Lock(Mutex):
 
 
 class RLock(Mutex):
-    """`threading.RLock`, traced. `RLock(name=None, tracer=None)`."""
+    """A traced `threading.RLock`.
+
+    `name` identifies it in traces. `tracer` defaults to that of the global tracer provider.
+    """
 
     __slots__ = ()
 
@@ -197,7 +213,7 @@ class RLock(Mutex):
     if sys.version_info >= (3, 14):
 
         def locked(self) -> bool:
-            """Whether it is held, by any thread."""
+            """Return whether any thread holds the lock."""
             return self._lock.locked()
 
     def _give_up(self) -> Any:

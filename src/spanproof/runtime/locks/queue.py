@@ -23,7 +23,7 @@ __all__ = ["SimpleQueue"]
 
 @transparent_methods
 class SimpleQueue:
-    """`queue.SimpleQueue`, traced. `SimpleQueue(name=None, tracer=None)`."""
+    """A traced `queue.SimpleQueue`."""
 
     def __init__(self, *, name: str | None = None, tracer: Tracer | None = None) -> None:
         self._items: deque[tuple[int, Any]] = deque()
@@ -31,14 +31,14 @@ class SimpleQueue:
         self._spanproof_items = Handing(name, tracer)  # as `queue.Queue` has them
 
     def put(self, item: Any, block: bool = True, timeout: float | None = None) -> None:  # noqa: ARG002 - of no use here
-        """Never blocks; the two options are there for `queue.Queue`'s sake."""
+        """Add an item. This never blocks: `block` and `timeout` exist to match `queue.Queue`."""
         number = self._spanproof_items.give()
         with self._filled:
             self._items.append((number, item))
             self._filled.notify()
 
     def get(self, block: bool = True, timeout: float | None = None) -> Any:
-        """The oldest item. Raises `queue.Empty` where none came in time."""
+        """Remove and return the oldest item. Raises `queue.Empty` if none arrives in time."""
         if block and timeout is not None and timeout < 0:
             raise ValueError("'timeout' must be a non-negative number")
         with self._filled:
@@ -51,19 +51,19 @@ class SimpleQueue:
         return item
 
     def put_nowait(self, item: Any) -> None:
-        """As `put`."""
+        """Add an item, as `put` does."""
         self.put(item)
 
     def get_nowait(self) -> Any:
-        """The oldest item, or `queue.Empty` at once."""
+        """Remove and return the oldest item. Raises `queue.Empty` if there is none."""
         return self.get(block=False)
 
     def empty(self) -> bool:
-        """Whether it was empty just now."""
+        """Return whether the queue is empty. Another thread may change this at any time."""
         return not self._items
 
     def qsize(self) -> int:
-        """How many items there were just now."""
+        """Return the number of items. Another thread may change it at any time."""
         return len(self._items)
 
     __class_getitem__: Any = classmethod(GenericAlias)

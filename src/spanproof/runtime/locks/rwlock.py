@@ -18,12 +18,14 @@ __all__ = ["ReadWriteLock", "Side"]
 
 
 class ReadWriteLock(ReadWrite):
-    """`with lock.read: …` shares it, `with lock.write: …` has it alone.
+    """A traced readers-writer lock for threads.
 
-    `ReadWriteLock(name=None, tracer=None)`. Both sides have the methods of `threading.RLock`.
-    Turns go by order of arrival. A holder may acquire the same side again; a writer may read;
-    a reader may write once the others have stopped reading, and RuntimeError is raised where
-    another reader waits for that already.
+    Use `with lock.read` for shared access, and `with lock.write` for exclusive access. Both have
+    the methods of `threading.RLock`. Threads get the lock in order of arrival.
+
+    A holder may acquire the same side again, and a writer may also acquire `read`. A reader may
+    acquire `write`, and waits until the other readers have finished. This raises RuntimeError if
+    another reader is already waiting to do the same.
     """
 
     def __init__(self, *, name: str | None = None, tracer: Tracer | None = None) -> None:

@@ -32,7 +32,10 @@ __all__ = ["Barrier", "BoundedSemaphore", "Event", "Semaphore"]
 
 @transparent_methods
 class Semaphore(PlainSemaphore):
-    """`threading.Semaphore`, traced. `Semaphore(value=1, name=None, tracer=None)`."""
+    """A traced `threading.Semaphore`.
+
+    `name` identifies it in traces. `tracer` defaults to that of the global tracer provider.
+    """
 
     _cond: Any
 
@@ -45,7 +48,7 @@ class Semaphore(PlainSemaphore):
         self.spans = LockSpans("semaphore", name, tracer, permits=value)
 
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> bool:
-        """As the plain semaphore's."""
+        """Acquire a permit, as `threading.Semaphore.acquire` does."""
         if here.writing:
             return self._take(blocking, timeout) > 0
         wait = None
@@ -74,7 +77,7 @@ class Semaphore(PlainSemaphore):
             return self._n_acquired
 
     def release(self, n: int = 1) -> None:
-        """As the plain semaphore's; `n` permits are `n` releases."""
+        """Release `n` permits, and record a separate release for each."""
         begun_ns, first = time_ns(), self._put(n)
         if not here.writing:
             for seq in range(first, first + n):
@@ -94,7 +97,7 @@ class Semaphore(PlainSemaphore):
 
 @transparent_methods
 class BoundedSemaphore(Semaphore, PlainBoundedSemaphore):
-    """`threading.BoundedSemaphore`, traced."""
+    """A traced `threading.BoundedSemaphore`."""
 
     def __init__(
         self, value: int = 1, *, name: str | None = None, tracer: Tracer | None = None
@@ -105,9 +108,9 @@ class BoundedSemaphore(Semaphore, PlainBoundedSemaphore):
 
 @transparent_methods
 class Event(PlainEvent):
-    """`threading.Event`, traced. `Event(name=None, tracer=None)`.
+    """A traced `threading.Event`.
 
-    Only a `set` that found the flag down is written: any other frees nobody.
+    A `set` is recorded only if the flag was clear, because any other `set` wakes no waiter.
     """
 
     _cond: Any
@@ -121,14 +124,18 @@ class Event(PlainEvent):
         self.spans = LockSpans("event", name, tracer)
 
     def is_set(self) -> bool:
-        """As the plain event's. A task that sees it set goes on because of that: told once."""
+        """Return whether the flag is set.
+
+        The first time a thread sees the flag set, this is recorded like a successful `wait`,
+        because the thread's later actions depend on the `set`.
+        """
         if not self._flag or here.writing or (task := tasks.current().name) in self._seen_by:
             return self._flag
         self._seen_by.add(task)
         return self.wait(0)
 
     def set(self) -> None:
-        """As the plain event's."""
+        """Set the flag, as `threading.Event.set` does."""
         begun_ns = time_ns()
         with self._cond:
             if self._flag:
@@ -142,7 +149,7 @@ class Event(PlainEvent):
             self.spans.released(begun_ns, step, seq)
 
     def wait(self, timeout: float | None = None) -> bool:
-        """As the plain event's."""
+        """Wait until the flag is set, as `threading.Event.wait` does."""
         if here.writing:
             return super().wait(timeout)
         wait = None
@@ -167,7 +174,10 @@ class Event(PlainEvent):
 
 @transparent_methods
 class Barrier(PlainBarrier):
-    """`threading.Barrier`, traced; all that leave together have the same number."""
+    """A traced `threading.Barrier`.
+
+    The spans of threads that pass the barrier together have the same sequence number.
+    """
 
     _cond: Any
     _timeout: float | None
@@ -191,7 +201,7 @@ class Barrier(PlainBarrier):
         self.spans = LockSpans("barrier", name, tracer, permits=parties)
 
     def wait(self, timeout: float | None = None) -> int:
-        """As the plain barrier's."""
+        """Wait for the other parties, as `threading.Barrier.wait` does."""
         if here.writing:
             return self._pass(timeout)[0]
         with self._arrival:

@@ -23,18 +23,18 @@ STARTED_AS: Final = "_spanproof_started"  # of a thread whose start and end are 
 
 
 class Thread(threading.Thread):
-    """`threading.Thread`, traced. `tracer` is one argument more."""
+    """A traced `threading.Thread`. It takes one additional argument, `tracer`."""
 
     def __init__(self, *args: Any, tracer: Tracer | None = None, **options: Any) -> None:
         super().__init__(*args, **options)
         self._spans = TaskSpans(SpanWriter(tracer))
 
     def start(self) -> None:
-        """As the plain thread's."""
+        """Start the thread, as `threading.Thread.start` does."""
         started(self, super().start, self._spans)
 
     def join(self, timeout: float | None = None) -> None:
-        """As the plain thread's."""
+        """Wait for the thread to end, as `threading.Thread.join` does."""
         joined(self, super().join, timeout, self._spans)
 
 

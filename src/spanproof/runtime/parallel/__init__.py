@@ -1,4 +1,4 @@
-"""Tasks run in parallel and traced, with a speed-up that is measured.
+"""Run tasks in parallel, trace them, and measure the speed-up.
 
     from functools import partial
     from spanproof.runtime.parallel import execute

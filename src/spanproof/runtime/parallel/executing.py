@@ -37,22 +37,28 @@ def execute(
     name: str = "",
     tracer: Tracer | None = None,
 ) -> Execution:
-    """Run tasks in parallel, traced, and measure by how much that was faster.
+    """Run tasks in parallel, trace them, and measure the speed-up.
 
-    Each task is a function without arguments. `on`: "threads", "processes" (tasks are pickled),
-    "asyncio" (they give awaitables), or "free-threads", which refuses a Python with a global lock;
-    `workers`: how many run at once, as many as there are processors if not said.
+    **By default, each task runs twice.** If all tasks succeed in parallel, they run again one after
+    another to measure the sequential time.
 
-    **Each task runs twice**, since the sequential time is measured by running the same tasks
-    alone: afterwards, and only if all went well. `baseline=None` runs them once, and no speed-up is
-    told; a `Baseline` of an earlier execution is taken as it is, and the span says so.
+    - `tasks`: functions that take no arguments.
+    - `on`: "threads", "processes" (tasks are pickled), "asyncio" (tasks return awaitables), or
+      "free-threads", which requires a Python without the global interpreter lock.
+    - `workers`: how many tasks run concurrently. The default is the number of processors.
+    - `baseline`: with None, tasks run once and no speed-up is reported. A `Baseline` from an
+      earlier execution is used without measuring again, and the span records this.
+    - `merge`: a function that receives all results. It is the serial part of the work, and counts
+      towards both the parallel and the sequential time.
+    - `timeout_s`: unfinished tasks are abandoned after this many seconds. On threads, they continue
+      to run in the background.
+    - `tracer`: records a `parallel_execution` span with a child for each task. The default is the
+      global provider's tracer.
 
-    `merge` gets all results and is the serial part: it counts in both times. After `timeout_s`
-    seconds what runs is given up; on threads it goes on unseen. A task that fails stops no other;
-    `results` of what is returned raises what they raised. Spans go through `tracer`, the global
-    provider's if not said; a span `parallel_execution` has one for each task.
+    A failing task does not stop the others. The `results` property of the returned `Execution`
+    raises the tasks' errors.
 
-    Raises UsageError for tasks or workers that do not go together.
+    Raises UsageError if the tasks, the number of workers or the baseline are invalid.
     """
     work = Work(tasks=list(tasks), merge=merge, name=name, tracer=tracer)
     n = _checked(work, workers, baseline)
@@ -85,7 +91,7 @@ async def execute_async(
     name: str = "",
     tracer: Tracer | None = None,
 ) -> Execution:
-    """`execute(on="asyncio")` for a program whose event loop runs already."""
+    """Run tasks as `execute(on="asyncio")` does, in an event loop that is already running."""
     work = Work(tasks=list(tasks), merge=merge, name=name, tracer=tracer)
     return await on_loop(work, _checked(work, workers, baseline), baseline, timeout_s)
 

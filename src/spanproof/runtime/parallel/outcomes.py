@@ -23,7 +23,12 @@ _TELLS: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TaskRun:
-    """One task's run. `worker` is −1, and `start_ns` 0, where it was never begun."""
+    """The outcome and timing of one task.
+
+    `outcome` is "ok", "failed", "cancelled" or "timeout". If the task never started, `worker` is −1
+    and `start_ns` is 0. Otherwise `start_ns` is a Unix time. `cpu_ns` is None if the worker runs
+    several tasks concurrently.
+    """
 
     number: int
     outcome: str  # ok, failed, cancelled, timeout
@@ -37,20 +42,24 @@ class TaskRun:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Baseline:
-    """How long tasks took one after another, with nothing beside them."""
+    """The time that the tasks took when they ran one after another, with no other work."""
 
     task_count: int
     total_ns: int
     source: str = RECORDED  # or measured: just before what it is compared with
 
     def recorded(self) -> Baseline:
-        """The same, for later executions of the same tasks."""
+        """Return a copy marked as recorded, for use with later executions of the same tasks."""
         return replace(self, source=RECORDED)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Execution:
-    """Tasks that ran in parallel, in the order in which they were given."""
+    """The result of running tasks in parallel.
+
+    `tasks` is in the order in which the tasks were given. `merged` is the result of the `merge`
+    function, if there was one.
+    """
 
     executor: str  # asyncio, threads, free-threads, processes
     workers: int
@@ -61,24 +70,27 @@ class Execution:
 
     @property
     def whole(self) -> bool:
-        """Whether every task did all of its work."""
+        """Whether every task succeeded."""
         return all(task.outcome == OK for task in self.tasks)
 
     @property
     def speedup(self) -> float | None:
-        """T₁ / T_p; None where T₁ is not known, or where a task failed and so did less."""
+        """The sequential time divided by the parallel time, T₁ / T_p.
+
+        It is None if there is no baseline, or if a task failed and therefore did less work.
+        """
         if self.baseline is None or not self.whole or not self.total_ns:
             return None
         return self.baseline.total_ns / self.total_ns
 
     @property
     def efficiency(self) -> float | None:
-        """The speed-up of each worker."""
+        """The speed-up divided by the number of workers, or None if there is no speed-up figure."""
         return None if self.speedup is None else self.speedup / self.workers
 
     @property
     def results(self) -> list[Any]:
-        """What each task gave. Raises an ExceptionGroup of what the tasks raised, if any did."""
+        """The return value of each task. Raises an ExceptionGroup if any task raised an error."""
         return results_of(self.tasks)
 
 

@@ -42,30 +42,39 @@ from spanproof.vocabulary.concurrency import SPANS_DROPPED, SPANS_DROPPED_COUNT
 
 
 class Recorder(TracerProvider):
-    """Records spans, and keeps them or writes them.
+    """An OpenTelemetry tracer provider that keeps spans in memory, or writes or sends them.
 
         recorder = Recorder({"service.name": "shop"}, path="shop.jsonl")
         tracer = recorder.get_tracer("shop")
 
-    With `path` (OTLP/JSON lines or protobuf, by its ending) or `endpoint` (OTLP/HTTP) a thread
-    writes every `flush_every` seconds what has ended, and once what has been open for longer;
-    without either, spans stay in memory for `table` and `otlp`. At most `spans_max` spans and
-    `events_max` events of them are held, and as many again while they are written; a span with
-    five attributes takes half a kilobyte. Where that is full, a file is waited for, and without
-    one new spans are dropped.
+    Without `path` or `endpoint`, spans stay in memory, and `table` and `otlp` return them.
 
-    `deadlock_after`: seconds after which a program is taken to hang, if a span is open and none
-    starts or ends; what is open is then written once, and standard error told. `dump_on_signal`
-    does so whenever that signal comes; only the main thread may ask for it. `timeout` bounds
-    each wait for a file, and the time for which sending is tried again (10 seconds).
+    - `resource`: the attributes of the resource.
+    - `path`: a file to write, as OTLP/JSON lines or protobuf depending on its extension. A recorder
+      with a `path` never sends spans.
+    - `endpoint`: the URL of an OTLP/HTTP receiver.
+    - `flush_every`: the interval in seconds at which a background thread writes finished spans. A
+      span that has been open for longer than this is also written once as unfinished.
+    - `spans_max`, `events_max`: the size of the buffer. As many again are held during a write, and
+      a span with five attributes takes half a kilobyte. When the buffer is full, the program waits
+      for the file to be written. If there is no file, new spans are dropped.
+    - `deadlock_after`: assume that the program hangs if a span is open and no span starts or ends
+      for this many seconds. The open spans are then written once, and a message is printed to
+      standard error.
+    - `dump_on_signal`: write the open spans whenever this signal arrives. Only the main thread may
+      use this argument.
+    - `timeout`: the limit in seconds on each wait for the file, and on retries of a request. The
+      default is 10.
+    - `compression`: "gzip" (the default) or "none".
+    - `certificate`, `client_certificate`, `client_key`: PEM files for TLS.
+    - `environment`: the variables to read instead of `os.environ`.
 
-    `OTEL_…` variables of `environment` (None: the process's) give the service, the resource, and
-    what arguments leave open of endpoint, headers, time-out, protocol and `compression` ("gzip",
-    the default, or "none"), and of the PEM files `certificate`, `client_certificate` and
-    `client_key`. With a `path` nothing is sent. Spans that only the environment sends stay in
-    memory too, and a receiver that does not take them is waited for less than a second.
+    The `OTEL_…` variables set the service name and the resource. They also provide the endpoint,
+    headers, timeout, protocol, compression and PEM files, unless arguments do. If the endpoint
+    comes only from the environment, spans also stay in memory, and the recorder waits less than a
+    second for a receiver that does not accept them.
 
-    Raises UsageError where arguments do not go together, OSError where `path` cannot be written.
+    Raises UsageError for incompatible arguments, and OSError if `path` cannot be written.
     """
 
     tells_open_spans: Final = True
@@ -151,7 +160,7 @@ class Recorder(TracerProvider):
         attributes: Mapping[str, Any] | None = None,
         **_kwargs: Any,
     ) -> Tracer:
-        """The tracer of that scope, the same one each time."""
+        """Return the tracer for this scope. Equal arguments return the same tracer."""
         return self._tracer(
             instrumenting_module_name or "",
             instrumenting_library_version or "",
@@ -160,13 +169,13 @@ class Recorder(TracerProvider):
         )
 
     def force_flush(self, timeout_millis: int = 30_000) -> bool:  # noqa: ARG002 - has its own
-        """As `flush`; False where spans were dropped meanwhile."""
+        """Call `flush`, and return False if spans were dropped during the call."""
         before = self.dropped
         self.flush()
         return self.dropped == before
 
     def shutdown(self) -> None:
-        """Write everything, open spans too, and stop writing. Done at exit if not before."""
+        """Write all spans, including open ones, and stop writing. This also runs at exit."""
         watcher, self._watcher = self._watcher, None
         if watcher is None:
             return
@@ -189,36 +198,41 @@ class Recorder(TracerProvider):
 
     @property
     def dropped(self) -> int:
-        """How many spans were dropped, ever: for lack of room, or neither sent nor kept."""
+        """The total number of dropped spans.
+
+        A span is dropped if the buffer is full, or if it can be neither sent nor kept.
+        """
         return self._store.n_dropped
 
     def table(self, *, open: bool = False) -> Table:  # noqa: A002 - the word for it
-        """The spans held here that have ended; with `open` the others behind them, their end 0.
+        """Return the finished spans that are in memory, as a table.
 
-        What was written to `path` or `endpoint` is not among them; what was dropped is told by
-        one more span. O(spans).
+        With `open`, the unfinished spans follow them, with an end time of 0. Spans already written
+        to `path` or `endpoint` are not included. If spans were dropped, one additional span reports
+        this. O(spans).
         """
         ended, still_open = self._held()
         return table_of(self._resource, [*ended, *(still_open if open else ())])
 
     def otlp(self) -> bytes:
-        """The same spans as `table()`, as an OTLP protobuf message."""
+        """Return the same spans as `table()`, encoded as an OTLP protobuf message."""
         return encode(self.table())
 
     def clear(self) -> None:
-        """Forget the spans that have ended."""
+        """Discard the finished spans."""
         with self._taking:
             self._store.forget()
 
     def flush(self) -> None:
-        """Write what has ended to the path or endpoint, if there is one."""
+        """Write the finished spans to the path or endpoint, if there is one."""
         self._flush(())
 
     def dump(self, to: str | os.PathLike[str] | BinaryIO | None = None) -> None:
-        """Write what has ended and announce what has not, with all it says so far.
+        """Write the finished spans, and the open spans with their current attributes and events.
 
-        `to`: a path, which is replaced, or an open binary file, which gets JSON lines; nothing
-        is forgotten then. None: the recorder's own path or endpoint, if it has one.
+        `to` is a path, whose file is replaced, or an open binary file, which receives JSON lines.
+        In both cases the recorder keeps its spans. With None, the spans go to the recorder's own
+        path or endpoint, if it has one.
         """
         if to is None:
             self._flush(self._store.divided()[1])
@@ -355,7 +369,7 @@ class Recorder(TracerProvider):
         self._dump_and_tell(f"{number.name} received")
 
     def begin_anew(self) -> None:
-        """In a forked child: the parent's spans are the parent's to tell."""
+        """Reset the recorder in a forked child, discarding the spans that belong to the parent."""
         self._store.clear()
         self._lock, self._taking = allocate_lock(), allocate_lock()
         self._asked_for_room = False
