@@ -189,7 +189,7 @@ class EventOrder:
         return Traces(self.identity, self.points, built, more, self.graph, self.process)
 
     def statistics(self) -> list[Statistics]:
-        """Return each trace's width, height, concurrency, and ordered and concurrent pair counts."""
+        """Return the width, height, concurrency and pair counts of each trace."""
         return self.traces.statistics()
 
     def reduction(self) -> tuple[Int32, Int32]:

@@ -1,4 +1,4 @@
-"""The π-calculus as a running program: names are channels, and are sent over one another.
+"""Run π-calculus processes as a program. Names are channels, and can be sent over channels.
 
 | process | here |
 |---|---|
@@ -38,7 +38,7 @@ Process = Coroutine[Any, Any, Any]
 
 
 class PiCalculusContext:
-    """Processes and names that are written through one tracer, by default the global one.
+    """The operations of the π-calculus, traced with `tracer` (by default the global tracer).
 
     pi = PiCalculusContext(tracer)
     x = pi.new_channel("x")
@@ -50,29 +50,30 @@ class PiCalculusContext:
         self._tasks = TaskSpans(SpanWriter(tracer))
 
     def new_channel(self, name: str = "x") -> Channel:
-        """(νx): a name that nobody else has, until it is sent."""
+        """Restriction, (νx): return a new channel, which is private until it is sent."""
         channel = Channel(name=name, tracer=self._tracer)
         if channel.spans:
             channel.spans.tell(CHANNEL_NEW, {})
         return channel
 
     async def send(self, channel: Channel, *values: Any) -> None:
-        """x̄⟨y⟩, or x̄⟨y, z⟩: returns once somebody has received. What is sent may be names."""
+        """Output, x̄⟨y⟩ or x̄⟨y, z⟩: send values or channels, and wait until they are received."""
         await channel.send(values[0] if len(values) == 1 else values)
 
     async def receive(self, channel: Channel) -> Any:
-        """x(y): what was sent; a tuple of several."""
+        """Input, x(y): receive a value, or a tuple if several values were sent together."""
         return await channel.receive()
 
     @staticmethod
     def match(one: object, other: object) -> bool:
-        """[x=y]: whether two names are one. Other values are compared as such."""
+        """Match, [x=y]: compare two channels by identity, or other values by equality."""
         return one is other if isinstance(one, Channel) else one == other
 
     async def parallel(self, *processes: Process) -> list[Any]:
-        """P | Q: run the processes, each as a task of its own; their results, once all are done.
+        """Composition, P | Q: run each process as a task, and return the list of their results.
 
-        If one fails, the others are cancelled, and an ExceptionGroup is raised, as by a TaskGroup.
+        If one process fails, the others are cancelled and an ExceptionGroup is raised, as in an
+        `asyncio.TaskGroup`.
         """
         async with asyncio.TaskGroup() as group:
             started = [self._start(group, process) for process in processes]
@@ -83,11 +84,11 @@ class PiCalculusContext:
         return [task.result() for task in started]
 
     async def replicate(self, channel: Channel, process: Callable[[Any], Process]) -> None:
-        """!x(y).P: a copy of P for each message, begun when that comes.
+        """Replication, !x(y).P: start a copy of the process for each message on the channel.
 
-        So there are never more copies than were asked for, and one that waits holds up no other.
-        Runs until it is cancelled or a copy fails, and the other copies with it; or until the
-        channel is closed and all copies have ended.
+        A copy starts only when its message arrives, and a waiting copy does not block the others.
+        The call returns when the channel is closed and all copies have ended. If it is cancelled or
+        a copy fails, the remaining copies are cancelled.
         """
         async with asyncio.TaskGroup() as group:
             async for value in channel:

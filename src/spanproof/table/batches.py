@@ -129,7 +129,7 @@ class Batches:
         return replace(self, **batches)
 
     def numbered(self, requests: Integers) -> Self:
-        """Return a copy in which request i has the number `requests[i]`. The numbers must ascend."""
+        """Return a copy with request i renumbered to `requests[i]`, an ascending array."""
         request = requests[self.numbers("resources", "request")].astype(np.int32)
         table = self.with_columns("resources", {"request": views.column(request)})
         own = self.numbers("residue", "owner") == Message.TRACES

@@ -31,19 +31,19 @@ Other = TypeVar("Other")
 
 
 class Actor(Generic[M]):
-    """Override `receive`, and `started` and `stopped` where there is something to do.
+    """The base class of actors. Override `receive`, and optionally `started` and `stopped`.
 
-    A restart makes a new object: state does not outlive a failure. The methods below may be
-    called from `started` on, not in `__init__`.
+    A restart creates a new object, so state does not survive a failure. The other methods may be
+    called in `started` and later, but not in `__init__`.
     """
 
     cell: Cell
 
     async def started(self) -> None:
-        """Called before the first message; an exception here is a start that failed."""
+        """Called before the first message. If it raises an exception, the start has failed."""
 
     async def receive(self, message: M) -> Any:
-        """Handle a message; the answer, if it was asked for one."""
+        """Handle a message. If it was sent with `ask`, the return value is the reply."""
         raise NotImplementedError
 
     async def stopped(self, reason: Reason) -> None:
@@ -55,7 +55,7 @@ class Actor(Generic[M]):
         return self.cell.ref
 
     def become(self, behaviour: Callable[[M], Awaitable[Any]]) -> None:
-        """Handle the following messages by another method."""
+        """Handle subsequent messages with `behaviour` instead of the current handler."""
         self.cell.behaviour = behaviour
 
     def spawn(
@@ -66,24 +66,30 @@ class Actor(Generic[M]):
         capacity: int | None = None,
         overflow: Overflow = Overflow.BLOCK,
     ) -> Ref[Other]:
-        """Start an actor that ends with this one. As `ActorSystem.spawn`."""
+        """Start an actor that ends when this one ends. See `ActorSystem.spawn` for the arguments."""
         return self.cell.nursery.spawn(make, name, capacity=capacity, overflow=overflow)
 
     def watch(self, ref: Ref[Any]) -> None:
-        """Get one message `Down` when that actor ends, however often this is called; at once, if
-        it is not there."""
+        """Ask for a `Down` message when the actor `ref` ends.
+
+        If that actor is not running, the message is sent immediately. Repeated calls for a running
+        actor result in only one message.
+        """
         self.cell.watch(ref)
 
     def unwatch(self, ref: Ref[Any]) -> None:
-        """Get no `Down` of that actor any more."""
+        """Stop watching the actor `ref`."""
         if ref.cell is not None:
             self.cell.unwatch(ref.cell)
 
     def after(self, delay_s: float, message: M) -> asyncio.TimerHandle:
-        """Get that message in a while, if this incarnation still lives; `cancel()` revokes it."""
+        """Send `message` to this actor after `delay_s` seconds, unless it ends or restarts first.
+
+        Call `cancel()` on the result to cancel the message.
+        """
         loop = asyncio.get_running_loop()
         return loop.call_later(delay_s, self.cell.remind, message)
 
     def stop(self) -> None:
-        """End after this message, as planned."""
+        """Stop this actor normally, after the current message."""
         self.cell.stop("normal")

@@ -54,9 +54,16 @@ _SECOND_NS: Final = 10**9
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Child(ChildSpec):
-    """An actor, or a supervisor, under a supervisor. `make` makes the actor's object anew at
-    each start; `capacity` and `overflow` are its mailbox's. Unless `shutdown_s` is given, an
-    actor has 5 s to stop and a supervisor as long as its children need."""
+    """A child of a supervisor: an actor, or another supervisor.
+
+    - `id`: the child's name.
+    - `make`: a `Supervisor`, or a function that creates a new actor object at each start.
+    - `restart`: when the child is restarted.
+    - `significant`: whether the child counts for the supervisor's `auto_shutdown`.
+    - `capacity`, `overflow`: the settings of the actor's mailbox.
+    - `shutdown_s`: how many seconds the child may take to stop before it is killed, or None for no
+      limit. By default an actor has 5 seconds, and a supervisor has as long as its children need.
+    """
 
     make: Callable[[], Actor[Any]] | Supervisor
     capacity: int | None = None
@@ -71,10 +78,15 @@ class Child(ChildSpec):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Supervisor(Policy):
-    """Children, in the order of their starts, and what happens when one of them ends.
+    """The definition of a supervisor: its children, and what happens when one of them ends.
 
-    `on_error` chooses by the exception that ended a child: a mapping from classes to a `Verb`,
-    or a function that returns one. Where it has no answer, the child's `restart` decides.
+    - `children`: the children, in the order in which they start.
+    - `strategy`: which other children are restarted together with one that has ended.
+    - `intensity`, `period_s`: the supervisor ends if there are more than `intensity` restarts
+      within `period_s` seconds.
+    - `on_error`: chooses an action by the exception that ended a child. It is a mapping from
+      exception classes to a `Verb`, or a function that returns a `Verb`. If it gives none, the
+      child's `restart` setting applies.
     """
 
     children: tuple[Child, ...] = ()

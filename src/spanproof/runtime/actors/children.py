@@ -38,7 +38,12 @@ def told(reason: Reason) -> str:
 
 
 class Restart(StrEnum):
-    """When a child that ended is started again."""
+    """When a supervisor restarts a child that has ended.
+
+    - `PERMANENT`: always.
+    - `TRANSIENT`: only if the child failed.
+    - `TEMPORARY`: never, and the child is removed.
+    """
 
     PERMANENT = "permanent"  # always
     TRANSIENT = "transient"  # unless it ended as planned
@@ -46,7 +51,13 @@ class Restart(StrEnum):
 
 
 class Strategy(StrEnum):
-    """Who is started again with a child that ended."""
+    """Which other children a supervisor restarts together with a child that has ended.
+
+    - `ONE_FOR_ONE`: none.
+    - `ONE_FOR_ALL`: all of them.
+    - `REST_FOR_ONE`: those that were started after it.
+    - `SIMPLE_ONE_FOR_ONE`: none. The children are alike, and have no order.
+    """
 
     ONE_FOR_ONE = "one_for_one"  # nobody
     ONE_FOR_ALL = "one_for_all"  # all its siblings
@@ -55,7 +66,7 @@ class Strategy(StrEnum):
 
 
 class AutoShutdown(StrEnum):
-    """When the end of significant children ends their supervisor."""
+    """Whether a supervisor shuts down when any, or all, of its significant children end."""
 
     NEVER = "never"
     ANY_SIGNIFICANT = "any_significant"
@@ -64,8 +75,11 @@ class AutoShutdown(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChildSpec:
-    """A child by its name. `shutdown_s`: how long it may take to stop before it is killed;
-    0 kills it at once, None waits for ever."""
+    """How a supervisor treats the child named `id`.
+
+    `shutdown_s` is how many seconds the child may take to stop before it is killed. With 0 it is
+    killed immediately, and with None there is no limit.
+    """
 
     id: str
     restart: Restart = Restart.PERMANENT
@@ -85,8 +99,10 @@ class ChildSpec:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Policy:
-    """How a supervisor treats its children: more than `intensity` restarts within `period_s`
-    seconds end it."""
+    """How a supervisor treats its children.
+
+    The supervisor ends if there are more than `intensity` restarts within `period_s` seconds.
+    """
 
     strategy: Strategy = Strategy.ONE_FOR_ONE
     intensity: int = 1

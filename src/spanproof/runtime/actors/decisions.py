@@ -28,7 +28,12 @@ class Kill(NamedTuple):
 
 
 class Verb(StrEnum):
-    """What is done about an end."""
+    """The action that a supervisor takes when a child ends.
+
+    - `RESTART`: restart the child, if its `restart` setting allows that.
+    - `STOP`: leave the child stopped. Traces also use it when the supervisor is asked to stop.
+    - `ESCALATE`: end the supervisor, so that its own supervisor decides.
+    """
 
     RESTART = "restart"
     STOP = "stop"  # the child stays ended, or the supervisor was told to stop

@@ -27,18 +27,24 @@ Room: TypeAlias = asyncio.Future[None]
 
 
 class Down(NamedTuple):
-    """The message that a watcher gets, once, when the watched actor has ended or is not there."""
+    """The message that a watcher receives, once, when the watched actor ends or is not running."""
 
     path: str
     reason: Reason
 
 
 class MailboxFullError(SpanproofError):
-    """An actor has as many messages waiting as it may have."""
+    """The actor's mailbox is full."""
 
 
 class Overflow(StrEnum):
-    """What a full mailbox does with one more message."""
+    """What happens to a new message when a mailbox is full.
+
+    - `BLOCK`: the sender waits for space. `tell` cannot wait, and raises MailboxFullError.
+    - `DROP_NEWEST`: the new message is dropped.
+    - `DROP_OLDEST`: the oldest message in the mailbox is dropped.
+    - `FAIL`: the sender gets a MailboxFullError.
+    """
 
     BLOCK = "block"  # its sender waits for room
     DROP_NEWEST = "drop_newest"  # it is lost

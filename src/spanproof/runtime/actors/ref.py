@@ -24,7 +24,7 @@ M = TypeVar("M")
 
 
 class ActorDeadError(SpanproofError):
-    """The actor that was asked is not there, or ended before it answered."""
+    """The actor is not running, or it ended before it replied."""
 
     def __init__(self, path: str, reason: str) -> None:
         super().__init__(path, reason)
@@ -35,8 +35,11 @@ class ActorDeadError(SpanproofError):
 
 
 class Ref(Generic[M]):
-    """Made by whoever starts actors. Use it in the event loop that the actor runs in; from other
-    threads, by `loop.call_soon_threadsafe(ref.tell, message)`."""
+    """The address of an actor, as returned by `spawn`. It stays valid across restarts.
+
+    Use it only in the actor's event loop. From another thread, call
+    `loop.call_soon_threadsafe(ref.tell, message)`.
+    """
 
     __slots__ = ("cell", "n_lives", "name", "path", "world")
 
@@ -49,16 +52,16 @@ class Ref(Generic[M]):
         return f"<Ref {self.path}>"
 
     def tell(self, message: M) -> None:
-        """Put a message in, without waiting.
+        """Send a message without waiting.
 
-        Raises MailboxFullError for a full mailbox whose senders should wait or be told.
+        Raises MailboxFullError if the mailbox is full and its overflow policy is BLOCK or FAIL.
         """
         self._offer(self._letter(message), waits=False)
 
     async def send(self, message: M) -> None:
-        """Put a message in; waits for room in a full mailbox that blocks its senders.
+        """Send a message, waiting for space if the mailbox is full and its policy is BLOCK.
 
-        Cancelled, it has put the message in or kept it out for good.
+        If the call is cancelled, the message is either already in the mailbox or never added.
         """
         letter = self._letter(message)
         room = self._offer(letter, waits=True)
@@ -70,10 +73,11 @@ class Ref(Generic[M]):
                     self.world.withdrawn(self.path, letter, names.CANCELLED)
 
     async def ask(self, message: M, timeout_s: float | None = 5.0) -> Any:
-        """What `receive` returns for the message.
+        """Send a message, and return the result of the actor's `receive`.
 
-        Raises TimeoutError (the message may be handled all the same), ActorDeadError (its cause
-        is what the actor raised), MailboxFullError.
+        Raises TimeoutError after `timeout_s` seconds, although the actor may still handle the
+        message. Raises ActorDeadError if the actor is not running or ends first, with the actor's
+        exception as its cause. Raises MailboxFullError if the mailbox rejects the message.
         """
         answer: Answer = own_future()
         if timeout_s is not None:
@@ -95,7 +99,10 @@ class Ref(Generic[M]):
         return reply
 
     async def ended(self) -> Reason:
-        """Why the incarnation that is there now ended, once it has; "noproc" without one."""
+        """Wait for the actor's current instance to end, and return the reason.
+
+        Returns "noproc" if the actor is not running.
+        """
         cell = self.cell
         if cell is None:
             return "noproc"
@@ -104,7 +111,10 @@ class Ref(Generic[M]):
         return reason
 
     async def stop(self, *, drain: bool = False) -> Reason:
-        """End the actor after its current message; with `drain`, after all that wait now."""
+        """Stop the actor after its current message, and return the reason that it ended.
+
+        With `drain`, the actor first handles the messages that are already in its mailbox.
+        """
         if self.cell is not None:
             self.cell.stop("normal", drain=drain)
         return await self.ended()

@@ -33,10 +33,10 @@ from spanproof.vocabulary import concurrency as names
 
 
 class ActorSystem:
-    """Actors and supervisors of one event loop; all end with the `async with` block.
+    """The actors and supervisors of one event loop. They all stop when `async with` exits.
 
-    Spans go through `tracer`, else through the global provider; where that was never set, none
-    are made. `clock_ns` gives their Unix times.
+    Spans are written with `tracer`, or else with the global provider. If no global provider is set
+    either, no spans are written. `clock_ns` returns the Unix time for their timestamps.
     """
 
     def __init__(
@@ -58,17 +58,22 @@ class ActorSystem:
         capacity: int | None = None,
         overflow: Overflow = Overflow.BLOCK,
     ) -> Ref[M]:
-        """Start an actor that nobody restarts; its address, where messages wait for its start.
+        """Start an unsupervised actor, and return its address.
 
-        `make` makes its object, often its class. At most `capacity` messages wait; `overflow`
-        says what happens to one more. Raises UsageError for a name that a living one has.
+        Messages can be sent immediately, and wait until the actor has started.
+
+        - `make`: a function that creates the actor, usually its class.
+        - `capacity`: the most messages that the mailbox holds, or None for no limit.
+        - `overflow`: what happens to a message when the mailbox is full.
+
+        Raises UsageError if a running actor already has this name.
         """
         return self._nursery.spawn(make, name, capacity=capacity, overflow=overflow)
 
     async def supervise(self, name: str, supervisor: Supervisor) -> Branch:
-        """Start a supervisor with all its children; it is there once they are.
+        """Start a supervisor, and wait until all of its children have started.
 
-        Raises ActorDeadError if a child does not start, UsageError for a name that is taken.
+        Raises ActorDeadError if a child fails to start, and UsageError if the name is in use.
         """
         if name in self._branches:
             raise UsageError(f"there is a supervisor {name!r} already", "give it another name")
@@ -85,15 +90,15 @@ class ActorSystem:
         return self._world[path]
 
     def tree(self) -> str:
-        """Everything that runs now, as text; `print(system.tree())`."""
+        """Return the tree of running supervisors and actors, as text."""
         from spanproof.runtime.actors.tree import drawn
 
         return drawn([*self._branches.values(), *self._nursery.nodes.values()])
 
     async def stop(self) -> None:
-        """End everything, the latest supervisor first, and the actors without one before them.
+        """Stop the unsupervised actors, and then the supervisors in reverse order of starting.
 
-        Cancelled, it kills what is left.
+        If this call is cancelled, the remaining actors are killed.
         """
         try:
             await self._nursery.stop()
@@ -118,16 +123,16 @@ class ActorSystem:
 
     @property
     def proc(self) -> tasks.Proc:
-        """Whoever starts a supervisor is the one who does it."""
+        """The current task, which traces show as the starter of a top-level supervisor."""
         return tasks.current()
 
     # -- what supervisors tell
 
     def child_started(self, node: Branch) -> None:
-        """`begun` tells."""
+        """Called when a top-level supervisor has started. It does nothing."""
 
     def child_ended(self, node: Branch, reason: Reason) -> None:
-        """Nobody is above it: it stays ended."""
+        """Called when a top-level supervisor has ended. It is removed, and not restarted."""
         del reason
         self._branches.pop(node.ref.name, None)
         self._world.forget(node.ref.path, below=True)

@@ -1,4 +1,4 @@
-"""Channels between tasks and between threads: rendezvous, buffered, unbounded, broadcast.
+"""Traced rendezvous, buffered, unbounded and broadcast channels for tasks and threads.
 
 `state` is what a channel holds, `rendezvous` who waits at it and who meets whom; `operations` runs
 one send, receive or select; `aio` and `threads` are its two faces, `spans` what is written of it.

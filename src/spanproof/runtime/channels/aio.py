@@ -22,10 +22,12 @@ class _Sender(Sending):
     __slots__ = ()
 
     async def send(self, value: Any) -> None:
-        """Return once the message is in the channel; at a rendezvous, once it was received.
+        """Send a message, and wait until the channel accepts it.
 
-        Raises ClosedError. Cancelled while it waits, the message is not in the channel, unless
-        it was taken in that very moment.
+        On a rendezvous channel, this waits until the message is received. A send that is cancelled
+        while it waits leaves no message, unless the message was taken at that moment.
+
+        Raises ClosedError if the channel is closed.
         """
         if not self._sent(value):
             await use(Task(self.sending(value)))
@@ -35,12 +37,15 @@ class _Receiver(Receiving):
     __slots__ = ()
 
     async def receive(self) -> Any:
-        """The next message. Raises ClosedError once there will be none. Cancelled, takes none."""
+        """Wait for the next message and return it. A cancelled receive takes no message.
+
+        Raises ClosedError if the channel is closed and empty.
+        """
         message = self._taken() or (await use(Task(self.receiving()))).message
         return message.value
 
     async def receive_with_context(self) -> Received:
-        """The next message with its sender's trace context, to go on in the sender's trace."""
+        """Like `receive`, but also return the sender's context, so you can continue its trace."""
         message = self._taken() or (await use(Task(self.receiving()))).message
         return Received(message.value, message.context)
 
@@ -60,7 +65,7 @@ class Channel(_Sender, _Receiver, PointToPoint):
     __doc__ = PointToPoint.__doc__
 
     def for_threads(self) -> threads.Channel:
-        """The same channel, for threads."""
+        """Return a view of this channel with blocking methods, for use in threads."""
         return threads.Channel._sharing(self)  # noqa: SLF001 - the other face
 
 
@@ -69,14 +74,14 @@ class Topic(_Sender, Broadcast):
     __doc__ = Broadcast.__doc__
 
     def subscribe(self, name: str = "subscriber", *, may_miss: bool = False) -> Subscription:
-        """Receive every message that is sent from now on.
+        """Return a subscription that receives every message sent from now on.
 
-        `may_miss` declares that what it leaves unread is no loss, for `spanproof check`.
+        With `may_miss`, `spanproof check` does not report its unread messages as lost.
         """
         return Subscription(self._subscribed(name, may_miss=may_miss))
 
     def for_threads(self) -> threads.Topic:
-        """The same topic, for threads."""
+        """Return a view of this topic with blocking methods, for use in threads."""
         return threads.Topic._sharing(self)  # noqa: SLF001 - the other face
 
 
@@ -86,20 +91,25 @@ class Subscription(_Receiver, Subscribed):
 
 
 async def select(*ends: End, choose: Choose = fairly) -> tuple[int, Any]:
-    """Do the first of several things that can be done, and no other.
+    """Wait until one of several channel operations is ready, and perform only that one.
 
         index, value = await select(inbox.receiving(), outbox.sending(1))
 
-    Gives its index, and what it received, else None. Of several that can be done, `choose`
-    takes one: by chance, or `random.Random(7).choice` for one that repeats, or `in_order` for
-    the first named. Raises ClosedError where the one chosen is closed. Cancelled, it has received
-    nothing.
+    Returns the index of the operation and the received value, which is None for a send. If several
+    operations are ready, `choose` picks one. The default picks at random. Pass
+    `random.Random(7).choice` for a repeatable choice, or `in_order` to prefer the first argument. A
+    cancelled select receives nothing.
+
+    Raises ClosedError if the chosen channel is closed.
     """
     return chosen(await use(Task(*ends), choose))
 
 
 async def request(channel: Sending, value: Any) -> Any:
-    """Send a `Request` and wait for the answer. Raises ClosedError."""
+    """Send `value` in a `Request`, and return the receiver's reply.
+
+    Raises ClosedError if the channel is closed.
+    """
     asked, answer = asking(channel, value, Channel)
     try:
         await use(Task(channel.sending(asked)))

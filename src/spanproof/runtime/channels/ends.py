@@ -30,12 +30,12 @@ UNBOUNDED: Final = float("inf")
 
 
 class Sending(Named):
-    """What can be sent to, and closed."""
+    """The sending side of a channel or topic."""
 
     __slots__ = ()
 
     def sending(self, value: object) -> Offer:
-        """To send that message: for one `select`."""
+        """Return an operation that sends `value`, for use in one call of `select`."""
         return Offer(self._state, Message(value))
 
     def _sent(self, value: object) -> bool:
@@ -51,13 +51,14 @@ class Sending(Named):
 
     @property
     def closed(self) -> bool:
-        """Whether it was closed; what is in it can still be received."""
+        """Whether the channel is closed. Messages that it contains can still be received."""
         return self._state.closed
 
     def close(self) -> None:
-        """Let nothing more in. Sends that wait raise ClosedError, receives drain what is there.
+        """Close the channel for sending.
 
-        Whoever has the channel may close it, from any task or thread; again without effect.
+        New and waiting sends raise ClosedError, and receivers get the remaining messages. Any task
+        or thread may close the channel. Closing it again has no effect.
         """
         state = self._state
         with LOCK:
@@ -69,7 +70,7 @@ class Sending(Named):
 
 
 class Receiving(Named):
-    """What can be received from. `depth` says how many messages wait there."""
+    """The receiving side of a channel or subscription."""
 
     __slots__ = ("_outlet",)
 
@@ -78,7 +79,7 @@ class Receiving(Named):
         self._outlet = outlet
 
     def receiving(self) -> Ask:
-        """To receive a message: for one `select`."""
+        """Return an operation that receives a message, for use in one call of `select`."""
         return Ask(self._outlet)
 
     def _taken(self) -> Message | None:
@@ -91,16 +92,19 @@ class Receiving(Named):
 
     @property
     def depth(self) -> int:
-        """How many messages wait here."""
+        """The number of messages that are waiting to be received."""
         return len(self._outlet.messages)
 
 
 class PointToPoint(Sending, Receiving):
-    """Each message goes to one receiver, in the order in which they were sent.
+    """A channel that delivers each message to one receiver, in the order of sending.
 
-    `capacity` says how many messages may wait: 0 makes every send meet its receive (rendezvous),
-    None sets no bound. `name` is shown in traces. `tracer` is any OpenTelemetry one, by default
-    that of the global provider; with a `NoOpTracer` nothing is recorded, which costs less.
+    - `capacity`: how many messages the channel can buffer. With 0, each send waits for a receiver
+      (a rendezvous). With None, the channel is unbounded.
+    - `name`: the channel's name in traces.
+    - `tracer`: any OpenTelemetry tracer, by default that of the global provider. A `NoOpTracer`
+      records nothing and is faster.
+
     Raises UsageError for a negative capacity.
     """
 
@@ -121,11 +125,12 @@ class PointToPoint(Sending, Receiving):
 
 
 class Broadcast(Sending):
-    """Each message goes to every subscriber, from its subscription on.
+    """A channel that delivers each message to all of its current subscribers.
 
-    With a `capacity` a send waits until the slowest subscriber has room; with no subscriber a
-    message goes nowhere. `name` and `tracer` as for a channel. Raises UsageError for a capacity
-    below 1.
+    With a `capacity`, a send waits until the slowest subscriber has buffer space. If there is no
+    subscriber, the message is discarded. `name` and `tracer` are as for `Channel`.
+
+    Raises UsageError for a capacity below 1.
     """
 
     __slots__ = ()
@@ -154,12 +159,15 @@ class Broadcast(Sending):
 
 
 class Subscribed(Receiving):
-    """One subscriber's end of a topic. Closed, also by `with`, it holds up no sender."""
+    """One subscriber's end of a topic.
+
+    Close it with `close` or a `with` block, so that senders stop waiting for it.
+    """
 
     __slots__ = ()
 
     def close(self) -> None:
-        """Receive no more; what has not been received is gone for this subscriber."""
+        """End the subscription, and discard its unread messages."""
         outlet = self._outlet
         with LOCK:
             first, n_sent, depth = not outlet.closed, self._state.n_accepted, len(outlet.messages)

@@ -25,14 +25,18 @@ fairly: Final[Choose] = random.Random().choice  # noqa: S311 - of fairness, not 
 
 
 def in_order(ready: Sequence[End]) -> End:
-    """For a select: the first named of those that can go on. The later ones may starve."""
+    """A `choose` function for `select` that picks the first ready operation.
+
+    Later operations may starve.
+    """
     return ready[0]
 
 
 class ClosedError(SpanproofError):
-    """The channel was closed: a send had no effect, a receive finds nothing more.
+    """The channel is closed, so a send had no effect or a receive found no more messages.
 
-    `channel` is its name in traces, `index` the alternative of a select, 0 else.
+    `channel` is the channel's name in traces. `index` is the position of the operation in a
+    `select`, and is otherwise 0.
     """
 
     def __init__(self, channel: str = "", index: int = 0) -> None:
@@ -44,7 +48,7 @@ class ClosedError(SpanproofError):
 
 
 class Received(NamedTuple):
-    """A message, with the trace context in which it was sent (None where that was not traced)."""
+    """A message and the trace context of its send. `context` is None if that was not traced."""
 
     value: Any
     context: Context | None

@@ -19,7 +19,7 @@ __all__ = ["Request", "abandon", "asking"]
 
 
 class Request:
-    """A question, `value`, whose asker waits for one answer."""
+    """A message whose sender is waiting for one reply. `value` is its content."""
 
     __slots__ = ("_answer", "_answered", "value")
 
@@ -27,8 +27,10 @@ class Request:
         self.value, self._answer, self._answered = value, answer, False
 
     def reply(self, value: Any) -> None:
-        """Answer. Never waits, so that tasks and threads may call it; an asker who has given up
-        does not get it. Raises UsageError the second time.
+        """Send the reply. This never blocks, so both tasks and threads may call it.
+
+        The reply is discarded if the sender has stopped waiting. Raises UsageError if the request
+        already has a reply.
         """
         if self._answered:
             raise UsageError("the request has been answered", "reply once to each request")

@@ -101,7 +101,7 @@ class ChannelSpans(SpanWriter):
 
 
 class Named:
-    """What has a channel. Sent over another one, it is recorded with the message."""
+    """The base class of channel ends. If one is sent in a message, the span records that."""
 
     __slots__ = ("_state",)
 
@@ -110,7 +110,7 @@ class Named:
 
     @property
     def spans(self) -> ChannelSpans | None:
-        """What its operations are written with; None where they are not."""
+        """The object that writes this channel's spans, or None if the channel is not traced."""
         spans: ChannelSpans | None = self._state.spans
         return spans
 

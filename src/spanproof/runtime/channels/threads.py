@@ -1,4 +1,4 @@
-"""Channels for threads: what waits blocks, for `timeout` seconds at most where one is given.
+"""Channels for threads. An operation that has to wait blocks, for at most `timeout` seconds.
 
 A face of the same operations as `aio`; a channel can have both.
 """
@@ -21,9 +21,12 @@ class _Sender(Sending):
     __slots__ = ()
 
     def send(self, value: Any, timeout: float | None = None) -> None:
-        """Return once the message is in the channel; at a rendezvous, once it was received.
+        """Send a message, and block until the channel accepts it.
 
-        Raises ClosedError, or TimeoutError: then the message is not in the channel.
+        On a rendezvous channel, this blocks until the message is received.
+
+        Raises ClosedError if the channel is closed, and TimeoutError after `timeout` seconds. In
+        both cases the message is not sent.
         """
         if not self._sent(value):
             run(use(Thread(self.sending(value), timeout_s=timeout)))
@@ -33,11 +36,15 @@ class _Receiver(Receiving):
     __slots__ = ()
 
     def receive(self, timeout: float | None = None) -> Any:
-        """The next message. Raises ClosedError once there will be none, or TimeoutError."""
+        """Wait for the next message and return it.
+
+        Raises ClosedError if the channel is closed and empty, and TimeoutError after `timeout`
+        seconds.
+        """
         return self.receive_with_context(timeout).value
 
     def receive_with_context(self, timeout: float | None = None) -> Received:
-        """The next message with its sender's trace context, to go on in the sender's trace."""
+        """Like `receive`, but also return the sender's context, so you can continue its trace."""
         message = self._taken() or run(use(Thread(self.receiving(), timeout_s=timeout))).message
         return Received(message.value, message.context)
 
@@ -60,9 +67,9 @@ class Topic(_Sender, Broadcast):
     __doc__ = Broadcast.__doc__
 
     def subscribe(self, name: str = "subscriber", *, may_miss: bool = False) -> Subscription:
-        """Receive every message that is sent from now on.
+        """Return a subscription that receives every message sent from now on.
 
-        `may_miss` declares that what it leaves unread is no loss, for `spanproof check`.
+        With `may_miss`, `spanproof check` does not report its unread messages as lost.
         """
         return Subscription(self._subscribed(name, may_miss=may_miss))
 
@@ -73,22 +80,25 @@ class Subscription(_Receiver, Subscribed):
 
 
 def select(*ends: End, choose: Choose = fairly, timeout: float | None = None) -> tuple[int, Any]:
-    """Do the first of several things that can be done, and no other.
+    """Wait until one of several channel operations is ready, and perform only that one.
 
         index, value = select(inbox.receiving(), outbox.sending(1))
 
-    Gives its index, and what it received, else None. Of several that can be done, `choose`
-    takes one: by chance, or `random.Random(7).choice` for one that repeats, or `in_order` for
-    the first named. Raises ClosedError where the one chosen is closed, TimeoutError where none
-    could be done in time.
+    Returns the index of the operation and the received value, which is None for a send. If several
+    operations are ready, `choose` picks one. The default picks at random. Pass
+    `random.Random(7).choice` for a repeatable choice, or `in_order` to prefer the first argument.
+
+    Raises ClosedError if the chosen channel is closed, and TimeoutError if no operation is ready
+    within `timeout` seconds.
     """
     return chosen(run(use(Thread(*ends, timeout_s=timeout), choose)))
 
 
 def request(channel: Sending, value: Any, timeout: float | None = None) -> Any:
-    """Send a `Request` and wait for the answer. Raises ClosedError, or TimeoutError.
+    """Send `value` in a `Request`, and return the receiver's reply.
 
-    `timeout` bounds the sending and the waiting for the answer, each.
+    `timeout` applies separately to the send and to the wait for the reply. Raises TimeoutError if
+    it expires, and ClosedError if the channel is closed.
     """
     asked, answer = asking(channel, value, Channel)
     try:
