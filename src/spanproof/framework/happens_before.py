@@ -22,16 +22,16 @@ SpanId: TypeAlias = str | bytes | int | Span | SpanContext
 
 
 class ViolationType(StrEnum):
-    """How spans contradict their order; the value is the code of the finding."""
+    """The ways in which spans can contradict their causal order. Values are finding codes."""
 
     TimestampReverse = "causality.reversed_edge"
     Cycle = "causality.cycle"
 
 
 class CausalityViolation(NamedTuple):
-    """`span_a` happens before `span_b`, and yet starts later or also happens after it.
+    """Two spans where `span_a` happens before `span_b`, but starts later or is also after it.
 
-    Both are span ids in hex. `finding` has the sentence and the evidence.
+    Both are span ids in hex. `finding` contains the message and the evidence.
     """
 
     span_a: str
@@ -41,9 +41,9 @@ class CausalityViolation(NamedTuple):
 
 
 class HappensBeforeAnalyzer:
-    """Orders spans by parents, links and real time on one resource.
+    """Order spans by their parents, their links, and real time within one resource.
 
-    A span is named by its id (hex, bytes or OpenTelemetry's integer), or is the span itself.
+    To identify a span, pass its id (as hex, bytes or OpenTelemetry's integer) or the span itself.
     """
 
     def __init__(self, tracer: Tracer | None = None) -> None:
@@ -51,21 +51,25 @@ class HappensBeforeAnalyzer:
         self._indexed: tuple[Order | None, dict[str, list[int]]] = None, {}
 
     def build_hb_graph(self, trace: Trace) -> Order:
-        """The order of the trace's spans, built in a span `build_hb_graph`."""
+        """Return the order of the trace's spans. The call is traced as a `build_hb_graph` span."""
         return build(recording_of(trace).identity, tracer=self._tracer)
 
     def happens_before(self, graph: Order, a: SpanId, b: SpanId) -> bool:
-        """Whether a path leads from a to b. Raises UsageError unless each id names one span."""
+        """Return whether a path leads from span `a` to span `b`.
+
+        Raises UsageError unless each id identifies exactly one span.
+        """
         return graph.happens_before(self._row(graph, a), self._row(graph, b))
 
     def concurrent(self, graph: Order, a: SpanId, b: SpanId) -> bool:
-        """Whether neither of two different spans happens before the other."""
+        """Return whether neither of two different spans happens before the other."""
         return graph.concurrent(self._row(graph, a), self._row(graph, b))
 
     def detect_causality_violations(self, trace: Trace) -> list[CausalityViolation]:
-        """Each parent or link that is timed the wrong way, the worst first; then each cycle.
+        """Return the parents and links whose times are reversed, worst first, and then the cycles.
 
-        Pairs that are further apart are not listed: the path between them has such a step.
+        Reversed pairs that are not directly connected are not listed, because the path between them
+        always contains a reversed parent or link.
         """
         recording = recording_of(trace)
         names = Names(recording.spans)

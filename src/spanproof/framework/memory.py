@@ -32,14 +32,14 @@ _twins: Final[WeakKeyDictionary[Any, dict[Tracer | None, Any]]] = WeakKeyDiction
 
 
 class Guard:
-    """A lock that is held, until `LockTracer.unlock` or the end of a `with` block."""
+    """A held lock. `LockTracer.unlock` or the end of a `with` block releases it."""
 
     def __init__(self, mutex: Any, release: Callable[[], None]) -> None:
         self.mutex = mutex
         self._release: Callable[[], None] | None = release
 
     def release(self) -> None:
-        """Give the lock back. Raises RuntimeError if that was done already."""
+        """Release the lock. Raises RuntimeError if this guard has already released it."""
         if self._release is None:
             raise RuntimeError("this guard has released its lock already")
         self._release()
@@ -54,10 +54,10 @@ class Guard:
 
 
 class LockTracer:
-    """Takes and releases the caller's own locks, as spans `lock_acquire` and `lock_release`.
+    """Acquire and release your own locks, recording `lock_acquire` and `lock_release` spans.
 
-    Every use of a lock must go through it. A lock that is traced already, as all are under
-    `spanproof record`, keeps its own name and tracer.
+    Every use of such a lock must go through this class. A lock that is already traced keeps its own
+    name and tracer. This applies to all locks under `spanproof record`.
     """
 
     def __init__(self, tracer: Tracer | None = None) -> None:
@@ -70,9 +70,10 @@ class LockTracer:
         self, mutex: _thread.LockType | _thread.RLock | Mutex, name: str | None = None
     ) -> Guard: ...
     def lock(self, mutex: Any, name: str | None = None) -> Guard | Coroutine[Any, Any, Guard]:
-        """Wait for a `threading.Lock` or `RLock`; for an `asyncio.Lock`, await the result.
+        """Acquire a `threading.Lock` or `RLock`, and return a `Guard`.
 
-        A lock keeps the name that it was first given. Raises UsageError for other objects.
+        For an `asyncio.Lock`, await the result. A lock keeps the first name that it was given.
+        Raises UsageError for any other object.
         """
         traced = self._traced(mutex, name)
         if not isinstance(traced, Mutex):
@@ -81,13 +82,15 @@ class LockTracer:
         return Guard(mutex, traced.release)
 
     def unlock(self, guard: Guard) -> None:
-        """Release what `lock` took."""
+        """Release a lock that was acquired with `lock`."""
         guard.release()
 
     def detect_deadlock(self, trace: Trace, *, predicted: bool = False) -> list[Finding]:
-        """The deadlocks that the trace ends in; with `predicted`, those of other schedules too.
+        """Return the deadlocks in which the trace ends.
 
-        An empty list proves nothing where spans were lost: `spanproof.check` tells that apart.
+        With `predicted`, also return those that other schedules could reach. If spans were lost, an
+        empty list does not prove that there was no deadlock. Use `spanproof.check` to distinguish
+        the two cases.
         """
         errors = _errors(deadlock.judge(recording_of(trace)).findings)
         return [error for error in errors if predicted or error.code != "deadlock.predicted"]
@@ -139,7 +142,7 @@ async def _awaited(mutex: Any, traced: Any) -> Guard:
 
 
 class DataRace(NamedTuple):
-    """The threads `p1` and `p2` access `x` unordered, and at least one of them writes."""
+    """A data race: unordered accesses to `x` by threads `p1` and `p2`, at least one a write."""
 
     p1: str
     p2: str
@@ -148,7 +151,7 @@ class DataRace(NamedTuple):
 
     @classmethod
     def found_in(cls, trace: Trace) -> list[Self]:
-        """The races among recorded accesses, such as those to a `TracedCell`."""
+        """Return the races among the trace's recorded accesses, such as those to a `TracedCell`."""
         races: dict[tuple[int, int], Self] = {}  # several detectors may see one pair
         for error in _errors(race.judge(recording_of(trace)).findings):
             told = error.evidence

@@ -39,9 +39,9 @@ _numbers: Final = count(1)
 
 
 class ChannelTracer(Channel):
-    """A `Channel` of asyncio, with spans `channel_send` and `channel_recv`.
+    """An asyncio `Channel` that records `channel_send` and `channel_recv` spans.
 
-    At most `capacity` messages wait: 0 makes it synchronous, None sets no bound.
+    It buffers at most `capacity` messages. With 0 it is synchronous, and with None it is unbounded.
     """
 
     __slots__ = ()
@@ -52,7 +52,10 @@ class ChannelTracer(Channel):
         super().__init__(capacity, name=name, tracer=tracer)
 
     async def recv(self) -> Any:
-        """The next message, as `receive`. Raises ClosedError once there will be none."""
+        """Return the next message, as `receive` does.
+
+        Raises ClosedError if the channel is closed and empty.
+        """
         return await self.receive()
 
 
@@ -63,9 +66,10 @@ class Run:
 
 
 class TracedActor(Actor[M]):
-    """Override `handle`; for a `SupervisorTracer` also `run` and `reset`.
+    """The base class of traced actors. Override `handle`.
 
-    It is an `Actor` too: `ActorSystem.spawn` gives it a mailbox whose messages go to `handle`.
+    To use it with a `SupervisorTracer`, also override `run` and `reset`. It is also an `Actor`, so
+    `ActorSystem.spawn` can give it a mailbox whose messages go to `handle`.
     """
 
     _tracer: Tracer | None = None
@@ -76,23 +80,23 @@ class TracedActor(Actor[M]):
         self._tracer = tracer
 
     async def handle(self, message: M) -> Any:
-        """Do what the message asks; the answer, if there is one."""
+        """Handle a message, and return the reply if there is one."""
         raise NotImplementedError
 
     async def run(self) -> Any:
-        """The actor's whole work under a `SupervisorTracer`, which hears of what this raises."""
+        """Do the actor's work under a `SupervisorTracer`, which handles any exception it raises."""
         raise NotImplementedError
 
     def reset(self) -> None:
-        """Called before a restart, to put the state back. The object stays the same."""
+        """Reset the actor's state. This is called before a restart, which reuses the object."""
 
     def tracer(self) -> Tracer:
-        """The one that it was given, else its supervisor's or system's, else the global one."""
+        """Return its own tracer, or else that of its supervisor or system, or the global one."""
         spans = self.cell.world.spans if hasattr(self, "cell") else None
         return self._tracer or (spans.tracer if spans else tracer_of())
 
     async def traced_handle(self, message: M) -> Any:
-        """`handle` the message now, in a span `actor_handle`. Raises what that raises."""
+        """Call `handle` directly, in an `actor_handle` span. Exceptions propagate."""
         spans, proc = Spans(self.tracer(), time_ns), tasks.current()
         self._id = self._id or f"{type(self).__name__.lower()}-{next(_numbers)}"
         cell = getattr(self, "cell", None)
@@ -119,11 +123,11 @@ class TracedActor(Actor[M]):
             spans.end_handle(span, error, None)
 
     def become(self, behaviour: Callable[[M], Awaitable[Any]]) -> None:
-        """Handle the following messages by another method, until a restart."""
+        """Handle subsequent messages with `behaviour`, until the next restart."""
         self._behaviour = behaviour
 
     async def receive(self, message: M | Run) -> Any:
-        """What the actor's mailbox calls; it writes the span itself."""
+        """Handle a message from the mailbox. The mailbox records the span."""
         if not isinstance(message, Run):
             return await (self._behaviour or self.handle)(message)
         self._behaviour = None
@@ -135,7 +139,7 @@ class TracedActor(Actor[M]):
 
 
 class Strategy(StrEnum):
-    """What a `SupervisorTracer` does about an error: the `Verb` of `spanproof.runtime.actors`."""
+    """The action that a `SupervisorTracer` takes on an error. See `runtime.actors.Verb`."""
 
     Restart = Verb.RESTART.value
     Stop = Verb.STOP.value
@@ -143,10 +147,11 @@ class Strategy(StrEnum):
 
 
 class SupervisorTracer:
-    """Runs an actor until it is done, with a span `actor_supervision` for each decision.
+    """Run an actor to completion, and record each decision as an `actor_supervision` span.
 
-    `strategy` is the one for every error, or a function of the error. More than `intensity`
-    restarts within `period_s` seconds escalate.
+    `strategy` is either one `Strategy` for all errors, or a function that returns the strategy for
+    an error. The error escalates if there are more than `intensity` restarts within `period_s`
+    seconds.
     """
 
     def __init__(
@@ -163,13 +168,14 @@ class SupervisorTracer:
         self._intensity, self._period_s = intensity, period_s
 
     def supervision_strategy(self, error: Exception) -> Strategy:
-        """What to do about that error; a subclass may override it."""
+        """Return the strategy for this error. Subclasses may override this method."""
         return self._strategy(error) if callable(self._strategy) else self._strategy
 
     async def supervise(self, actor: TracedActor[Any]) -> Any:
-        """What the actor's `run` returns at last; None if the strategy stopped it.
+        """Run the actor and return the result of its `run`, or None if the strategy stopped it.
 
-        An error that escalates is raised here. Raises UsageError for an actor without `run`.
+        An error that escalates is raised from this call. Raises UsageError if the actor does not
+        override `run`.
         """
         if not isinstance(actor, TracedActor) or type(actor).run is TracedActor.run:
             raise UsageError(

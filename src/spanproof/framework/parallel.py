@@ -20,10 +20,11 @@ from spanproof.vocabulary.parallel import ASYNCIO
 
 
 class ParallelPerformanceTracer:
-    """Runs tasks at once, as a span `parallel_execution` with one below it for each.
+    """Run tasks concurrently in a `parallel_execution` span, with a child span for each task.
 
-    `on` and `workers` as for `spanproof.runtime.parallel.execute`; on asyncio, all tasks begin at
-    once unless `workers` is given. `execution` is the latest, with its `speedup` and `efficiency`.
+    `on` and `workers` are as for `spanproof.runtime.parallel.execute`, except that on asyncio all
+    tasks start together unless `workers` is given. The attribute `execution` is the most recent
+    `Execution`, with its `speedup` and `efficiency`.
     """
 
     def __init__(
@@ -35,11 +36,13 @@ class ParallelPerformanceTracer:
     async def trace_parallel(
         self, tasks: Iterable[Task | Awaitable[Any]], *, baseline: Wanted = "measure"
     ) -> list[Any]:
-        """What each task gave, in their order. Raises an ExceptionGroup of what they raised.
+        """Run the tasks and return their results in order.
 
-        Functions **run twice**, the second time one after another, to measure the speed-up;
-        `baseline=None` runs them once. A coroutine can only run once, and so has no speed-up
-        unless a `Baseline` is given.
+        Functions **run twice**: the second time they run sequentially, to measure the speed-up.
+        With `baseline=None` they run once. A coroutine can run only once, so it has no speed-up
+        figure unless you pass a `Baseline`.
+
+        Raises an ExceptionGroup if any task raises an exception.
         """
         given = list(tasks)
         if not given:

@@ -26,13 +26,14 @@ _ABSENT: Final = object()
 
 
 def traced_attributes(*names: str, tracer: Tracer | None = None) -> Callable[[C], C]:
-    """A decorator of classes: each access to these attributes of an object is told.
+    """Return a class decorator that records every access to the named instance attributes.
 
         @traced_attributes("balance")
         class Account: …
 
-    The locations are called `Account#1.balance`, by the order in which objects came to it.
-    Raises UsageError for an attribute that is a property or a slot: it is not in `__dict__`.
+    The memory locations have names such as `Account#1.balance`, where instances are numbered in
+    order of first access. Raises UsageError for a property or a slot, because its value is not
+    stored in `__dict__`.
     """
 
     def decorate(cls: C) -> C:

@@ -48,9 +48,10 @@ _TO: Final = ">"  # between sender and destination: names with it are refused
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stamp:
-    """What a message carries: who sent it where, at which clock, knowing which messages.
+    """The causal metadata that travels with a message.
 
-    `sent` counts messages per channel ("sender>destination"), this one included.
+    It contains the sender, the destination `to`, and the sender's `clock`. `sent` counts the
+    messages that the sender knows of on each channel ("sender>destination"), including this one.
     """
 
     sender: str
@@ -60,21 +61,24 @@ class Stamp:
 
     @property
     def channel(self) -> str:
-        """The name of what its sender sends to its destination."""
+        """The name of the message's channel, "sender>destination"."""
         return channel(self.sender, self.to)
 
     @property
     def number(self) -> int:
-        """The message's number on its channel, from 1."""
+        """The message's sequence number on its channel, starting at 1."""
         return self.sent[self.channel]
 
     def sent_text(self) -> str:
-        """ "sender>to;" and the counts: the baggage member `spanproof-sent`, decoded."""
+        """Return the decoded baggage member `spanproof-sent`: "sender>to;" and the counts."""
         return f"{escaped(self.channel)};{baggage_text(self.sent.counts())}"
 
     @classmethod
     def of_text(cls, clock: VectorClock, text: str) -> Self:
-        """The stamp of a clock and such a text. Raises TraceError for anything else."""
+        """Build a stamp from a clock and the result of `sent_text`.
+
+        Raises TraceError if the text is malformed.
+        """
         name, _separator, counts = text.partition(";")
         sender, to = _parts(unescaped(name))
         stamp = cls(sender=sender, to=to, clock=clock, sent=VectorClock(clock_of_text(counts)))
@@ -85,7 +89,7 @@ class Stamp:
 
 @dataclass(frozen=True, slots=True, order=True)
 class Missing:
-    """Messages of one channel that are known to be sent, and were not delivered."""
+    """Messages `first` to `last` of one channel, which were sent but have not been delivered."""
 
     sender: str
     to: str
@@ -95,7 +99,14 @@ class Missing:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Delivery:
-    """Whether a message came in causal order: holds, violated (what is missing), unknown."""
+    """Whether a message arrived in causal order.
+
+    - `verdict`: holds, violated or unknown.
+    - `missing`: if the verdict is violated, the messages that should have arrived first.
+    - `duplicate`: a message with this number was already delivered.
+    - `late`: a message that causally follows this one was already delivered.
+    - `lacking`: if the verdict is unknown, the information that is needed to decide it.
+    """
 
     verdict: Verdict
     missing: tuple[Missing, ...] = ()
@@ -105,16 +116,17 @@ class Delivery:
 
     @property
     def n_missing(self) -> int:
-        """How many messages are missing, of all channels."""
+        """The total number of missing messages on all channels."""
         return sum(m.last - m.first + 1 for m in self.missing)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Record:
-    """An event of a process: what it was, and the clock after it.
+    """One event of a process, and the process's clock after it.
 
-    A receipt also has the `remote` clock it came with, `merged`, the join of that and the
-    clock before, and `delivery`. A send has its `stamp`.
+    `kind` is "operation", "send" or "receive". A send also has its `stamp`. A receive also has
+    `remote` (the message's clock), `merged` (that clock merged with the process's previous clock)
+    and `delivery`.
     """
 
     kind: str  # "operation", "send", "receive"
@@ -178,11 +190,12 @@ class _Numbers:
 
 
 class CausalProcess:
-    """The state of one process: `operate`, `send`, `receive` each make a `Record`.
+    """The causal state of one process. `operate`, `send` and `receive` each return a `Record`.
 
-    `groups` are the destinations it hears beside its own name and `EVERYONE`. Not safe for
-    threads: whoever shares it locks it (`CausalConsistencyTracker` does). A process that
-    starts anew needs a new name, or its messages would repeat numbers.
+    The process receives messages addressed to its name `node`, to `EVERYONE`, and to its `groups`.
+    A restarted process needs a new name, or its messages would reuse sequence numbers.
+
+    This class is not thread-safe. `CausalConsistencyTracker` wraps it with a lock.
     """
 
     def __init__(self, node: str, *, groups: Iterable[str] = ()) -> None:
@@ -193,12 +206,12 @@ class CausalProcess:
         self._delivered: dict[str, _Numbers] = {}
 
     def operate(self, name: str) -> Record:
-        """An event of its own."""
+        """Count a local event."""
         self.clock = self.clock.tick(self.node)
         return Record(kind="operation", name=name, clock=self.clock)
 
     def send(self, name: str = "send", to: str = EVERYONE) -> Record:
-        """A message to a process, a group or everyone, numbered on its channel: an event."""
+        """Count a send to a process, a group or everyone, and number the message on its channel."""
         mine = channel(self.node, _name(to))
         clock, sent = self.clock.tick(self.node), self.sent.tick(mine)
         self.clock, self.sent = clock, sent
@@ -206,7 +219,7 @@ class CausalProcess:
         return Record(kind="send", name=name, clock=clock, stamp=stamp)
 
     def receive(self, name: str, message: Stamp | VectorClock) -> Record:
-        """The receipt of a message: its clock is merged, then this event counted."""
+        """Merge the message's clock into this process's clock, and then count the receive event."""
         remote = message.clock if isinstance(message, Stamp) else message
         merged = self.clock.merge(remote)
         clock = merged.tick(self.node)
@@ -224,9 +237,9 @@ class CausalProcess:
         )
 
     def join(self, stamp: Stamp) -> None:
-        """Take all that a stamp knows to be sent as delivered: a transfer of state.
+        """Treat all messages that `stamp` counts as delivered, as after a state transfer.
 
-        For a process that joins others which have sent messages before.
+        Use this when the process joins others that have already sent messages.
         """
         self.clock, self.sent = self.clock.merge(stamp.clock), self.sent.merge(stamp.sent)
         for name in stamp.sent:

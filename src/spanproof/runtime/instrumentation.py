@@ -58,12 +58,14 @@ _undo: Final[list[Callable[[], None]]] = []  # last first
 
 
 def instrument(tracer_provider: TracerProvider | None = None) -> None:
-    """Trace what this process does with locks, threads and asyncio tasks.
+    """Trace all locks, threads and asyncio tasks of this process.
 
-    Covers `threading`, `asyncio`, and what is built on them: queues, thread pools, timers.
-    The spans go to `tracer_provider`, else to the global one. Call it before the program's
-    modules are imported: `from threading import Lock` keeps what it got. Called again, it
-    starts anew with the other provider.
+    This patches `threading` and `asyncio`, and so also covers queues, thread pools and timers.
+    Spans go to `tracer_provider`, or else to the global provider. Calling it again replaces the
+    earlier instrumentation and provider.
+
+    Call it before you import the program's modules, because a module that has already run `from
+    threading import Lock` keeps the untraced class.
     """
     uninstrument()
     tracer = tracer_of(tracer_provider)
@@ -83,7 +85,7 @@ def instrument(tracer_provider: TracerProvider | None = None) -> None:
 
 
 def uninstrument() -> None:
-    """Put back every name that `instrument` replaced. Objects made meanwhile stay traced."""
+    """Undo `instrument`. Objects that were created in the meantime remain traced."""
     while _undo:
         _undo.pop()()
 

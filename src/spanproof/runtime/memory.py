@@ -146,7 +146,10 @@ class Locations(Generic[K]):
 
 
 class TracedCell(Generic[V]):
-    """One shared variable: `cell.value` reads and writes it, `cell.update` does both at once."""
+    """A shared variable whose accesses are recorded for the race check.
+
+    Read and assign `cell.value`, or call `cell.update` to do both atomically.
+    """
 
     __slots__ = ("_location", "_value")
 
@@ -157,7 +160,7 @@ class TracedCell(Generic[V]):
 
     @property
     def value(self) -> V:
-        """What it holds."""
+        """The current value. Each read and each assignment is recorded."""
         return self._location.access(READ, lambda: self._value, itself)
 
     @value.setter
@@ -165,9 +168,10 @@ class TracedCell(Generic[V]):
         self._location.access(WRITE, lambda: self._set(value), itself)
 
     def update(self, change: Callable[[V], V]) -> V:
-        """Replace the value by `change(value)`, alone; the new one.
+        """Atomically replace the value with `change(value)`, and return the new value.
 
-        Told as atomic: it is no race, and orders what was done before it.
+        The access is recorded as atomic. It is not reported as a race, and it orders the operations
+        that came before it.
         """
         return self._location.access(ATOMIC, lambda: self._set(change(self._value)), itself)
 
@@ -177,11 +181,11 @@ class TracedCell(Generic[V]):
 
 
 class TracedDict(MutableMapping[K, V]):
-    """A dictionary whose keys are locations; one more has which keys there are.
+    """A dictionary whose accesses are recorded for the race check.
 
-    `TracedDict(items=(), name=None, tracer=None)`. Looking a key up reads its location, and
-    changing its value writes it; a new key, and one removed, write the dictionary itself, which
-    `len` and iteration read.
+    Each key is a separate memory location, and the set of keys is one more. Looking up a key reads
+    its location, and changing its value writes it. Adding or removing a key writes the set of keys,
+    which `len` and iteration read.
     """
 
     def __init__(
@@ -222,11 +226,11 @@ class TracedDict(MutableMapping[K, V]):
 
 
 class TracedList(MutableSequence[V]):
-    """A list whose indices are locations; one more has how many there are.
+    """A list whose accesses are recorded for the race check.
 
-    `TracedList(items=(), name=None, tracer=None)`. An item's location is read and written by
-    its index; whatever moves items, or adds or removes some, writes the list itself, which every
-    other operation reads.
+    Each index is a separate memory location, and the list's structure is one more. Getting or
+    setting an item reads or writes the location of its index. Operations that add, remove or move
+    items write the structure, and all other operations read it.
     """
 
     def __init__(
@@ -267,19 +271,19 @@ class TracedList(MutableSequence[V]):
         return self._locations.whole.access(READ, lambda: len(self._items))
 
     def insert(self, index: int, value: V) -> None:
-        """As the plain list's."""
+        """Insert an item before `index`, as `list.insert` does."""
         self._move(lambda: self._items.insert(index, value))
 
     def append(self, value: V) -> None:
-        """As the plain list's."""
+        """Add an item at the end, as `list.append` does."""
         self._move(lambda: self._items.append(value))
 
     def pop(self, index: int = -1) -> V:
-        """As the plain list's."""
+        """Remove and return the item at `index`, as `list.pop` does."""
         return self._move(lambda: self._items.pop(index))
 
     def sort(self, **options: Any) -> None:
-        """As the plain list's."""
+        """Sort the list in place, as `list.sort` does."""
         self._move(lambda: self._items.sort(**options))
 
     def __repr__(self) -> str:

@@ -103,17 +103,20 @@ def _stamp(clock: VectorClock, text: str) -> Stamp | None:
 
 
 class VectorClockPropagator(TextMapPropagator):
-    """Carries the context's vector clock in the `baggage` header; members of others stay.
+    """An OpenTelemetry propagator that carries a vector clock in the `baggage` header.
 
-    `sends` is called for each message, and gives its clock: `CausalConsistencyTracker.tick`
-    does, so that each injection is an event. Where it gives a stamp, such as
-    `lambda: tracker.carry("db")` for a client that only talks to db, the receiver can judge
-    causal delivery. Without it, the clock of the context travels. `reads` says how a header
-    set before is read back from a carrier that is no mapping. Use it beside the standard
-    propagators:
+    Other baggage members are preserved. Use it together with the standard propagators:
 
         CompositePropagator([TraceContextTextMapPropagator(), W3CBaggagePropagator(),
                              VectorClockPropagator()])
+
+    `sends` is a function that is called for each outgoing message, and returns the clock or stamp
+    to send. Without it, the clock in the context is sent. Pass `tracker.tick` of a
+    `CausalConsistencyTracker` to count each injection as an event. If the function returns a stamp,
+    the receiver can also check causal delivery. For example, a client that talks only to "db" can
+    pass `lambda: tracker.carry("db")`.
+
+    `reads` is the getter that reads an existing header from a carrier that is not a mapping.
     """
 
     def __init__(
@@ -135,10 +138,10 @@ class VectorClockPropagator(TextMapPropagator):
         context: Context | None = None,
         setter: Setter[CarrierT] = default_setter,
     ) -> None:
-        """Add the clock's members to the carrier's `baggage`, replacing old ones of ours.
+        """Add the clock to the carrier's `baggage` header, replacing any earlier clock.
 
-        A member over 4,096 bytes, or one that would make the header longer than 8,192, is
-        left out, with an event `spanproof.vector_clock.dropped` on the current span.
+        A member is omitted if it exceeds 4,096 bytes, or if it would make the header exceed 8,192
+        bytes. The current span then gets a `spanproof.vector_clock.dropped` event.
         """
         context = get_current() if context is None else context
         sent = self._sends() if self._sends else stamp_of(context) or clock_of(context)
@@ -167,9 +170,9 @@ class VectorClockPropagator(TextMapPropagator):
         context: Context | None = None,
         getter: Getter[CarrierT] = default_getter,
     ) -> Context:
-        """The context with the clock, and the stamp, that the carrier's `baggage` holds.
+        """Return the context with the clock and stamp from the carrier's `baggage` header added.
 
-        The same context where it holds none, or something else under their names.
+        If the header has no clock, or a malformed one, the context is returned unchanged.
         """
         context = get_current() if context is None else context
         found: dict[str, str] = {}

@@ -66,7 +66,7 @@ class Actor(Generic[M]):
         capacity: int | None = None,
         overflow: Overflow = Overflow.BLOCK,
     ) -> Ref[Other]:
-        """Start an actor that ends when this one ends. See `ActorSystem.spawn` for the arguments."""
+        """Start an actor that ends with this one. The arguments are as for `ActorSystem.spawn`."""
         return self.cell.nursery.spawn(make, name, capacity=capacity, overflow=overflow)
 
     def watch(self, ref: Ref[Any]) -> None:

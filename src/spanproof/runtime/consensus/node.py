@@ -55,7 +55,10 @@ class _Spans:
 
 
 class NodeTracer:
-    """Of any protocol. `recorded`: the events that are recorded whenever they occur."""
+    """The base class of the tracers for a node of a consensus protocol.
+
+    `recorded` names the events that the caller promises to record every time they occur.
+    """
 
     _RECORDED: ClassVar[str] = ""
 
@@ -88,12 +91,15 @@ class NodeTracer:
         self.close()
 
     def close(self) -> None:
-        """End the spans that are open. Until then their events are not exported."""
+        """End all open spans. The events of a span are not exported until it ends."""
         with self._lock:
             self._phases.end()
 
     def record(self, event: str, /, **fields: Any) -> None:
-        """Any event of the manual, by its name. Raises ValueError for unknown names."""
+        """Record any event of docs/reference/consensus-events.md by its name.
+
+        Raises ValueError for an unknown event or field.
+        """
         if event not in NAMED or fields.keys() - {*EVENTS[NAMED[event]].fields, names.CAUSE}:
             raise ValueError(f"there is no event {event} with the fields {', '.join(fields)}")
         kind, columns = NAMED[event], EVENTS[NAMED[event]].fields
@@ -114,12 +120,15 @@ class NodeTracer:
             self._phases.add(kind, attributes)
 
     def sending(self) -> str:
-        """A stamp to put into a message, for the receiver's `received`."""
+        """Return a stamp to include in a message. The receiver passes it to `received`."""
         with self._lock:
             return f"{self._spans.last.trace_id:032x}-{self._spans.last.span_id:016x}-{self._clock}"
 
     def received(self, sender: Name, stamp: str, message: str = "") -> None:
-        """Links this node's next events to the sender's. A stamp that is no stamp is ignored."""
+        """Record a received message, and link this node's next events to the sender's events.
+
+        `stamp` is the result of the sender's `sending`. A malformed stamp is ignored.
+        """
         match = _STAMP.fullmatch(stamp)
         with self._lock:
             if match:
@@ -137,14 +146,14 @@ class NodeTracer:
     def configuration_changed(
         self, voters: Iterable[Name], outgoing: Iterable[Name] = (), *, slot: int | None = None
     ) -> None:
-        """Who votes from now on; `outgoing` are the old voters of a joint configuration."""
+        """Record a new set of voters. In a joint configuration, `outgoing` are the old voters."""
         halves = (tuple(voters), tuple(outgoing))
         self.record("configuration_changed", voters=voters_text(*halves), slot=slot)
         if slot is None:
             self._halves = tuple(filter(None, halves)) or ((),)
 
     def panicked(self, error: object) -> None:
-        """The node has met a state that it takes for impossible."""
+        """Record that the node reached a state that it considers impossible."""
         self.record("panicked", error=error)
 
     # -- rounds

@@ -13,7 +13,7 @@ from spanproof.vocabulary import consensus as names
 
 
 class Promise(NamedTuple):
-    """An acceptor's highest promise, and the last proposal that it accepted; −1 is none."""
+    """An acceptor's highest promised number, and its last accepted proposal. −1 means none."""
 
     n: int = -1
     accepted_n: int = -1
@@ -21,14 +21,20 @@ class Promise(NamedTuple):
 
 
 class PaxosTracer(NodeTracer):
-    """`PaxosTracer(node, voters, *, cluster="", tracer=None, transport=None)`.
+    """Trace one node of a Paxos implementation.
 
-    The voters are the acceptors. `transport` has `send_prepare(acceptor, n)` and
-    `send_accept(acceptor, n, value)`, which return what that acceptor's `on_prepare` and
-    `on_accept` do; OSError is no answer. If they are `async`, await `prepare` and `accept`.
-    `state` is the acceptor's: save it before an answer leaves, and set it after a restart.
+    `voters` are the acceptors. Either let `prepare`, `on_prepare`, `accept` and `on_accept` run the
+    phases, or call the other methods to record the events of your own implementation.
 
-    A proposal number is a whole number: of a pair, make round × 1000 + node. `slot` is left out in
+    `prepare` and `accept` need a `transport` with the methods `send_prepare(acceptor, n)` and
+    `send_accept(acceptor, n, value)`. These return the result of that acceptor's `on_prepare` and
+    `on_accept`. An OSError counts as no response. If the transport's methods are `async`, await
+    `prepare` and `accept`.
+
+    `state` is the acceptor's state. Persist it before you send a response, and restore it after a
+    restart.
+
+    A proposal number is an integer. Encode a pair as round × 1000 + node. Omit `slot` in
     single-decree Paxos, and for a promise that covers all slots.
     """
 
@@ -36,7 +42,7 @@ class PaxosTracer(NodeTracer):
     state = Promise()
 
     def prepare(self, n: int) -> Any:
-        """Phase 1a, a `paxos_prepare`: the list of the promises that the acceptors gave."""
+        """Run phase 1a in a `paxos_prepare` span, and return the list of promises received."""
         n, promises = checked_number(n, "n"), []
         about = {"phase": "1a", "proposal_number": n, "role": "proposer"}
 
@@ -58,7 +64,10 @@ class PaxosTracer(NodeTracer):
         ).run()
 
     def on_prepare(self, n: int) -> Promise | None:
-        """Phase 1b, a `paxos_promise`: a promise if `n` is above all earlier ones, else None."""
+        """Run phase 1b in a `paxos_promise` span.
+
+        Returns a promise if `n` is higher than all numbers promised so far, and otherwise None.
+        """
         about = {
             "phase": "1b",
             "proposal_number": (n := checked_number(n, "n")),
@@ -73,8 +82,11 @@ class PaxosTracer(NodeTracer):
             return self.state
 
     def accept(self, n: int, value: object) -> Any:
-        """Phase 2a, a `paxos_accept`: True if a majority accepted. `value` must be that of the
-        highest `accepted_n` among a majority of promises, if any of them has one."""
+        """Run phase 2a in a `paxos_accept` span, and return True if a majority accepted.
+
+        You need promises from a majority first. If any of them reports an accepted proposal,
+        `value` must be the value of the one with the highest `accepted_n`.
+        """
         n, accepted = checked_number(n, "n"), set()
         about = {"phase": "2a", "proposal_number": n, "role": "proposer", "value": str(value)}
 
@@ -98,7 +110,10 @@ class PaxosTracer(NodeTracer):
         ).run()
 
     def on_accept(self, n: int, value: object) -> bool:
-        """Phase 2b, a `paxos_accepted`: True unless a higher number was promised."""
+        """Run phase 2b in a `paxos_accepted` span.
+
+        Accepts the value and returns True, unless a higher number was promised.
+        """
         about = {
             "phase": "2b",
             "proposal_number": (n := checked_number(n, "n")),
@@ -112,23 +127,23 @@ class PaxosTracer(NodeTracer):
             return accepts
 
     def restarted(self) -> None:
-        """First of all after a start."""
+        """Record that the node has started. Call this before recording any other event."""
         self.record("restarted")
 
     def value_proposed(self, value: object) -> None:
-        """A client has asked for this value."""
+        """Record that a client has proposed this value."""
         self.record("value_proposed", value=value)
 
     def prepare_sent(self, number: int, slot: int | None = None) -> None:
-        """Begins a `paxos_prepare`."""
+        """Record that a proposer sent a prepare request. This starts a `paxos_prepare` span."""
         self.record("prepare_sent", proposal_number=number, slot=slot)
 
     def promise_given(self, number: int, slot: int | None = None) -> None:
-        """An acceptor promises to accept no lower number."""
+        """Record that an acceptor promised not to accept proposals with a lower number."""
         self.record("promise_given", proposal_number=number, slot=slot)
 
     def promise_rejected(self, number: int, promised: int, slot: int | None = None) -> None:
-        """An acceptor refuses, since it has `promised` another number."""
+        """Record that an acceptor refused `number` because it had promised `promised`."""
         self.record("promise_rejected", proposal_number=number, promised=promised, slot=slot)
 
     def promise_received(
@@ -138,7 +153,11 @@ class PaxosTracer(NodeTracer):
         accepted: Iterable[tuple[int | None, int, object]] = (),
         slot: int | None = None,
     ) -> None:
-        """`accepted`: (slot or None, proposal number, value) of all that the promise names."""
+        """Record that a proposer received a promise from `acceptor`.
+
+        `accepted` lists the accepted proposals that the promise reports, each as `(slot or None,
+        proposal number, value)`.
+        """
         with self._lock:
             for its_slot, earlier, value in accepted:
                 self.record(
@@ -152,13 +171,13 @@ class PaxosTracer(NodeTracer):
             self.record("promise_received", proposal_number=number, acceptor=acceptor, slot=slot)
 
     def accept_sent(self, number: int, value: object, slot: int | None = None) -> None:
-        """Begins a `paxos_accept`."""
+        """Record that a proposer sent an accept request. This starts a `paxos_accept` span."""
         self.record("accept_sent", proposal_number=number, value=value, slot=slot)
 
     def value_accepted(self, number: int, value: object, slot: int | None = None) -> None:
-        """An acceptor has accepted the value."""
+        """Record that an acceptor accepted the value."""
         self.record("value_accepted", proposal_number=number, value=value, slot=slot)
 
     def value_chosen(self, number: int | None, value: object, slot: int | None = None) -> None:
-        """A `paxos_learn`."""
+        """Record that the node learned that the value was chosen, as a `paxos_learn` span."""
         self.record("value_chosen", proposal_number=number, value=value, slot=slot)

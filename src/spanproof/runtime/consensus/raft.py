@@ -14,7 +14,7 @@ from spanproof.vocabulary import consensus as names
 
 @dataclass(frozen=True)
 class LogEntry:
-    """For `replicate_log`, which takes anything with `index` and `term`."""
+    """A log entry for `replicate_log`, which also accepts any object with `index` and `term`."""
 
     index: int
     term: int
@@ -22,17 +22,21 @@ class LogEntry:
 
 
 class RaftTracer(NodeTracer):
-    """`RaftTracer(node, voters, *, cluster="", tracer=None, transport=None)`.
+    """Trace one node of a Raft implementation.
 
-    `transport` has `request_vote(node, term)` and `send_append_entries(follower, entry)`, which
-    return whether the peer agreed; OSError is no answer. If they are `async`, await the rounds.
-    The other methods record the event of their name. By default it uses the global tracer.
+    `start_election` and `replicate_log` each run a round of requests. They need a `transport` with
+    the methods `request_vote(node, term)` and `send_append_entries(follower, entry)`, which return
+    whether the peer agreed. An OSError counts as no response. If the transport's methods are
+    `async`, await the rounds.
+
+    The other methods record the event that they are named after. `tracer` defaults to the global
+    tracer.
     """
 
     _term_led = 0
 
     def start_election(self, term: int) -> Any:
-        """Ask the other voters in a `raft_election`; True if a majority voted for this node."""
+        """Request votes in a `raft_election` span, and return True if this node won a majority."""
         term, votes = checked_number(term, "term"), {self._node}
 
         def hear(span: Span, voter: Name, answer: Any) -> None:
@@ -59,8 +63,11 @@ class RaftTracer(NodeTracer):
         ).run()
 
     def replicate_log(self, entry: Any) -> Any:
-        """Send an entry that you have appended, in a `raft_log_replication`; True if it is now
-        committed. One of an earlier term never is: it commits with a later entry."""
+        """Send an entry that you have appended to the followers, in a `raft_log_replication` span.
+
+        Returns True if the entry is now committed. For an entry of an earlier term it always
+        returns False, because such an entry is committed only together with a later one.
+        """
         about = {
             f"entry_{name}": checked_number(getattr(entry, name, None), f"the entry's {name}")
             for name in ("index", "term")
@@ -90,66 +97,73 @@ class RaftTracer(NodeTracer):
         ).run()
 
     def restarted(self, term: int, vote: Name | None, last_index: int) -> None:
-        """First of all after a start, with what the disk held."""
+        """Record that the node has started with this persisted state. Call this first."""
         self.record("restarted", term=term, vote=vote, last_index=last_index)
 
     def term_changed(self, term: int) -> None:
-        """The node has a new term."""
+        """Record that the node has moved to a new term."""
         self.record("term_changed", term=term)
 
     def voted_for_self(self, term: int) -> None:
-        """Begins a `raft_election`."""
+        """Record that the node became a candidate. This starts a `raft_election` span."""
         self.record("voted_for_self", term=term)
 
     def vote_granted(self, term: int, candidate: Name) -> None:
-        """The node gives its vote to a candidate."""
+        """Record that the node voted for `candidate`."""
         self.record("vote_granted", term=term, candidate=candidate)
 
     def vote_received(self, term: int, voter: Name) -> None:
-        """A candidate has got a vote."""
+        """Record that the node, as a candidate, received a vote from `voter`."""
         self.record("vote_received", term=term, voter=voter)
 
     def became_leader(self, term: int, last_index: int) -> None:
-        """A candidate has won, with a log up to `last_index`."""
+        """Record that the node won an election, with a log that ends at `last_index`."""
         self._term_led = term
         self.record("became_leader", term=term, last_index=last_index)
 
     def stepped_down(self, term: int) -> None:
-        """The node no longer leads."""
+        """Record that the node stopped being the leader."""
         self.record("stepped_down", term=term)
 
     def appended_locally(self, index: int, entry_term: int, value: object = None) -> None:
-        """On a leader it begins a `raft_log_replication`. `value` may be a hash of the command."""
+        """Record that the node appended an entry to its log.
+
+        On a leader, this starts a `raft_log_replication` span. `value` may be a hash of the
+        command.
+        """
         self.record("appended_locally", index=index, entry_term=entry_term, value=value)
 
     def log_truncated(self, index: int) -> None:
-        """The entries from `index` on are gone."""
+        """Record that the node removed the entry at `index` and all later entries."""
         self.record("log_truncated", index=index)
 
     def snapshot_installed(self, index: int, entry_term: int) -> None:
-        """A snapshot stands for the log up to `index`."""
+        """Record that a snapshot replaced the log up to `index`."""
         self.record("snapshot_installed", index=index, entry_term=entry_term)
 
     def state_persisted(self, term: int, vote: Name | None, last_index: int) -> None:
-        """After the fsync has returned."""
+        """Record that this state is on disk. Call this after fsync has returned."""
         self.record("state_persisted", term=term, vote=vote, last_index=last_index)
 
     def entries_sent(self, term: int, follower: Name, index: int) -> None:
-        """Begins an `append_entries` for each entry up to `index` that is new to the follower."""
+        """Record that the leader sent the entries up to `index` to a follower.
+
+        This starts an `append_entries` span for each entry that is new to the follower.
+        """
         self.record("entries_sent", term=term, follower=follower, index=index)
 
     def entries_acknowledged(self, term: int, index: int) -> None:
-        """A follower says that it has the log up to `index`."""
+        """Record that the node, as a follower, acknowledged the log up to `index`."""
         self.record("entries_acknowledged", term=term, index=index)
 
     def follower_acknowledged(self, term: int, follower: Name, index: int) -> None:
-        """A leader learns that the follower has the log up to `index`."""
+        """Record that the leader learned that `follower` has the log up to `index`."""
         self.record("follower_acknowledged", term=term, follower=follower, index=index)
 
     def entry_committed(self, index: int, term: int | None = None) -> None:
-        """`term` is the node's current one."""
+        """Record that the entry at `index` is committed. `term` is the node's current term."""
         self.record("entry_committed", index=index, term=term)
 
     def entry_applied(self, index: int, entry_term: int, value: object = None) -> None:
-        """The state machine has been given that entry."""
+        """Record that the node applied the entry at `index` to its state machine."""
         self.record("entry_applied", index=index, entry_term=entry_term, value=value)

@@ -31,11 +31,11 @@ FUNCTIONS: Final[dict[str, Callable[[Aggregates], npt.NDArray[Any]]]] = {
 
 
 class SimdMetricAggregator:
-    """Aggregates values by vector instructions or one after another, a span for each.
+    """Aggregate values with or without vector (SIMD) instructions, and trace each aggregation.
 
-    `tracer` is an OpenTelemetry one, or None to compute without telling. A span has `value_count`,
-    `simd_width` (doubles an instruction; absent where this machine's code cannot be read),
-    `duration_us`, `result` and the bytes read a second.
+    `tracer` is an OpenTelemetry tracer, or None to record nothing. Each span has `value_count`,
+    `duration_us`, `result`, the bytes read per second, and `simd_width`. The width is the number of
+    doubles per instruction, and is absent if the machine code cannot be inspected on this platform.
 
         >>> from spanproof.topics.metrics import SimdMetricAggregator
         >>> SimdMetricAggregator().simd_sum([0.5, 0.25, 4])
@@ -46,19 +46,22 @@ class SimdMetricAggregator:
         self._tracer = tracer
 
     def simd_sum(self, values: npt.ArrayLike) -> float:
-        """The sum, NaN left out: `simd(values, "sum")`."""
+        """Return the sum, ignoring NaN. This is the same as `simd(values, "sum")`."""
         return self.simd(values, "sum")
 
     def scalar_sum(self, values: npt.ArrayLike) -> float:
-        """The sum, one value after another: `scalar(values, "sum")`."""
+        """Return the sum, adding one value at a time. This is `scalar(values, "sum")`."""
         return self.scalar(values, "sum")
 
     def simd(self, values: npt.ArrayLike, function: str = "sum") -> float:
-        """sum, min, max, mean or variance by vector instructions."""
+        """Compute "sum", "min", "max", "mean" or "variance" with vector instructions."""
         return self._told(names.SIMD_AGGREGATION, _simd, values, function)
 
     def scalar(self, values: npt.ArrayLike, function: str = "sum") -> float:
-        """The same without them: compensated, and so as good as exact (Neumaier 1974)."""
+        """Compute the same functions as `simd`, without vector instructions.
+
+        Sums are compensated (Neumaier 1974), and therefore almost exact.
+        """
         return self._told(names.SCALAR_AGGREGATION, one_by_one, values, function)
 
     def _told(

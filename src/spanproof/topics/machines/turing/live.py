@@ -30,7 +30,7 @@ _ENDS: Final = {-1: Result.ACCEPT, -2: Result.REJECT, -3: Result.HALT}
 
 
 class TuringMachineTracer:
-    """A machine on an input, and a run that can be watched in any tool for traces.
+    """Run a Turing machine step by step, and record spans that any trace viewer can show.
 
         TuringMachineTracer("1RB1LB_1LA1RZ").run()
 
@@ -38,10 +38,12 @@ class TuringMachineTracer:
             while transition := running.step():
                 print(transition)
 
-    machine  a `Machine`, or a line
-    tape     the input, from cell 0 on
-    tracer   default: that of the global provider
-    reach    how many cells are told on either side of the head
+    The arguments are:
+
+    - `machine`: a `Machine`, or a machine in one-line notation.
+    - `tape`: the input, starting at cell 0.
+    - `tracer`: an OpenTelemetry tracer, by default that of the global provider.
+    - `reach`: how many cells on each side of the head are recorded.
     """
 
     def __init__(
@@ -76,9 +78,10 @@ class TuringMachineTracer:
             self._run.set_attributes(halting_states(machine))
 
     def step(self) -> Transition | None:
-        """Take a step and write the configuration that it leaves; None where none follows.
+        """Take one step, record the configuration before it, and return the transition.
 
-        Then the run has ended, and its spans are written. Raises UsageError behind that.
+        Returns None if the machine cannot take a step. The run has then ended and its spans are
+        written, and a further call raises UsageError.
         """
         if self.result is not None:
             raise UsageError("this run has ended", "start a new run")
@@ -108,7 +111,7 @@ class TuringMachineTracer:
         return taken
 
     def run(self, max_steps: int = 10_000) -> Result:
-        """Step until the machine ends, or a time-out; how it ended."""
+        """Run until the machine stops or has taken `max_steps` steps, and return the outcome."""
         self._run.set_attribute(names.MAX_STEPS, max_steps)
         while self.steps < max_steps and self.step():
             pass
@@ -117,7 +120,7 @@ class TuringMachineTracer:
         return self.result
 
     def close(self) -> None:
-        """End the run where it is: a time-out, unless the machine has ended."""
+        """End the run. The result is a timeout, unless the machine has stopped."""
         if self.result is None:
             if self._stepper.upcoming() is None:
                 self.step()
