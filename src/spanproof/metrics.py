@@ -1,4 +1,4 @@
-"""Released path of `spanproof.topics.metrics.api`."""
+"""An import path for `spanproof.topics.metrics.api`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

@@ -1,4 +1,4 @@
-"""Released path of `spanproof.topics.speed.scaling`."""
+"""An import path for `spanproof.topics.speed.scaling`, kept for compatibility."""
 
 from spanproof.released import face
 

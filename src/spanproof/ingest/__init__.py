@@ -1,1 +1,1 @@
-"""Holds the released path of `spanproof.recording.names`. Readers of files are in `formats`."""
+"""Contains a compatibility path for `spanproof.recording.names`. File readers are in `formats`."""

@@ -1,4 +1,4 @@
-"""Released path of `spanproof.recording.names`."""
+"""An import path for `spanproof.recording.names`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

@@ -1,4 +1,4 @@
-"""Released path of `spanproof.topics.speed.critical`."""
+"""An import path for `spanproof.topics.speed.critical`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

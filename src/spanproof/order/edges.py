@@ -1,4 +1,4 @@
-"""Edge builders: each yields edges of one kind; an order is the union of the chosen ones.
+"""Functions that each build the edges of one kind. An order is a union of such edges.
 
 Source: Lamport 1978 for happens-before; docs/order.md for what each kind
 is worth.
@@ -35,7 +35,11 @@ _ASKING: Final = ("receive", "poll")
 
 @dataclass(frozen=True, slots=True)
 class Edges:
-    """Edges of one kind, cause before effect. int32[m] each; no edge from a row to itself."""
+    """A set of edges of one kind, each leading from `cause[i]` to `effect[i]`.
+
+    Both arrays are int32[m], and no edge leads from a row to itself. `doubtful` marks the edges for
+    which another span is equally likely to be the cause.
+    """
 
     relation: Relation
     cause: Int32
@@ -47,7 +51,7 @@ class Edges:
 
     @classmethod
     def sure(cls, relation: Relation, cause: npt.ArrayLike, effect: npt.ArrayLike) -> Edges:
-        """Edges from lists or arrays of numbers, none in doubt."""
+        """Create edges from lists or arrays of row numbers. None of them is marked doubtful."""
         causes, effects = (np.array(ends, np.int32).reshape(-1) for ends in (cause, effect))
         return cls(relation, causes, effects, np.zeros(causes.size, np.bool_))
 

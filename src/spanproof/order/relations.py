@@ -1,4 +1,4 @@
-"""The kinds of edges, as a literal table: what each orders, and how surely.
+"""The kinds of edges: what each kind orders, and whether it is definite or assumed.
 
 Edges join spans (what the literature on traces draws) or points: starts, ends and events of
 spans, where an edge says exactly which of them it orders.
@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 
 class Relation(IntEnum):
-    """The byte that an edge carries."""
+    """The kind of an edge, stored as one byte. `EDGE_KINDS` describes each kind."""
 
     # Between spans.
     PARENT = 0
@@ -32,7 +32,7 @@ class Relation(IntEnum):
 
     @property
     def label(self) -> str:
-        """As options and reports spell it: "sync-end"."""
+        """The name used in options and reports, such as "sync-end"."""
         return self.name.lower().replace("_", "-")
 
 
@@ -173,4 +173,4 @@ EDGE_KINDS: Final = {
         "Adve & Hill 1993, A unified formalization of four shared-memory models (sync order)",
     ),
 }
-"""For each `Relation`: what it joins, how far it may be trusted, and its source."""
+"""For each `Relation`: what it connects, whether it is definite or assumed, and its source."""

@@ -33,11 +33,12 @@ _VOCABULARIES: Final = (
 
 
 def read_names(path: str | None = None) -> dict[str, str]:
-    """Their name → the conventions' name, from `[map]` of this file. By default the file is
-    `spanproof.toml` in the working directory, or else the nearest `pyproject.toml` that has
-    `[tool.spanproof]`. Without a file there are no names.
+    """Read the `[map]` table of a settings file, which maps your names to the conventions' names.
 
-    Raises UsageError, with file and line, for a file that cannot be read or says something else.
+    By default the file is `spanproof.toml` in the working directory, or else the nearest
+    `pyproject.toml` that has `[tool.spanproof]`. If there is no such file, the result is empty.
+
+    Raises UsageError, with the file and line, if the file is unreadable or invalid.
     """
     found = settings(path)
     names: dict[str, Any] = found.tables.get(_TABLE, {})
@@ -74,11 +75,11 @@ def _conventional() -> set[str]:
 
 
 def renamed(table: Table, names: Mapping[str, str]) -> tuple[Table, int]:
-    """The table with these names replaced, all at once, and how many rows that changed.
+    """Replace names in a table, and return the new table and the number of changed rows.
 
-    A name that is mapped to a span or an event of the conventions is one of spans and events;
-    any other is an attribute's, wherever it stands. The same table where nothing changes.
-    O(rows) where anything does.
+    All names are replaced simultaneously. If the new name is a span or event name of the
+    conventions, spans and events are renamed. Otherwise attribute keys are renamed, wherever they
+    occur. If nothing changes, the same table is returned. Otherwise the cost is O(rows).
     """
     of_spans = {old: new for old, new in names.items() if new in _NAMED}
     of_attributes = {old: new for old, new in names.items() if new not in _NAMED}

@@ -1,4 +1,4 @@
-"""`Mixed`: traces, metrics and logs that came together, and in which message each of them came.
+"""`Mixed`: traces, metrics and logs that were read together, with the request of each row.
 
 Decides that the three count their requests together: a request's number is the place of its
 message among all that were read. Refuses to know what they say of each other.

@@ -1,4 +1,4 @@
-"""Clock skew: which clocks can have timed these spans, decided exactly and with proofs.
+"""Clock skew: find the clock offsets that fit a set of spans, or prove that none fit.
 
     solve(table) → Skew: the offsets of every clock domain, or why there are none
     corrected(table, skew) → the table with each domain's offset taken off its times

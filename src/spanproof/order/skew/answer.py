@@ -17,20 +17,26 @@ from spanproof.findings import Verdict
 from spanproof.order.relations import Relation
 
 Interval = tuple[int | None, int | None]
-"""(least, most), both included; None: nothing bounds that side."""
+"""An inclusive range `(lowest, highest)`. None means that the side is unbounded."""
 
 """What a steady clock may gain or lose: parts in a million."""
 
 
 class Model(Enum):
-    """What a clock may do: stand off by a constant, or gain and lose steadily as well."""
+    """The clock model: a constant offset (`CONSTANT`), or an offset and a steady `DRIFT`."""
 
     CONSTANT = "constant"
     DRIFT = "drift"
 
 
 class How(Enum):
-    """What becomes of one raw violation."""
+    """The classification of a raw violation: an effect with an earlier timestamp than its cause.
+
+    - `RESOLUTION`: the timestamps are too coarse to show that the order was violated.
+    - `EXPLAINED`: some clock offsets (and drifts, under `Model.DRIFT`) remove the violation.
+    - `CONTRADICTION`: no constant offsets fit, but a wrong assumption or drift can explain it.
+    - `IMPOSSIBLE`: no steady clocks fit, even if only definite edges are used.
+    """
 
     RESOLUTION = "resolution"  # the times are too coarse to say that anything was violated
     EXPLAINED = "explained"  # offsets (under Model.DRIFT: and drifts) exist with which it is none
@@ -39,13 +45,13 @@ class How(Enum):
 
 
 class Constraint(NamedTuple):
-    """A point of `cause` comes before a point of `effect`.
+    """The requirement that a point of span `cause` comes before a point of span `effect`.
 
-    With o the offset of a domain: o(effect) − o(cause) ≤ slack_ns.
+    If o is the offset of a span's clock, the requirement is o(effect) − o(cause) ≤ `slack_ns`.
 
-    kind      PARENT_START, SYNC_END, LINK_START or LINK_END, which says the two points
-    cause     span row; effect: span row
-    slack_ns  recorded time of the effect, its resolution added, minus that of the cause
+    - `kind`: PARENT_START, SYNC_END, LINK_START or LINK_END, which determines the two points.
+    - `cause`, `effect`: the rows of the two spans.
+    - `slack_ns`: the effect's timestamp plus its resolution, minus the cause's timestamp.
     """
 
     kind: Relation
@@ -56,11 +62,13 @@ class Constraint(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Refutation:
-    """Why no offsets and drifts up to 500 ppm fit: weights with which constraints add up.
+    """A proof that no offsets and drifts of up to 500 ppm fit the constraints.
 
-    Each constraint, times its weight, summed: the offsets cancel, the drifts can make up
-    for `reach_ns` at most, and `sum_ns` + `reach_ns` < 0. Checked in exact arithmetic.
-    (Farkas 1902, Theorie der einfachen Ungleichungen.)
+    `terms` gives each constraint a weight. In the weighted sum of the constraints, the offsets
+    cancel and the drifts can contribute at most `reach_ns`. The contradiction is that `sum_ns` +
+    `reach_ns` < 0. The proof is verified in exact arithmetic.
+
+    Source: Farkas 1902, Theorie der einfachen Ungleichungen.
     """
 
     grade: str
@@ -71,19 +79,20 @@ class Refutation:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Cycle:
-    """Constraints that lead round the domains back to the first one and add up below zero.
+    """A proof that no constant offsets fit: a cycle of constraints with a negative total slack.
 
-    The effect's domain of each is the cause's domain of the next: summed, every offset
-    cancels, and 0 ≤ weight_ns < 0 is left. Fewest constraints of all such cycles of its
-    component and grade, and of those the least weight.
+    Each constraint's effect is on the same clock as the next constraint's cause. In their sum every
+    offset cancels, which leaves the contradiction 0 ≤ `weight_ns` < 0. Among such cycles of the
+    same component and grade, this one has the fewest constraints, and then the lowest weight.
 
-    grade            "definite": no assumed edge takes part; else "assumed"
-    weight_ns        sum of the slacks, negative
-    domains          name of the cause's domain of each constraint
-    gone_with_drift  whether offsets and drifts exist that satisfy all edges of this grade of
-                     the component; None: not decided
-    refutation       why none do; None where some do, where it is not decided, and within one
-                     domain, where no drift reverses an order
+    - `grade`: "definite" if the cycle has no assumed edge, and otherwise "assumed".
+    - `weight_ns`: the sum of the slacks, which is negative.
+    - `domains`: for each constraint, the name of the clock that timed its cause.
+    - `gone_with_drift`: whether some offsets and drifts satisfy all edges of this grade in the
+      component, or None if that was not decided.
+    - `refutation`: the proof that no offsets and drifts do. It is None if some do or if that was
+      not decided. It is also None for a cycle on a single clock, where drift cannot reverse an
+      order.
     """
 
     grade: str
@@ -96,22 +105,22 @@ class Cycle:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Domain:
-    """One clock. Offsets are its reading minus the reference's, in ns.
+    """One clock, or *clock domain*. Its offset is its reading minus the reference's, in ns.
 
-    offset_ns           interval of all edges where they are feasible together, else of the
-                        definite ones; None: no offset exists. Exact under Model.CONSTANT;
-                        under Model.DRIFT the offset when the reference's clock shows
-                        `Skew.origin_ns`, rounded outwards
-    definite_offset_ns  interval of the definite edges alone; None: no offset exists
-    drift_ppm           drift relative to the reference, under Model.DRIFT only
-    resolution_ns       of the coarsest of its spans
-    corrected_ns        the offset to subtract from its times; None: nothing fits. All of a
-                        component's satisfy the edges of `offset_ns` together: 0 where the
-                        interval and the others allow it, else about its middle. Constant, so
-                        None too where only drift explains the times
-    anchored            whether its edges lead to the reference, however far; where not, the
-                        interval is unbounded and `corrected_ns` is relative to the largest
-                        domain that they do lead to
+    - `offset_ns`: the range of offsets that satisfy all edges or, if there are none, the definite
+      edges. It is None if no offset fits. Under `Model.CONSTANT` the range is exact. Under
+      `Model.DRIFT` it is rounded outwards, and applies when the reference clock reads
+      `Skew.origin_ns`.
+    - `definite_offset_ns`: the range for the definite edges alone, or None if no offset fits.
+    - `drift_ppm`: the range of the drift relative to the reference, under `Model.DRIFT` only.
+    - `resolution_ns`: the coarsest timestamp resolution among the clock's spans.
+    - `corrected_ns`: the offset to subtract from the clock's timestamps. The values for all clocks
+      of a component together satisfy the edges used for `offset_ns`. Each is 0 if its range and the
+      other clocks allow that, and otherwise near the middle of its range. It is None if no constant
+      offset fits, even if drift explains the timestamps.
+    - `anchored`: whether edges connect the clock to the reference, directly or indirectly. If not,
+      its range is unbounded, and `corrected_ns` is relative to the largest domain that it is
+      connected to.
     """
 
     name: str
@@ -126,18 +135,18 @@ class Domain:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Step:
-    """One step of one clock, with which steady clocks agree with the edges of `grade` after all.
+    """A single jump of one clock that makes otherwise steady clocks fit the edges.
 
-    domain    whose clock is set
-    also      steps of other clocks that explain it as well, without any of their own: of two
-              clocks that only talk to each other, nothing tells which was set; that of the
-              reference comes last
-    grade     "all" edges agree with it, or the "definite" ones alone
-    least_ns, most_ns  the instants between which it is set, as `beside` shows them
-    beside    the domain whose clock tells those instants: it talks to `domain`. Where it is
-              `domain` itself, that showed at least `least_ns` before and at most `most_ns` after
-    size_ns   interval of what is added to the clock (negative: set back)
-    rows      spans that were timed just before and just after
+    - `domain`: the clock that was set.
+    - `also`: jumps of other clocks that explain the data equally well. Their own `also` is empty.
+      If two clocks communicate only with each other, the data cannot show which of them was set. A
+      jump of the reference clock is listed last.
+    - `grade`: whether "all" edges fit with this jump, or only the "definite" ones.
+    - `least_ns`, `most_ns`: the jump happened between these two times on the clock `beside`.
+    - `beside`: a clock that communicates with `domain`, or `domain` itself. In the latter case, the
+      clock read at least `least_ns` before the jump and at most `most_ns` after it.
+    - `size_ns`: the range of the amount added to the clock, which is negative if it was set back.
+    - `rows`: the spans that were timed just before and just after the jump.
     """
 
     domain: str
@@ -151,13 +160,14 @@ class Step:
 
 
 class Violation(NamedTuple):
-    """An effect timed before its cause, at face value.
+    """A raw violation: an effect whose uncorrected timestamp is earlier than that of its cause.
 
-    early_ns  by how much; cause, effect: span rows
-    slack_ns  minus that, with the resolution of the effect's time added
-    domains   names of the cause's and the effect's domain
-    interval  where `how` is EXPLAINED: offsets of the effect's clock minus the cause's with
-              which all edges that could be used agree; else None
+    - `cause`, `effect`: the rows of the two spans.
+    - `early_ns`: how much earlier the effect's timestamp is.
+    - `slack_ns`: the resolution of the effect's timestamp, minus `early_ns`.
+    - `domains`: the names of the cause's clock and the effect's clock.
+    - `interval`: if `how` is EXPLAINED, the range of the effect's offset minus the cause's offset
+      that satisfies all usable edges. Otherwise it is None.
     """
 
     kind: Relation
@@ -205,28 +215,31 @@ class Raw:
 
 @dataclass(frozen=True, kw_only=True)
 class Skew:
-    """The whole answer, relative to a clock model; made by `solve`.
+    """The result of `solve`: the clock offsets that fit under a clock model, or why none fit.
 
-    reference          name of the domain whose offset is 0
-    origin_ns          first time of the reference: under Model.DRIFT offsets are about it
-    resolution         whether the times' resolution was used
-    verdict            violated: no steady clocks agree with the definite edges; unknown: no
-                       offsets (Model.DRIFT: and drifts) agree with all edges, or it could not
-                       be decided; holds: they do
-    feasible_definite, feasible_all  under `model`; None: not decided (Model.DRIFT only)
-    domains            by first appearance; domain_of int32[n]: which one timed each span
-    n_constraints      by kind, those within a domain included
-    raw_violations     violated at face value, by "parent_start", "sync_end", "link_start"
-                       (and "link_end")
-    how                raw violations by what became of them, `How.value`; a link whose end is
-                       violated is violated at its start too, and counts once
-    cycles             definite ones first, by component
-    refutations        for what drift does not explain either
-    step               one step of one clock that explains the infeasibility, if one was found
-    left_out           what took no part, by reason: "doubtful_parents", "doubtful_links",
-                       "circular", "untimed" (edges); "missing_parents", "absent_targets",
-                       "dropped_links" (what was never there)
-    lacking            why the model's question is not decided, if so
+    - `reference`: the name of the clock whose offset is 0.
+    - `origin_ns`: the reference clock's first timestamp. Under `Model.DRIFT`, offsets apply at this
+      time.
+    - `resolution`: whether the resolution of the timestamps was taken into account.
+    - `verdict`: *holds* if some offsets (and drifts, under `Model.DRIFT`) fit all edges. It is
+      *violated* if no steady clocks fit the definite edges. Otherwise, or if the question could not
+      be decided, it is *unknown*.
+    - `feasible_definite`, `feasible_all`: whether the definite edges, and all edges, can be
+      satisfied under `model`. None means undecided, which happens only under `Model.DRIFT`.
+    - `domains`: the clocks, in order of first appearance.
+    - `domain_of`: int32[n], the index of the clock that timed each span.
+    - `n_constraints`: the number of constraints of each kind, including those within one clock.
+    - `raw_violations`: the number of constraints that the uncorrected timestamps violate, under the
+      keys "parent_start", "sync_end", "link_start" and "link_end".
+    - `how`: the number of raw violations for each `How.value`. A link that is violated at its end
+      is also violated at its start, and is counted once.
+    - `cycles`: the contradictory cycles by component, with the definite ones first.
+    - `refutations`: proofs for the contradictions that drift does not explain either.
+    - `step`: a single clock jump that explains why no offsets fit, if one was found.
+    - `left_out`: counts of unused edges ("doubtful_parents", "doubtful_links", "circular",
+      "untimed") and of edges missing from the data ("missing_parents", "absent_targets",
+      "dropped_links").
+    - `lacking`: the reason, if the question could not be decided.
     """
 
     reference: str
@@ -251,20 +264,20 @@ class Skew:
 
     @property
     def explained(self) -> int:
-        """Raw violations that offsets explain."""
+        """The number of raw violations that clock offsets explain."""
         return self.how[How.EXPLAINED.value]
 
     @property
     def within_resolution(self) -> int:
-        """Raw violations that the resolution of the times explains alone."""
+        """The number of raw violations that timestamp resolution alone explains."""
         return self.how[How.RESOLUTION.value]
 
     def violations(self, limit: int | None = None, how: How | None = None) -> Iterator[Violation]:
-        """Raw violations (of one `how`), the worst first; at most `limit`."""
+        """Yield at most `limit` raw violations, worst first, optionally of one class `how`."""
         return map(self.violation, self.raw.worst(how, limit).tolist())
 
     def violation(self, place: int) -> Violation:
-        """The raw violation at a place of `raw`."""
+        """Return the raw violation at index `place` of `raw`."""
         raw, told = self.raw, list(How)[self.raw.how[place]]
         cause, effect = int(raw.cause[place]), int(raw.effect[place])
         a, b = int(self.domain_of[cause]), int(self.domain_of[effect])

@@ -29,13 +29,14 @@ KEYS: Final = (SKEW_OFFSET_NS, SKEW_OFFSET_LEAST_NS, SKEW_OFFSET_MOST_NS)
 
 
 def corrected(table: Table, skew: Skew) -> Table:
-    """Spans and their events moved by their domain's offset (t − offset), and marked.
+    """Return the table with each clock's offset subtracted from its span and event times.
 
-    Every span whose domain has a `corrected_ns` gets the attributes `SKEW_OFFSET_NS` and, on
-    the sides where the interval is bounded, `SKEW_OFFSET_LEAST_NS`, `SKEW_OFFSET_MOST_NS`. A
-    table corrected before is corrected further, and the attributes say the sum. Durations,
-    times that are none (0, or too large to hold), and everything else stay as they are.
-    Raises TraceError where a time would leave what OTLP can write. O(rows log rows).
+    Each span whose clock has a `corrected_ns` gets the attribute `SKEW_OFFSET_NS`. It also gets
+    `SKEW_OFFSET_LEAST_NS` and `SKEW_OFFSET_MOST_NS` if the range is bounded on that side. If the
+    table was corrected before, the attributes record the sum of the corrections. Durations, invalid
+    times (0, or too large to represent) and all other data are unchanged.
+
+    Raises TraceError if a corrected time cannot be represented in OTLP. O(rows log rows).
     """
     fits = np.array([d.corrected_ns is not None for d in skew.domains], np.bool_)
     offset = _per_domain([d.corrected_ns for d in skew.domains])

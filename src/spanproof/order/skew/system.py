@@ -32,19 +32,25 @@ def solve(
     same_clock: Sequence[Sequence[str]] = (),
     trust: Collection[Relation] = (),
 ) -> Skew:
-    """Decide whether clocks of this model can have timed the spans of a table, a name a clock.
+    """Decide whether clocks of the given model can have produced the timestamps of a table.
 
-    resolution  read each recorded time t as [t, t + its resolution]; False: at face value
-    reference   the domain with offset 0; the one with the most spans unless named
-    same_clock  names of domains that share a clock; the first names the whole
-    trust       kinds of assumed edges to take as definite: SYNC_END, LINK_START
+    Each named clock domain is assumed to be a single clock.
 
-    Sound: *violated* and every cycle and refutation come with constraints that add up to a
-    contradiction in integers; complete for constant offsets; under drift, what can be
-    certified neither way is unknown.
-    Raises UsageError for a name that no domain has and for a kind that cannot be trusted,
-    LimitError for a system too large.
-    O(spans + links) and a sort, and for d domains with e pairs that talk O(d · e) at worst.
+    - `resolution`: treat each timestamp t as the range [t, t + its resolution]. With False,
+      timestamps are taken as exact.
+    - `reference`: the clock whose offset is 0. The default is the clock with the most spans.
+    - `same_clock`: groups of domain names that share a clock. Each group takes its first name.
+    - `trust`: the kinds of assumed edges to treat as definite, SYNC_END or LINK_START.
+
+    The result is sound: a *violated* verdict, and every cycle and refutation, comes with
+    constraints that sum to a contradiction in integer arithmetic. For constant offsets it is also
+    complete. With drift, a case that can be neither proved nor refuted is *unknown*.
+
+    Raises UsageError for an unknown clock name or a kind of edge that cannot be trusted, and
+    LimitError if the system of constraints is too large.
+
+    The cost is O(spans + links) and one sort, plus at worst O(d · e) for d clocks of which e pairs
+    communicate.
     """
     wrong = [kind for kind in trust if kind not in TRUSTED]
     if wrong:

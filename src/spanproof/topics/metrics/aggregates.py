@@ -30,7 +30,16 @@ _BLOCK: Final = 256
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class Aggregates:
-    """A row a series; of no numbers count and sum are 0, the rest NaN (of integers 0)."""
+    """The statistics of several series, as arrays with an entry for each series.
+
+    - `count`: the number of values that are not NaN. `unknown` is the number that are.
+    - `sum`: float64 for floats. For integers it is int64, or object if a sum needs more bits.
+    - `low`, `high`: the minimum and the maximum.
+    - `squares`: the sum of squared deviations from the mean, or NaN if it was not requested.
+
+    For a series with no values, `count` and `sum` are 0. The other statistics are NaN, or 0 in
+    integer arrays.
+    """
 
     count: Int64  # numbers, NaN not among them
     unknown: Int64  # NaN
@@ -42,22 +51,22 @@ class Aggregates:
 
     @property
     def mean(self) -> Float64:
-        """sum / count; NaN of none."""
+        """`sum / count`, or NaN for a series with no values."""
         with np.errstate(all="ignore"):
             return np.where(self.count > 0, self.sum.astype(np.float64) / self.count, np.nan)
 
     @property
     def variance(self) -> Float64:
-        """Of the values as a whole population: squares / count."""
+        """The population variance, `squares / count`."""
         with np.errstate(all="ignore"):
             return np.where(self.count > 0, self.squares / self.count, np.nan)
 
     @property
     def sum_error(self) -> Float64:
-        """At most so far is each sum from the exact one; 0 for integers.
+        """An upper bound on the rounding error of each sum. It is 0 for integers.
 
-        (34 + log2(n / 256)) · 2⁻⁵³ · Σ|value|, where Σ|value| is taken as n · max|value| if the
-        values have both signs. Infinite or NaN with the sum.
+        The bound is (34 + log2(n / 256)) · 2⁻⁵³ · Σ|value|. If the values have both signs, n ·
+        max|value| replaces Σ|value|. It is infinite or NaN if the sum is.
         """
         if self.sum.dtype != np.float64:
             return np.zeros(self.count.size)
@@ -81,12 +90,15 @@ def aggregate(
     quantiles: Sequence[float] = (),
     workers: int = 1,
 ) -> Aggregates:
-    """What is to be known of each series' values.
+    """Compute the count, sum, minimum, maximum, variance and quantiles of each series.
 
-    `series`: the number of each value's series, from 0; without it all are one. `squares=False`
-    leaves the variance out, which saves a pass. Quantiles by linear interpolation between order
-    statistics (Hyndman & Fan's type 7, as NumPy's default). `workers`: threads; the result is the
-    same for any number.
+    - `series`: the series number of each value, starting at 0. By default there is one series.
+    - `squares`: with False, the variance is not computed, which saves one pass over the values.
+    - `quantiles`: the quantiles to compute, by linear interpolation between order statistics
+      (Hyndman & Fan's type 7, which is NumPy's default).
+    - `workers`: the number of threads. It does not affect the result.
+
+    For example:
 
         >>> from spanproof.topics.metrics import aggregate
         >>> found = aggregate([1.0, 2.0, 4.0, float("nan")], series=[0, 0, 1, 1])

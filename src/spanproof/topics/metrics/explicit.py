@@ -18,9 +18,9 @@ from spanproof.topics.metrics.ranks import Estimate, place, within
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Explicit:
-    """Counts of the buckets (−∞, b₀], (b₀, b₁], …, (bₖ, ∞).
+    """A histogram with explicit bounds, and the buckets (−∞, b₀], (b₀, b₁], …, (bₖ, ∞).
 
-    Raises UsageError where the bounds do not ascend or are not one fewer than the counts.
+    Raises UsageError unless the bounds ascend and there is one more count than there are bounds.
     """
 
     bounds: tuple[float, ...]
@@ -42,16 +42,20 @@ class Explicit:
 
     @property
     def count(self) -> int:
-        """How many values it holds."""
+        """The number of values in the histogram."""
         return sum(self.counts)
 
     @property
     def mean(self) -> float | None:
-        """sum / count, where both are known."""
+        """`sum / count`, or None if the sum is unknown or the histogram is empty."""
         return None if self.sum is None or not self.count else self.sum / self.count
 
     def quantile(self, quantile: float) -> Estimate | None:
-        """Linear within its bucket, which is the interval; None of an empty histogram."""
+        """Estimate a quantile by linear interpolation within its bucket.
+
+        The estimate's interval is that bucket, narrowed by `min` and `max`. Returns None for an
+        empty histogram.
+        """
         found = place(self.counts, quantile)
         if found is None:
             return None

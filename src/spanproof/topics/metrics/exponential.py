@@ -25,9 +25,10 @@ SIZE_MAX: Final = 160  # buckets of one sign, as the SDKs have it
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Exponential:
-    """Counts by bucket index, those of negative values by the index of their magnitude.
+    """An exponential histogram. `positive` and `negative` map bucket indices to counts.
 
-    Raises UsageError where the scale or the threshold is out of range.
+    Negative values are indexed by their magnitude. Magnitudes up to `zero_threshold` are counted in
+    `zero_count`. Raises UsageError if the scale or the threshold is out of range.
     """
 
     scale: int
@@ -47,16 +48,19 @@ class Exponential:
 
     @property
     def count(self) -> int:
-        """How many values it holds."""
+        """The number of values in the histogram."""
         return sum(self.positive.values()) + sum(self.negative.values()) + self.zero_count
 
     @property
     def mean(self) -> float | None:
-        """sum / count, where both are known."""
+        """`sum / count`, or None if the sum is unknown or the histogram is empty."""
         return None if self.sum is None or not self.count else self.sum / self.count
 
     def coarser(self, scale: int) -> Exponential:
-        """The same on a scale at most its own: two buckets become one for each step."""
+        """Return the histogram at a lower scale. Each step down merges pairs of buckets.
+
+        If `scale` is not lower than the current scale, the histogram is returned unchanged.
+        """
         steps = self.scale - scale
         if steps <= 0:
             return self
@@ -68,11 +72,12 @@ class Exponential:
         )
 
     def canonical(self, size_max: int = SIZE_MAX) -> Exponential:
-        """The one form of this content: within the size, the threshold on a bucket's edge.
+        """Return the canonical form: at most `size_max` buckets wide, with an aligned threshold.
 
-        Buckets below the threshold are counted as zero; one that it divides goes there whole, and
-        the threshold moves to its upper edge. Empty buckets are left out; without any, the scale
-        is the finest. O(buckets · scales).
+        Buckets below the zero threshold are merged into `zero_count`. If the threshold is inside a
+        bucket, that whole bucket is merged too, and the threshold moves to its upper edge. Empty
+        buckets are removed. If no buckets remain, the scale is the finest possible. O(buckets ·
+        scales).
         """
         if size_max < 2:
             raise UsageError(
@@ -112,9 +117,10 @@ class Exponential:
         )
 
     def quantile(self, quantile: float) -> Estimate | None:
-        """The harmonic middle of its bucket, which is the interval; None of an empty histogram.
+        """Estimate a quantile as the harmonic mean of its bucket's edges.
 
-        Relative error at most (base − 1) / (base + 1).
+        The estimate's interval is that bucket, narrowed by `min` and `max`. The relative error is
+        at most (base − 1) / (base + 1). Returns None for an empty histogram.
         """
         below = sorted(self.negative.items(), reverse=True)
         above = sorted(self.positive.items())

@@ -54,10 +54,11 @@ def timeline(
     temporality: int = CUMULATIVE,
     monotonic: bool = True,
 ) -> Timeline:
-    """The points in order, and what each says of the one before it.
+    """Sort metric points by series and time, and mark resets, gaps, overlaps and conflicts.
 
-    `content`: equal numbers for points that say the same beside their value, as histograms do.
-    Of gauges, which have no temporality (0), only a conflict can be said. O(n log n).
+    `series`, `start`, `time` and `value` have an entry for each point. For points that have data
+    besides their value, as histograms do, `content` gives equal numbers to points with equal data.
+    Gauges have no temporality (0), so only conflicts are marked for them. O(n log n).
     """
     values = np.asarray(value)
     content = np.zeros(values.shape, np.int64) if content is None else content
@@ -136,9 +137,10 @@ def _roomy(values: npt.NDArray[Any], n: int) -> npt.NDArray[Any]:
 
 
 def to_cumulative(points: Timeline) -> tuple[Int64, npt.NDArray[Any]]:
-    """(start, value) of each delta point as a cumulative one: running sums since a gap.
+    """Convert delta points to cumulative ones, and return the arrays `(start, value)`.
 
-    Integers are exact. Raises UsageError where something was counted twice.
+    The running sum restarts after each gap. Integer sums are exact. Raises UsageError if points
+    overlap or conflict, because something would be counted twice.
     """
     twice = points.overlap | points.conflict
     if twice.any():
@@ -155,9 +157,10 @@ def to_cumulative(points: Timeline) -> tuple[Int64, npt.NDArray[Any]]:
 
 
 def to_delta(points: Timeline) -> tuple[Int64, npt.NDArray[Any], Mask]:
-    """(start, value, known) of each cumulative point as a delta: what came since the last one.
+    """Convert cumulative points to deltas, and return the arrays `(start, value, known)`.
 
-    The first of a sequence counts from its start; it is not known where none was told.
+    Each delta is the change since the previous point. The first point of a sequence counts from its
+    start time, and `known` is False if it has no start time.
     """
     value, start = _roomy(points.value, 2), points.start.copy()
     begins = points.first | points.reset | points.fall | points.overlap

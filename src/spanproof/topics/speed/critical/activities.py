@@ -23,12 +23,14 @@ WORK_MAX: Final = 2**62
 
 @dataclass(frozen=True, eq=False)
 class ActivityGraph:
-    """n activities, by number; an edge (a, b) says that b begins when a has ended.
+    """A directed acyclic graph of n numbered activities, with m dependencies between them.
 
-    durations  n whole numbers, none negative, of any unit
-    edges      pairs of numbers; one given twice counts once
-    Raises UsageError where a number is not one of an activity, a duration is negative or no
-    whole number, or the edges close a cycle; LimitError where durations add up to 2^62 or more.
+    - `durations`: n non-negative integers, in any unit.
+    - `edges`: pairs `(a, b)`, meaning that activity b starts after a has ended. Duplicates count
+      once.
+
+    Raises UsageError if an edge names an unknown activity, if a duration is not a non-negative
+    integer, or if the edges form a cycle. Raises LimitError if the durations sum to 2^62 or more.
     """
 
     durations: Sequence[int]
@@ -55,30 +57,31 @@ class ActivityGraph:
 
     @property
     def span(self) -> int:
-        """T∞: the time that enough workers need, the longest path. O(n + m)."""
+        """T∞: the time needed with unlimited workers, which is the longest path. O(n + m)."""
         return int((self.earliest_start + self._duration).max(initial=0))
 
     @property
     def parallelism(self) -> float:
-        """T₁ / T∞: the most by which workers can help; 1 where nothing takes time."""
+        """T₁ / T∞: the highest possible speed-up. It is 1 if all durations are 0."""
         return self.work / self.span if self.span else 1.0
 
     @cached_property
     def earliest_start(self) -> Int64:
-        """int64[n]: the longest path to each activity. O(n + m)."""
+        """int64[n]: the length of the longest path that leads to each activity. O(n + m)."""
         return self._longest(self._after, self._order)
 
     @cached_property
     def slack(self) -> Int64:
-        """int64[n]: by how much each may end later without a later end of all. O(n + m)."""
+        """int64[n]: how much later each activity can end without delaying the whole. O(n + m)."""
         return self.span - self.earliest_start - self._tail
 
     @cached_property
     def drag(self) -> Int64:
-        """int64[n]: by how much all would end earlier if the activity took no time.
+        """int64[n]: how much earlier the whole graph would end if each activity took no time.
 
-        A way around an activity lies before it in topological order, behind it, or has an
-        edge across its place; the longest of them is what remains. O((n + m) log n).
+        In topological order, a path that avoids an activity lies entirely before it, lies entirely
+        after it, or has an edge that jumps over it. The longest such path limits the gain. O((n +
+        m) log n).
         """
         n = self._duration.size
         finish, order = self.earliest_start + self._duration, self._order
@@ -97,7 +100,7 @@ class ActivityGraph:
 
     @cached_property
     def critical_path(self) -> tuple[int, ...]:
-        """A longest path, from first to last; where several are, by the lowest numbers."""
+        """The activities of a longest path, in order. Ties go to the lowest activity numbers."""
         if not self._duration.size:
             return ()
         indptr, target = self._after
@@ -116,11 +119,12 @@ class ActivityGraph:
 
     @cached_property
     def width(self) -> int:
-        """The largest number of activities of which none waits for another.
+        """The size of the largest set of activities that do not depend on each other.
 
-        By a least cover with chains (Dilworth), found as a largest matching of the closure
-        (Fulkerson; Hopcroft & Karp 1973, over bit sets). Raises LimitError above WIDTH_MAX
-        activities. O(n^2.5) at worst, its inner loops over 64 bits at a time.
+        It equals the size of a minimum chain cover (Dilworth), which is found as a maximum matching
+        in the transitive closure (Fulkerson; Hopcroft & Karp 1973, using bit sets). Raises
+        LimitError above `WIDTH_MAX` (10,000) activities. O(n^2.5) at worst, with inner loops that
+        process 64 bits at a time.
         """
         n = self._duration.size
         if n > WIDTH_MAX:

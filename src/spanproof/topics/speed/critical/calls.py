@@ -42,13 +42,15 @@ CUT: Final = 2  # its parent has no usable times, or is on a cycle with it
 
 @dataclass(frozen=True)
 class Calls:
-    """The calls of one table; made by `calls_of`. Arrays are by row.
+    """The call trees of a table, as returned by `calls_of`. Arrays have an entry for each row.
 
-    usable  bool[n]    in a trace, with a start and an end that is not before it
-    above   int32[n]   the parent's row in the tree, or −1: cycles are cut, open parents stay
-    parent  int32[n]   the caller's row, or −1: no call
-    rank    int64[n]   TRUE_ROOT, ORPHAN or CUT where a span without usable parent stands;
-                       −1 elsewhere
+    A *call* is a child span that its parent is assumed to have waited for.
+
+    - `usable`, bool[n]: the span has a trace id, a start, and an end that is not before its start.
+    - `above`, int32[n]: the parent's row, or −1. Cycles are cut, and unfinished parents are kept.
+    - `parent`, int32[n]: the caller's row, or −1 if the span is not a call.
+    - `rank`, int64[n]: TRUE_ROOT, ORPHAN or CUT for a span without a usable parent, and otherwise
+      −1.
     """
 
     identity: Identity
@@ -59,48 +61,49 @@ class Calls:
 
     @cached_property
     def start(self) -> Nanoseconds:
-        """By row: the span's start, in Unix nanoseconds."""
+        """The start time of each row, in Unix nanoseconds."""
         return np.ascontiguousarray(self.identity.table.numbers("spans", "start_time_unix_nano"))
 
     @cached_property
     def end(self) -> Nanoseconds:
-        """By row: the span's end, in Unix nanoseconds."""
+        """The end time of each row, in Unix nanoseconds."""
         return np.ascontiguousarray(self.identity.table.numbers("spans", "end_time_unix_nano"))
 
     @cached_property
     def children(self) -> tuple[Int32, Int32]:
-        """(indptr int32[n+1], child int32[m]): the calls of each row, in row order."""
+        """The calls made by each row, in row order, as `(indptr int32[n+1], child int32[m])`."""
         return children_of(self.parent)
 
     @cached_property
     def roots(self) -> Int32:
-        """int32[traces]: the root that each trace's path is about; −1 where none is usable.
+        """int32[traces]: the root span of each trace's critical path, or −1 if none is usable.
 
-        A span that names no parent before one whose parent is missing, and that before one
-        whose parent has no usable times; then the longest, the earliest, the first row.
+        The first choice is a span without a parent id, then one whose parent is missing, and then
+        one whose parent has no usable times. Ties go to the longest span, then the earliest, and
+        then the first row.
         """
         return self.least(self.usable & (self.rank >= 0), self.rank, self.start - self.end)
 
     @cached_property
     def n_roots(self) -> Int32:
-        """int32[traces]: usable spans without a usable parent."""
+        """int32[traces]: the number of usable spans without a usable parent in each trace."""
         mask = self.usable & (self.rank >= 0)
         trace = self.identity.trace[mask]
         return np.bincount(trace, minlength=self.n_traces)[: self.n_traces].astype(np.int32)
 
     @cached_property
     def last(self) -> Int32:
-        """int32[traces]: the span that ends last; of several, the longest, then the first."""
+        """int32[traces]: the span that ends last. Ties go to the longest, then the first row."""
         return self.least(self.usable, -self.end, self.start)
 
     @cached_property
     def n_traces(self) -> int:
-        """Numbers of traces: one more than the largest, traces without spans among them."""
+        """The highest trace number plus one. This may count traces that have no spans."""
         return int(self.identity.trace.max(initial=-1)) + 1
 
     @cached_property
     def excluded(self) -> dict[str, int]:
-        """Spans that take part in no path, by why: only the reasons that occur."""
+        """The number of spans excluded from all paths, for each reason that occurs."""
         nowhere = self.identity.trace < 0
         begun = ~nowhere & has_start(self.identity.table)
         ended = has_end(self.identity.table)
@@ -114,11 +117,14 @@ class Calls:
 
     @cached_property
     def n_asynchronous(self) -> int:
-        """Usable spans whose parent is usable and did not wait for them."""
+        """The number of usable spans whose parent is usable but did not wait for them."""
         return int((self.usable & (self.rank < 0) & (self.parent < 0)).sum())
 
     def least(self, chosen: Mask, first: Nanoseconds, second: Nanoseconds) -> Int32:
-        """int32[traces]: of each trace, the chosen row least by two keys, then by start, row."""
+        """Return int32[traces]: the `chosen` row of each trace that has the lowest keys.
+
+        Rows are compared by `first`, then `second`, then start time, and then row number.
+        """
         from spanproof.kernels.critical_path import least_of_each
 
         best = np.full(self.n_traces, -1, np.int32)
@@ -137,7 +143,7 @@ def children_of(parent: Int32) -> tuple[Int32, Int32]:
 
 
 def calls_of(identity: Identity) -> Calls:
-    """The calls of a table, times taken as they stand. O(spans)."""
+    """Find which children each span waited for, using uncorrected timestamps. O(spans)."""
     from spanproof.kernels.critical_path import callers
 
     table = identity.table

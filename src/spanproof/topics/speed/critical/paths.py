@@ -61,15 +61,16 @@ class Segment(NamedTuple):
 
 @dataclass(frozen=True)
 class Paths:
-    """The paths of t traces in s segments, each path from its end backwards.
+    """The critical paths of t traces, as s segments. Each path is stored from its end backwards.
 
-    row     int32[s]    the span that a segment is charged to
-    low     int64[s]    Unix nanoseconds, from
-    high    int64[s]    to; longer than 0
-    waits   uint8[s]    1: in flight, from the start of its cause to the row's start
-    bounds  int32[t+1]  where each trace's segments begin
-    begin   int32[t]    the row whose end the path leads to; −1: the trace has none
-    top     int32[t]    the row at whose start the path begins, or −1
+    - `row`, int32[s]: the span that the segment's time is attributed to.
+    - `low`, `high`, int64[s]: the segment's start and end, in Unix nanoseconds. No segment is
+      empty.
+    - `waits`, uint8[s]: 1 for time *in flight*, between the start of the span's cause and the
+      span's own start.
+    - `bounds`, int32[t+1]: the index of each trace's first segment.
+    - `begin`, int32[t]: the row at whose end the path ends, or −1 if the trace has no path.
+    - `top`, int32[t]: the row at whose start the path starts, or −1.
     """
 
     calls: Calls
@@ -85,25 +86,28 @@ class Paths:
 
     @property
     def traces(self) -> Int32:
-        """int32: numbers of the traces that have a path."""
+        """int32: the numbers of the traces that have a path."""
         return np.flatnonzero(self.begin >= 0).astype(np.int32)
 
     @cached_property
     def length_ns(self) -> Nanoseconds:
-        """int64[t]: from the path's beginning to its end, what was in flight included."""
+        """int64[t]: the duration of each path, including time in flight."""
         total = np.zeros(self.row.size + 1, np.int64)
         np.cumsum(self.high - self.low, out=total[1:])  # wraps where it must; differences hold
         return total[self.bounds[1:]] - total[self.bounds[:-1]]
 
     @cached_property
     def on_path(self) -> Mask:
-        """bool[n]: rows that some path charges time to."""
+        """bool[n]: whether any path attributes time to each row."""
         mask = np.zeros(self.calls.parent.size, np.bool_)
         mask[self.row[self.waits == 0]] = True
         return mask
 
     def without(self, idle: Mask) -> Paths:
-        """Without the own time of these rows; a path that is nothing else is none. O(segments)."""
+        """Return the paths without the self time of the `idle` rows. O(segments).
+
+        A trace that has no segments left then has no path.
+        """
         if not idle.any():
             return self
         keep = ~idle[self.row] | (self.waits != 0)
@@ -116,7 +120,7 @@ class Paths:
         )  # fmt: skip
 
     def of(self, trace: int) -> list[Segment]:
-        """The segments of one trace by number, in the order of time. O(segments)."""
+        """Return the segments of the trace with this number, in time order. O(segments)."""
         part = slice(int(self.bounds[trace]), int(self.bounds[trace + 1]))
         columns = (self.row[part], self.low[part], self.high[part], self.waits[part] != 0)
         found = [Segment(*values) for values in zip(*(c.tolist() for c in columns), strict=True)]
@@ -126,10 +130,12 @@ class Paths:
 def critical_paths(
     source: Identity | Calls, *, until: Until = "root", across: bool = False
 ) -> Paths:
-    """The critical path of every trace of a table.
+    """Return the critical path of every trace in a table.
 
-    `across`: links to other traces are followed too (with `until="last"`). Raises UsageError
-    for another `until`, LimitError where paths across traces have too many segments.
+    With `across`, links to other traces are followed too. This requires `until="last"`.
+
+    Raises UsageError for any other `until`, and LimitError if paths across traces have too many
+    segments.
     """
     if until not in get_args(Until):
         raise UsageError(
@@ -159,10 +165,12 @@ def paths_without_waits(
 def critical_rows(
     source: Identity | Calls, trace: int, *, until: Until = "root", across: bool = False
 ) -> list[Segment]:
-    """The path of one trace, by its number in `identity.trace`, in the order of time.
+    """Return the segments of one trace's critical path, in time order.
 
-    O(spans) for the first steps (give `Calls` to share them), then the trace's own size.
-    Empty where the trace has none.
+    `trace` is the trace's number in `identity.trace`. The list is empty if the trace has no path.
+
+    Preparation costs O(spans), and the rest depends only on the size of the trace. Pass a `Calls`
+    to share the preparation between traces.
     """
     calls = source if isinstance(source, Calls) else calls_of(source)
     every = calls.roots if until == "root" else calls.last

@@ -50,10 +50,10 @@ class ContextTotal(NamedTuple):
 
 @dataclass(frozen=True)
 class Totals:
-    """What paths add up to; made by `totals_of`.
+    """Critical path time, summed by operation or calling context. Create it with `totals_of`.
 
-    label       int32[n]  number of each span's operation
-    operations            operations by number, those off all paths too
+    - `label`, int32[n]: the number of each span's operation.
+    - `operations`: the operations by number, including those that are on no path.
     """
 
     paths: Paths
@@ -62,17 +62,17 @@ class Totals:
 
     @cached_property
     def charged(self) -> Int32:
-        """int32[s]: the operation that each segment is charged to; −1 in flight."""
+        """int32[s]: the operation that each segment is attributed to, or −1 for time in flight."""
         return np.where(self.paths.waits == 0, self.label[self.paths.row], np.int32(-1))
 
     @cached_property
     def exclusive_ns(self) -> list[int]:
-        """By operation: time on the paths that is charged to it."""
+        """The critical path time that is attributed to each operation."""
         return self._sums(self.charged, len(self.operations))
 
     @cached_property
     def in_flight_ns(self) -> list[int]:
-        """By operation: time in which its spans waited to be begun."""
+        """For each operation, the critical path time that its spans spent waiting to start."""
         if not self.paths.waits.any():
             return [0] * len(self.operations)
         waiting = np.where(self.paths.waits != 0, self.label[self.paths.row], -1)
@@ -80,7 +80,7 @@ class Totals:
 
     @cached_property
     def total_ns(self) -> int:
-        """All paths together, what was in flight included: what shares are shares of."""
+        """The total duration of all paths, including time in flight. Shares are relative to it."""
         return sum(self.exclusive_ns) + sum(self.in_flight_ns)
 
     @cached_property
@@ -89,7 +89,7 @@ class Totals:
         return self._met(self.charged, len(self.operations))
 
     def by_operation(self) -> list[OperationTotal]:
-        """Every operation on a path, the most time first, then by service and name."""
+        """Return the operations on the paths, sorted by most time, then by service and name."""
         quantiles = self._quantiles()
         columns = (self.operations, self.exclusive_ns, self.in_flight_ns, self.n_traces)
         found = [
@@ -100,10 +100,11 @@ class Totals:
         return sorted(found, key=lambda t: (-t.exclusive_ns, -t.in_flight_ns, t.operation))
 
     def by_context(self) -> tuple[list[ContextTotal], int]:
-        """(contexts, the most time first; how many more were left out).
+        """Return the calling contexts, sorted by most time, and the number that were left out.
 
-        Contexts are spelt out up to FRAMES_MAX operations in all: a chain of a million
-        spans has a million contexts, and a million operations in the last of them.
+        The returned contexts list at most `FRAMES_MAX` (500,000) operations in total. The limit is
+        needed because a chain of a million spans has a million contexts, of up to a million
+        operations each.
         """
         context, caller, called = self._contexts
         exclusive, traces = self._sums(context, caller.size), self._met(context, caller.size)
@@ -121,9 +122,11 @@ class Totals:
         return found, len(rank) - len(found)
 
     def tree(self) -> tuple[Int32, Int32, list[int]]:
-        """(int32[c]: the context around each context, or −1; its operation; its own time).
+        """Return the tree of calling contexts, from which a flame graph is drawn.
 
-        Callers have lower numbers than what they call. What a flame graph is made from.
+        The result has three sequences with an entry for each context: its parent context or −1
+        (int32[c]), its operation (int32[c]), and its self time. Callers have lower numbers than the
+        contexts that they call.
         """
         context, caller, called = self._contexts
         return caller, called, self._sums(context, caller.size)
@@ -208,7 +211,10 @@ def sums_of(group: Integers, amount: Int64, n_groups: int) -> list[int]:
 
 
 def totals_of(paths: Paths, labels: Labels | None = None) -> Totals:
-    """Number the operations of the paths' table, by service and name or label. O(spans)."""
+    """Group the paths' spans into operations by service and name, and return their totals.
+
+    If `labels` is given, they are used instead of the span names. O(spans).
+    """
     table = paths.calls.identity.table
     if labels is None:
         codes, names = table.codes("spans", "name")

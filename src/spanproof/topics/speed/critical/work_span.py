@@ -39,15 +39,15 @@ UNREACHED: Final = -1
 
 @dataclass(frozen=True)
 class WorkSpan:
-    """The spans that may have held up each trace's root; made by `work_span`.
+    """The spans that may have delayed each trace's root, as returned by `work_span`.
 
-    order   int32[k]   rows reached from the roots, callers before calls
-    low     int64[n]   the part of each span within its callers, from; −1: not reached
-    high    int64[n]   to
-    within  int32[n]   the trace each row was reached in; nothing where it was not
-    bounds  int32[k+1] by place in `order`: where its events begin
-    event   int32[e]   a row: that call begins; ~row: it has ended
-    own_ns  int64[n]   the part in which none of its calls ran: self time
+    - `order`, int32[k]: the rows reached from the roots, with callers before their calls.
+    - `low`, `high`, int64[n]: the start and end of each span, clipped to its callers, or −1 if the
+      span was not reached.
+    - `within`, int32[n]: the trace in which each row was reached. It has no meaning for other rows.
+    - `bounds`, int32[k+1]: for each entry of `order`, the index of its first event.
+    - `event`, int32[e]: `row` for the start of that call, and `~row` for its end.
+    - `own_ns`, int64[n]: each span's self time, during which none of its calls was running.
     """
 
     calls: Calls
@@ -61,22 +61,23 @@ class WorkSpan:
 
     @property
     def reached(self) -> Mask:
-        """bool[n]: spans that may have held up their root."""
+        """bool[n]: whether each span may have delayed its root."""
         return self.low >= 0
 
     @property
     def slack_ns(self) -> Nanoseconds:
-        """int64[n]: by how much each span may end later and its root end when it did.
+        """int64[n]: how much later each span could end without delaying its root.
 
-        UNREACHED for spans that their root did not wait for: any time.
+        It is `UNREACHED` (−1) for a span that its root did not wait for, which has unlimited slack.
         """
         return self._slack_drag[0]
 
     @property
     def drag_ns(self) -> Nanoseconds:
-        """int64[n]: by how much the root would end earlier if the span took no own time.
+        """int64[n]: how much earlier the root would end if each span had no self time.
 
-        0 for spans off the critical path; calls keep their time.
+        The span's calls keep their durations. The drag of a span that is not on the critical path
+        is 0.
         """
         return self._slack_drag[1]
 
@@ -95,11 +96,13 @@ class WorkSpan:
         return slack, drag
 
     def what_if(self, share: Mapping[int, float] | Nanoseconds) -> Nanoseconds:
-        """int64[traces]: by how much each trace's root would end earlier.
+        """Return int64[traces]: how much earlier each root would end if spans were faster.
 
-        `share` says how much of a span's own time stays, 0.0 to 1.0 by row (1.0 for rows
-        that it does not name), or int64[n] in millionths. Rounded down to the nanosecond
-        in each stretch of own time. Raises UsageError for other shares. O(spans).
+        `share` gives the fraction of each span's self time that remains. It is either a mapping
+        from rows to values from 0.0 to 1.0, where omitted rows count as 1.0, or an int64[n] array
+        in millionths. Each stretch of self time is rounded down to whole nanoseconds.
+
+        Raises UsageError for a share or row that is out of range. O(spans).
         """
         from spanproof.kernels.work_span import lengths
 
@@ -128,9 +131,9 @@ class WorkSpan:
         return gain
 
     def what_if_less(self, row: int, less_ns: int) -> int:
-        """By how much the root would end earlier if the span's own time were so much less.
+        """Return how much earlier the root would end if the span had `less_ns` less self time.
 
-        Taken off all its stretches in proportion; all of it, if it has no more.
+        All stretches of its self time shrink in proportion, at most to zero.
         """
         own = self.activity_ns(row)
         if less_ns < 0:
@@ -140,7 +143,7 @@ class WorkSpan:
         return int(self.what_if({row: max(own - less_ns, 0) / own})[self.calls.identity.trace[row]])
 
     def activity_ns(self, row: int) -> int:
-        """A span's own time on the graph: all of it that no join explains."""
+        """Return the span's self time in the graph: all time not spent waiting for a call."""
         if self.low[row] < 0:
             return 0
         k = int(np.flatnonzero(self.order == row)[0])
@@ -153,10 +156,10 @@ class WorkSpan:
 
 
 def work_span(source: Identity | Calls, *, until: str = "root") -> WorkSpan:
-    """The activity graph of every trace's root; or, until the last end, every span's own time.
+    """Build the activity graph of each trace's root, for work, slack, drag and what-if.
 
-    With `until="last"` each span counts whole and all usable spans are reached; `own_ns`
-    alone has a meaning then. O(spans · log spans).
+    With `until="last"`, all usable spans are reached and none is clipped to its callers. Only
+    `own_ns` is meaningful in that case. O(spans · log spans).
     """
     from spanproof.kernels.work_span import programs, windows
 
