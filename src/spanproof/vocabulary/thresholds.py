@@ -31,7 +31,7 @@ class Thresholds:
 
     lost_requests: int = _count(3, "requests that lose their context", 1)
     lost_share: float = _share(0.8, "share of the new traces that start in those requests")
-    lost_chance: float = _share(0.001, "maximum probability that this is a coincidence")
+    lost_chance: float = _share(0.001, "maximum probability that they start there by chance")
     leaked_requests: int = _count(2, "requests whose parent had already ended", 1)
     leaked_after_ms: float = _number(1, "time since that parent ended")
     leaked_chain: int = _count(10, "spans in a chain, each the child of the previous one")
@@ -58,7 +58,7 @@ class Thresholds:
     queue_servers: int = _count(256, "maximum pool size that is considered", 1)
     pool_tasks: int = _count(6, "children of one span that share a pool")
     pool_rounds: int = _count(3, "tasks for each worker")
-    pool_delay_share: float = _share(0.1, "maximum delay between tasks, per median duration")
+    pool_delay_share: float = _share(0.1, "maximum gap between tasks, as a share of their median duration")
     id_names: int = _count(5, "span names that differ only in an id")
 
 
