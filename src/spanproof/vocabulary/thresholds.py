@@ -58,7 +58,9 @@ class Thresholds:
     queue_servers: int = _count(256, "maximum pool size that is considered", 1)
     pool_tasks: int = _count(6, "children of one span that share a pool")
     pool_rounds: int = _count(3, "tasks for each worker")
-    pool_delay_share: float = _share(0.1, "maximum gap between tasks, as a share of their median duration")
+    pool_delay_share: float = _share(
+        0.1, "maximum gap between tasks, as a share of their median duration"
+    )
     id_names: int = _count(5, "span names that differ only in an id")
 
 
