@@ -38,8 +38,14 @@ def test_findings_and_formats_for_programs_do_not_pay_for_the_line(monkeypatch):
     for form in (json_report, sarif, junit):
         assert "most time" not in form.render(check(traced(REQUEST)))
     assert "most time" not in check(traced(REQUEST), only="skew").text()
+    orphans = check(traced(REQUEST[1:]))
+    assert "most time" not in (orphans.text() + orphans.html()).lower()
+
+
+def test_a_failed_call_does_not_hide_where_most_time_goes():
     failing = check(traced([REQUEST[0], REQUEST[1]._replace(error=True)]))
-    assert "most time" not in (failing.text() + failing.html()).lower()
+    assert set(failing.counts) == {"status.origin"}
+    assert failing.text().splitlines()[1].startswith("most time: ")
 
 
 @pytest.mark.parametrize(

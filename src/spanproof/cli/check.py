@@ -141,13 +141,23 @@ def _window(text: str) -> int:
 
 
 def run(args: argparse.Namespace) -> int:
+    from spanproof.errors import SpanproofError, UsageError
+
     output = options.output(args, args.paths)
     options.report_config(args)
     if args.write_baseline:
         return _write_baseline(args, output)
     if output.format == "ndjson":
         return _check_each_file(args, output)
-    report = _checked(args, args.paths, draw=output.format == "html")
+    try:
+        report = _checked(args, args.paths, draw=output.format == "html")
+    except SpanproofError as error:
+        *inputs, last = args.paths
+        is_report = last.endswith((".html", ".sarif", ".xml")) and last in str(error)
+        if inputs and is_report and output.path == "-":
+            hint = "to write a report, put -o before its name"
+            raise UsageError(f"{last} is not a readable file of traces", hint) from error
+        raise
     return output.write(answer_of(report, every=args.all, verbose=args.verbose))
 
 

@@ -1,4 +1,4 @@
-"""`spanproof draw FILE [TRACE]`: a trace as a space-time diagram, in the terminal or as SVG."""
+"""`spanproof draw FILE… [TRACE]`: a trace as a space-time diagram, in the terminal or as SVG."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def parser() -> argparse.ArgumentParser:
         "and messages. The default is the trace with the worst findings, or else the first.",
         _EPILOG,
     )
-    options.add_file_and_trace(parser)
+    options.add_files_and_trace(parser)
     options.add_config(parser)
     options.add_ascii(options.add_output(parser, FORMATS, color=True))
     parser.add_argument(
@@ -86,8 +86,14 @@ def _pixels(text: str) -> int:
 
 
 def run(args: argparse.Namespace) -> int:
-    output = options.output(args, args.path)
-    if args.threads or args.path.endswith((".std", ".std.gz")):
+    from spanproof.errors import UsageError
+
+    trace_option = args.trace  # for threads, a trace id after the files is ignored
+    args.paths, args.trace = options.split_files_and_trace(args)
+    output = options.output(args, args.paths)
+    if args.threads or all(path.endswith((".std", ".std.gz")) for path in args.paths):
+        if trace_option:
+            raise UsageError("a picture of threads needs the whole recording", "remove --trace")
         return output.write(_threads(args))
     return output.write(_diagram(args, args.rows or _ROWS[output.format]))
 
@@ -97,11 +103,10 @@ def _diagram(args: argparse.Namespace, spans_max: int) -> Answer:
     from spanproof.recording import Recording
     from spanproof.report.picture import draw
 
-    trace = options.chosen_trace(args)
-    with options.reading(args, args.path) as how:
+    with options.reading(args, *args.paths) as how:
         picture = draw(
-            Recording(args.path, names=args.config or False, **how),
-            trace,
+            Recording(args.paths, names=args.config or False, **how),
+            args.trace,
             axis=args.axis,
             spans_max=spans_max,
             critical_path=None if args.no_critical_path else args.until,
@@ -110,8 +115,8 @@ def _diagram(args: argparse.Namespace, spans_max: int) -> Answer:
     hints = []
     if len(picture.diagram.stays) < picture.diagram.n_spans:
         hints.append("--rows N draws more spans, and -o FILE.svg writes a larger picture")
-    if picture.n_traces > 1 and not trace:
-        count = f"{picture.n_traces:,} traces are in {args.path}"
+    if picture.n_traces > 1 and not args.trace:
+        count = f"{picture.n_traces:,} traces are in {', '.join(args.paths)}"
         hints.append(f"{count}; spanproof show FILE --list shows them")
 
     def print_text(console: Console) -> None:
@@ -123,16 +128,13 @@ def _diagram(args: argparse.Namespace, spans_max: int) -> Answer:
 
 
 def _threads(args: argparse.Namespace) -> Answer:
-    from spanproof.errors import UsageError
     from spanproof.recording import Recording
     from spanproof.topics.threads.answer import draw_threads
     from spanproof.topics.threads.pictures.svg import svg
     from spanproof.topics.threads.pictures.text import print_pictures
 
-    if args.trace:
-        raise UsageError("a picture of threads needs the whole recording", "remove --trace")
     options.report_config(args)
-    with options.reading(args, args.path) as how:
-        pictures = draw_threads(Recording(args.path, names=args.config, **how), by=args.by)
+    with options.reading(args, *args.paths) as how:
+        pictures = draw_threads(Recording(args.paths, names=args.config, **how), by=args.by)
     text = Styled(partial(print_pictures, pictures, ascii_only=options.ascii_only(args)))
     return Answer({"text": lambda: text, "svg": lambda: svg(pictures, width=args.width)})

@@ -6,6 +6,7 @@ import argparse
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import progress
@@ -166,21 +167,31 @@ def add_trace(parser: argparse._ActionsContainer) -> None:
     )
 
 
-def add_file_and_trace(parser: argparse.ArgumentParser) -> None:
-    """FILE [TRACE], for a picture of one trace; `chosen_trace` reads it."""
-    parser.add_argument("path", metavar="FILE", help="a file of traces; - is standard input")
+def add_files_and_trace(parser: argparse.ArgumentParser) -> None:
+    """FILE… [TRACE], for a picture of one trace; `split_files_and_trace` reads them."""
     parser.add_argument(
-        "trace_id", metavar="TRACE", nargs="?", default="", help="the same as --trace TRACE"
+        "operands",
+        nargs="+",
+        metavar="FILE",
+        help="a file, directory or glob; - is standard input. A trace id may follow the files",
     )
     add_trace(parser)
 
 
-def chosen_trace(args: argparse.Namespace) -> str:
+def split_files_and_trace(args: argparse.Namespace) -> tuple[list[str], str]:
+    """The last of several operands is the trace if it is hexadecimal or does not name files."""
+    from glob import glob
+    from string import hexdigits
+
     from spanproof.errors import UsageError
 
-    if args.trace and args.trace_id not in ("", args.trace):
-        raise UsageError("TRACE and --trace name different traces", "remove one of them")
-    return args.trace or args.trace_id
+    *paths, last = args.operands
+    is_path = last == "-" or Path(last).exists() or bool(glob(last))  # noqa: PTH207 - a user's pattern
+    if not paths or (is_path and not set(last) <= set(hexdigits)):
+        return args.operands, args.trace
+    if args.trace and last not in ("", args.trace):
+        raise UsageError(f"{last} is neither a file nor the trace that --trace names")
+    return paths, args.trace or last
 
 
 def add_traces(parser: argparse._ActionsContainer, what: str) -> None:

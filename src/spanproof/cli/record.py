@@ -68,6 +68,8 @@ def run(args: argparse.Namespace) -> int:
     python, program = split_command(["-m", *args.module] if args.module else args.program)
     if program in ([], ["-m"]):
         raise UsageError("there is nothing to run", "name a Python file, or -m MODULE")
+    if not (args.output or args.quiet) and "-o" in program and program[-1].endswith(".jsonl"):
+        sys.stderr.write("note: -o after the program's name is passed to the program\n")
     name = program[1] if program[0] == "-m" else PurePath(program[0]).stem
     settings = {
         "output": args.output or f"{name}.spans.jsonl",

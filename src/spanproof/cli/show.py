@@ -1,4 +1,4 @@
-"""`spanproof show FILE [TRACE]`: a trace as a waterfall, violations marked."""
+"""`spanproof show FILE… [TRACE]`: a trace as a waterfall, violations marked."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def parser() -> argparse.ArgumentParser:
         "than N+1.",
         usage.SEE_FORMATS,
     )
-    options.add_file_and_trace(parser)
+    options.add_files_and_trace(parser)
     parser.add_argument(
         "--list", action="store_true", help="list the traces instead, those with findings first"
     )
@@ -40,7 +40,8 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    output = options.output(args, args.path)
+    args.paths, args.trace = options.split_files_and_trace(args)
+    output = options.output(args, args.paths)
     return output.write(_list(args) if args.list else _waterfall(args))
 
 
@@ -50,8 +51,8 @@ def _list(args: argparse.Namespace) -> Answer:
     from spanproof.recording.selection import only
     from spanproof.report.picture import traces
 
-    with options.reading(args, args.path) as how:
-        listed = list(traces(args.path, **how))
+    with options.reading(args, *args.paths) as how:
+        listed = list(traces(args.paths, **how))
     if args.trace:
         ids = {row: trace.trace_id for row, trace in enumerate(listed)}
         listed = [listed[only(ids, args.trace, "trace")]]
@@ -73,16 +74,16 @@ def _waterfall(args: argparse.Namespace) -> Answer:
     from spanproof.drawing.waterfall.text import ROWS_MAX, print_waterfall
     from spanproof.report.picture import waterfall
 
-    trace = options.chosen_trace(args)
     limit = ROWS_MAX if args.rows is None and not args.all else args.rows
-    with options.reading(args, args.path) as how:
-        drawing, n_traces = waterfall(args.path, trace, room=limit, group=not args.all, **how)
+    with options.reading(args, *args.paths) as how:
+        drawing, n_traces = waterfall(args.paths, args.trace, room=limit, group=not args.all, **how)
 
     def draw(console: Console) -> None:
         rows_max = limit or len(drawing.bars)
         print_waterfall(drawing, console, ascii_only=options.ascii_only(args), rows_max=rows_max)
-        if n_traces > 1 and not trace:
-            more = f"{n_traces:,} traces are in {args.path}; spanproof show FILE --list shows them"
+        if n_traces > 1 and not args.trace:
+            files = ", ".join(args.paths)
+            more = f"{n_traces:,} traces are in {files}; spanproof show FILE --list shows them"
             console.print(more, markup=False, highlight=False, soft_wrap=True)
 
     return Answer({"text": lambda: Styled(draw)})

@@ -102,7 +102,7 @@ class Report:
     known: dict[str, int] = field(default_factory=dict)  # the same, for being in the baseline
     n_services: int = 0
     pictures: Pictures = field(default_factory=Pictures, compare=False)
-    most_time: LazyText = field(default_factory=LazyText, compare=False)  # where nothing was found
+    most_time: LazyText = field(default_factory=LazyText, compare=False)  # if no finding says it
     overview: Overview | None = None  # the operations of the page; filled like `drawings`
 
     def text(self, *, every: bool = False, verbose: bool = False) -> str:

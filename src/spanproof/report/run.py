@@ -130,8 +130,16 @@ def check(
         n_services=int(np.count_nonzero(np.bincount(identity.service + 1)[1:])),
         fail_on=fail_on,
     )
-    clean = report.verdict is Verdict.HOLDS and not any(counts.values())
-    if clean and len(recording.spans) and not (only or usual.only):
+    # Other findings either say where time goes, or cast doubt on the times and the parents.
+    unexplained = all(
+        code.startswith(("status.", "convention.")) for code, n in counts.items() if n
+    )
+    if (
+        report.verdict is Verdict.HOLDS
+        and unexplained
+        and len(recording.spans)
+        and not (only or usual.only)
+    ):
         report = replace(report, most_time=LazyText(partial(_most_time, recording)))
     drawn = partial(_drawn, recording, findings)
     return drawn(report) if draw else replace(report, pictures=Pictures(drawn))

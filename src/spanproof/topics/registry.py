@@ -446,9 +446,9 @@ def chosen(only: str | Iterable[str]) -> tuple[list[str], frozenset[str]]:
             raise UsageError(
                 f"there is no check or finding code {name!r}",
                 suggestion(
-                    name,
+                    name.lower().replace("n+1", "n_plus_one"),
                     [*CHECKS, *_codes()],
-                    f"checks: {', '.join(CHECKS)}; codes: {', '.join(_codes())}",
+                    f"checks: {', '.join(CHECKS)}; spanproof explain lists the codes",
                 ),
             )
     if only and not checks:

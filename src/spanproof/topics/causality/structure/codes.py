@@ -26,7 +26,8 @@ CODES: Final[dict[str, Code]] = {
         Severity.WARNING,
         "a parent span is missing",
         "The trace is incomplete: work that it does not show may still have happened.",
-        "Check sampling, dropped batches and spans that were still open.",
+        "Pass the files of all services together, and check for sampling, dropped batches and "
+        "open spans.",
         many="{} parent spans are missing",
     ),
     "structure.duplicate_span_id": Code(
