@@ -206,15 +206,17 @@ def shared(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
     details = []
     if rows.size:
         worst = scene.early(scene.worst(rows))
-        details.append(f"Their clocks can explain {scene.effects(rows)}; the worst: {worst}.")
+        details.append(
+            f"Those machines' clocks can explain {scene.effects(rows)}; the worst: {worst}."
+        )
     expected = scene.vouched.service_clock is False
     if expected:
         message = f"{who} runs on machines whose clocks differ, and its spans name no host"
     else:
         message = f"the times of {who} conflict, unless several machines share that service name"
         details.append(
-            f"The best single clock misses by {duration(-evidence['weight_ns'])}. "
-            "A clock that was stepped would look the same."
+            "With one clock per service name, the timestamps conflict by "
+            f"{duration(-evidence['weight_ns'])}. A stepped clock would look the same."
         )
     unnamed = any(scene.found.identity.unnamed_program[edge.cause] >= 0 for edge in edges)
     finding = scene.several(

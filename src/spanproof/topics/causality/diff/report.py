@@ -298,8 +298,8 @@ def _shifts(trace: TraceDiff) -> str:
     if least == greatest == 0:
         return "; no start has shifted"
     return (
-        f"; starts shifted by {duration(least)} to {duration(greatest)}, "
-        f"{duration(median)} at the median"
+        f"; start times shifted by between {duration(least)} and {duration(greatest)} "
+        f"(median {duration(median)})"
     )
 
 
