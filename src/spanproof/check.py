@@ -1,4 +1,4 @@
-"""Released paths of judges, and of `Budget`. Checks are in `topics`."""
+"""Compatibility paths for the single checks and `Budget`. The checks are in `topics`."""
 
 from spanproof.released import face
 

@@ -1,4 +1,4 @@
-"""Released path of `Threads`, `check`, `read` and `convert`."""
+"""An import path for `Threads`, `check`, `read` and `convert`, kept for compatibility."""
 
 from spanproof.released import face
 

@@ -35,9 +35,16 @@ _SPECIAL: Final = {NIL: None, EMPTY: EMPTY_WORD, FALSE: False, TRUE: True}
 
 
 class Operation(NamedTuple):
-    """One operation. `returned` None: never. `key`: which of several objects, or which entry
-    of a map; a map also takes it as its argument: `key`, or `[key, value]`. An argument or an
-    answer that nobody knows is `...`."""
+    """One operation of a history.
+
+    - `f`, `arg`, `ret`: the function, its argument and its result. Use `...` for an argument or
+      result that is unknown.
+    - `invoke`, `returned`: the times of the invocation and the return. `returned` is None if the
+      operation never returned.
+    - `outcome`: "ok", "fail" or "info", as in `Outcome`.
+    - `key`: which of several objects, or which entry of a map, the operation acts on. For a map,
+      you can give the key in `arg` instead, as `key` or `[key, value]`.
+    """
 
     f: str
     arg: Any = None
@@ -155,11 +162,14 @@ def history_of(
     initial: Any = ...,
     complete: bool = True,
 ) -> History:
-    """Columns of operations on objects of one kind.
+    """Build a `History` from operations on objects of one kind.
 
-    `kind`: a name in OBJECTS; with any other, functions are numbered as they come and arguments
-    are kept whole. `initial`: what every key holds at first, if not what OBJECTS says. Raises
-    UsageError for a function that the object does not have. O(operations).
+    - `kind`: a name in OBJECTS. With any other name, functions are numbered in order of appearance,
+      and arguments are not split into parts.
+    - `initial`: each key's initial value, if it differs from the default in OBJECTS.
+    - `complete`: False if some operations were not recorded.
+
+    Raises UsageError for a function that this kind of object does not have. O(operations).
     """
     fields = list(zip(*operations, strict=True)) or [()] * len(Columns._fields)
     return history_from(kind, Columns(*fields), initial=initial, complete=complete)
@@ -212,7 +222,7 @@ def assumed_first(initial: Any) -> frozenset[Assumed]:
 
 
 def operation(history: History, row: int) -> Operation:
-    """The operation as it was written: what `history_of` takes."""
+    """Return one row of a history as an `Operation`, the form that `history_of` accepts."""
     f = history.functions[int(history.f[row])]
     known = OBJECTS.get(history.object)
     arg, new = (_told(history, column, row) for column in (history.arg, history.new))

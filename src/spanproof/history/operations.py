@@ -25,15 +25,20 @@ NOTHING: Final = -1
 NIL: Final = -2
 """The code for a register that has no value yet, or for a missing key."""
 EMPTY: Final = -3
-"""The code for the answer of an empty container."""
+"""The code for the result of reading from an empty container."""
 FALSE: Final = -4
-"""The code for the answer false."""
+"""The code for the result false."""
 TRUE: Final = -5
-"""The code for the answer true."""
+"""The code for the result true."""
 
 
 class Outcome(IntEnum):
-    """What is known of an operation's end."""
+    """What is known about the effect of an operation.
+
+    - `OK`: it took effect between its invocation and its return.
+    - `FAIL`: it definitely had no effect.
+    - `INFO`: it may have taken effect at any time after its invocation, or never.
+    """
 
     OK = 0  # it took effect between its invocation and its return
     FAIL = 1  # it certainly had no effect
@@ -72,31 +77,40 @@ def _none() -> Int64:
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class History:
-    """Operations in any order; every array has one entry an operation unless it says otherwise.
+    """A history of operations, stored as columns. Create one with `history_of`.
 
-    object    what each key is: a name in `vocabulary.consistency.OBJECTS`, or the name of a
-              user's specification
-    process   int32   row of `processes`; −1 where nobody can tell
-    key       int32   row of `keys`: which object; a map's operations go by their key as well
-    f         uint8   place in `functions`
-    arg       int32   code of the argument: a row of `values`, or a constant below zero; of a
-                      `cas` what it expects
-    new       int32   code of what a `cas` writes; NOTHING for all others
-    ret       int32   code of the answer; NOTHING if there is none or it is not known
-    invoke    int64   when it was asked for …
-    returned  int64   … and answered; NEVER. Intervals are closed: a precedes b where
-                      returned[a] < invoke[b]. Any unit, one origin
-    outcome   uint8   `Outcome`
-    row       int64   the span or the line that it was read from; empty where there are none
-    clock     int32   which clock timed it; empty where one timed all
-    heard     int64[·, 2]  pairs: an operation, and an update that had reached its replica when it
-              took effect; empty where nobody tells
+    Operations may be in any order. Values are stored as *codes*: an index into `values`, or a
+    negative constant such as `NOTHING`. These arrays have one entry for each operation:
 
-    `values` are distinct: int64 where all are integers, else objects that hash. `initial`: code of
-    what each key holds at first; NOTHING for containers. `complete`: no operation is missing, so
-    that a value nobody wrote is a violation. `settling`: so long after the last write, all replicas
-    are said to have heard of it; −1: nothing is said. `assumed`: what nobody said. `strange`: the
-    functions of a file of which no object has any, so that it has no operations.
+    - `process`, int32: an index into `processes`, or −1 if the process is unknown.
+    - `key`, int32: an index into `keys`, which identifies the object or the entry of a map.
+    - `f`, uint8: an index into `functions`.
+    - `arg`, int32: the code of the argument. For a `cas`, this is the expected value.
+    - `new`, int32: the code of the value that a `cas` writes, and otherwise NOTHING.
+    - `ret`, int32: the code of the result, or NOTHING if there is none or it is unknown.
+    - `invoke`, `returned`, int64: the times of the invocation and of the return (or NEVER), in any
+      unit with a common origin. Intervals are closed, so a precedes b if `returned[a] < invoke[b]`.
+    - `outcome`, uint8: an `Outcome`.
+    - `row`, int64: the span or line that the operation was read from. The array is empty if there
+      are none.
+    - `clock`, int32: the clock that timed the operation. The array is empty if there is only one.
+
+    The other fields describe the whole history:
+
+    - `object`: the type of each key's object. It is a name in `vocabulary.consistency.OBJECTS`, or
+      the name of a user's specification.
+    - `values`: the distinct values, as int64 if all are integers, and otherwise as hashable
+      objects.
+    - `initial`: the code of each key's initial value, or NOTHING for containers.
+    - `complete`: no operation is missing, so reading a value that was never written is a violation.
+    - `heard`, int64[·, 2]: pairs of an operation and an update that had reached its replica when it
+      took effect. The array is empty if the input does not record this.
+    - `settling`: the declared time after the last write by which it has reached all replicas, or
+      −1.
+    - `assumed`: the assumptions that the reader made because neither the file nor the caller stated
+      them.
+    - `strange`: the functions of a file that match no known type of object. Such a history has no
+      operations.
     """
 
     object: str
@@ -127,7 +141,10 @@ class History:
         return int(self.f.size)
 
     def keep(self, rows: npt.NDArray[Any]) -> History:
-        """These operations alone (row numbers, or a mask), in that order; names stay."""
+        """Return a history of only these operations, given as row numbers or as a mask.
+
+        The operations are in the given order, and the tables of names are unchanged.
+        """
         from dataclasses import replace
 
         columns = ("process", "key", "f", "arg", "new", "ret", "invoke", "returned", "outcome")

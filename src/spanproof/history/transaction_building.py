@@ -18,8 +18,10 @@ _SPELLED: Final = {Access.READ: "r", Access.WRITE: "w", Access.APPEND: "append"}
 
 
 class Transaction(NamedTuple):
-    """One transaction; `ops` are ("r" | "w" | "append", key, value). A list that is read is a
-    list; a read whose answer is not known has `...`."""
+    """One transaction. Each of its `ops` is a tuple `("r" | "w" | "append", key, value)`.
+
+    The value of a read of a list is a list. Use `...` for a read whose result is unknown.
+    """
 
     ops: Sequence[tuple[str, Hashable, Any]]
     session: Hashable = None
@@ -37,12 +39,17 @@ def transactions_of(
     complete: bool = True,
     repeats: bool = True,
 ) -> Transactions:
-    """Columns of transactions, those of one session in its order.
+    """Build `Transactions` from a sequence in which each session's transactions are in order.
 
-    `initial`: what every key holds at first, if not what OBJECTS says; NOTHING (−1 as a code) is
-    said by `initial=NotImplemented`: then a read of what nobody wrote has no explanation. In a
-    "list-append", a read of nil is one of the empty list. `repeats`: a missing transaction may
-    have written a recorded value again. Raises UsageError for another function. O(operations).
+    - `kind`: "transactions", "rw-register" or "list-append". In a "list-append" history, a read of
+      None means the empty list.
+    - `initial`: each key's initial value, if it differs from the default in OBJECTS. Pass
+      `NotImplemented` for no initial value (the code NOTHING), so that every value that is read
+      must have been written.
+    - `complete`: False if some transactions were not recorded.
+    - `repeats`: whether a missing transaction may have written a recorded value again.
+
+    Raises UsageError for an unsupported kind or function. O(operations).
     """
     if kind not in OBJECTS or OBJECTS[kind].functions:
         raise UsageError(f"a {kind} does not support transactions", "omit --object")
@@ -108,7 +115,7 @@ def transactions_of(
 
 
 def transaction(history: Transactions, row: int) -> Transaction:
-    """The transaction as it was written: what `transactions_of` takes."""
+    """Return one row of a history as a `Transaction`, the form that `transactions_of` accepts."""
     ops = []
     for i in range(int(history.first[row]), int(history.first[row + 1])):
         what, code = Access(history.f[i]), int(history.value[i])

@@ -18,7 +18,7 @@ from spanproof.history.operations import NOTHING, Assumed, Remarks
 
 
 class Access(IntEnum):
-    """What an operation of a transaction does."""
+    """The kind of an operation within a transaction. `APPEND` and `READ_LIST` act on lists."""
 
     READ = 0
     WRITE = 1
@@ -36,25 +36,29 @@ def _none() -> Int64:
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class Transactions:
-    """Transactions, those of one session in its order; t of them, with m operations in all.
+    """A history of transactions, stored as columns. Create one with `transactions_of`.
 
-    object    "transactions", "rw-register" or "list-append"
-    session   int32[t]    row of `sessions`; −1 where nobody can tell
-    begin     int64[t]    when it was asked for …
-    commit    int64[t]    … and answered; NEVER. Both empty where nothing was timed. Closed, as
-                          intervals of operations are
-    outcome   uint8[t]    `Outcome`; what failed is kept, since others may have read from it
-    first     int64[t+1]  operations of transaction i: first[i] to first[i + 1], in their order
-    f         uint8[m]    `Access`
-    key       int32[m]    row of `keys`
-    value     int32[m]    code of what was read, written or appended (history.operations has the
-                          constants below zero); of READ_LIST a row of lists; NOTHING if a read's
-                          answer is not known
-    lists     int64[l+1]  elements of list i: items[lists[i]:lists[i + 1]], codes
-    row       int64[t]    the span or the line that it was read from; empty where there are none
+    There are t transactions with m operations in total. The transactions of each session are in
+    session order. Values are stored as codes, as in `History`.
 
-    `initial`: code of what every key holds at first; NOTHING if nobody wrote anything at first,
-    so that every value read must have been written. `assumed`: what nobody said.
+    - `object`: "transactions", "rw-register" or "list-append".
+    - `session`, int32[t]: an index into `sessions`, or −1 if the session is unknown.
+    - `begin`, `commit`, int64[t]: the times of the request and of the response (or NEVER).
+      Intervals are closed, as in `History`. Both arrays are empty if no times were recorded.
+    - `outcome`, uint8[t]: an `Outcome`. Failed transactions are kept, because others may have read
+      their writes.
+    - `first`, int64[t+1]: the operations of transaction i are `first[i]:first[i + 1]`, in order.
+    - `f`, uint8[m]: an `Access`.
+    - `key`, int32[m]: an index into `keys`.
+    - `value`, int32[m]: the code of the value that was read, written or appended. For READ_LIST it
+      is an index into `lists`. It is NOTHING if the result of a read is unknown.
+    - `lists`, int64[l+1]: the codes of the elements of list i are `items[lists[i]:lists[i + 1]]`.
+    - `row`, int64[t]: the span or line that the transaction was read from. The array is empty if
+      there are none.
+    - `initial`: the code of each key's initial value. With NOTHING there is no initial value, so
+      every value that is read must have been written.
+    - `assumed`: the assumptions that the reader made because neither the file nor the caller stated
+      them.
     """
 
     object: str

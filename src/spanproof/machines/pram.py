@@ -1,4 +1,4 @@
-"""Released path of `spanproof.topics.machines.pram.api`."""
+"""An import path for `spanproof.topics.machines.pram.api`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

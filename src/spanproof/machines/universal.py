@@ -1,4 +1,4 @@
-"""Released path of `spanproof.topics.machines.universal`."""
+"""An import path for `spanproof.topics.machines.universal`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

@@ -1,4 +1,4 @@
-"""Released path of `spanproof.topics.machines.turing.live`."""
+"""An import path for `spanproof.topics.machines.turing.live`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

@@ -1,4 +1,4 @@
-"""Released path of `spanproof.runtime.meta`."""
+"""An import path for `spanproof.runtime.meta`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

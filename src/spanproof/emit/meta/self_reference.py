@@ -1,4 +1,4 @@
-"""Released path of `spanproof.runtime.meta.self_reference`."""
+"""An import path for `spanproof.runtime.meta.self_reference`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

@@ -1,4 +1,4 @@
-"""Released path of `spanproof.topics.machines.deciders`."""
+"""An import path for `spanproof.topics.machines.deciders`, kept for compatibility."""
 
 from typing import TYPE_CHECKING
 

@@ -25,9 +25,10 @@ from spanproof.topics.causality.reversals import reversal_findings
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """Every code of `causality`; at most `limit` findings each, all of them counted.
+    """Run the `causality` check.
 
-    O(spans · log spans + links); `causality.reversed_pairs` within its own budget.
+    The result lists at most `limit` findings of each code, but counts all of them. O(spans · log
+    spans + links). The figure `causality.reversed_pairs` is computed within a separate budget.
     """
     order = recording.order
     names = Names(order.table)

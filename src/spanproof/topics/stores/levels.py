@@ -84,9 +84,11 @@ def decide(
     levels: Collection[str] = (),
     budget: Budget | None = None,
 ) -> dict[str, Answer]:
-    """An answer for each level that is asked for; without any, for all that the object has.
+    """Check a history against consistency levels, and return an answer for each level.
 
-    Raises UsageError for a level that says nothing about such objects.
+    If `levels` is empty, all levels that apply to the history's type of object are checked.
+    `budget` limits the search. Raises UsageError for a level that does not apply to this type of
+    object.
     """
     known = levels_of(history.object)
     if strange := [level for level in levels if level not in known]:

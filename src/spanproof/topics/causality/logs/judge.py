@@ -19,10 +19,11 @@ from spanproof.topics.causality.logs.sentences import LogFindings
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """Every code of `log`; at most `limit` findings each, all of them counted.
+    """Run the `log` check.
 
-    A finding of `out_of_order` or `same_time` is about a batch, and names its first records.
-    O(spans + records · log records).
+    The result lists at most `limit` findings of each code, but counts all of them. An
+    `out_of_order` or `same_time` finding covers one batch of log records, and names the first
+    records affected. O(spans + records · log records).
     """
     order, logs = recording.order, recording.logs
     records = records_of(order, logs)

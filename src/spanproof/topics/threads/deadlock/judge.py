@@ -51,7 +51,11 @@ UNENDED: Final = "the program had not ended: it still runs, or was killed"
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """Every execution of the recording, and the standstills that its spans end in."""
+    """Run the `deadlock` check on every execution in the recording.
+
+    It also analyses the hangs in which the recorded programs ended. The result lists at most
+    `limit` findings of each code.
+    """
     if not recording.mentions(STANDSTILL, PROGRAM):
         return of_each(recording, judge_execution, limit)
     from spanproof.topics.threads.deadlock.standstill import answer, parties

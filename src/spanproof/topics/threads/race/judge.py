@@ -33,7 +33,10 @@ SCHEDULED: Final = ("race.schedulable", "race.sync_preserving")
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
-    """Every execution of the recording."""
+    """Run the `race` check on every execution in the recording.
+
+    The result lists at most `limit` findings of each code.
+    """
     exact = recording.threads.exact
     judgement = of_each(recording, partial(judge_execution, exact=exact), limit)
     if windows := judgement.figures.get("race.windows"):
