@@ -1,4 +1,4 @@
-"""Public path of `spanproof.topics.processes.api`."""
+"""The public import path for `spanproof.topics.processes.api`."""
 
 from typing import TYPE_CHECKING
 

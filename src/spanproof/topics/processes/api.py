@@ -29,22 +29,31 @@ __all__ = [
 def equivalent(
     left: AnyProcess, right: AnyProcess, relation: str, bounds: Bounds = DEFAULT
 ) -> Answer:
-    """Whether two processes are equivalent, as `spanproof lts compare --relation` asks."""
+    """Decide whether two processes are equivalent.
+
+    `relation` is the name of an equivalence, as for `spanproof lts compare --relation`.
+    """
     return comparison(left, right, bounds).ask(named(relation, EQUIVALENCES), "equivalence")
 
 
 def refines(left: AnyProcess, right: AnyProcess, preorder: str, bounds: Bounds = DEFAULT) -> Answer:
-    """Whether right allows all that left does, as `spanproof lts compare --preorder` asks."""
+    """Decide whether `right` allows everything that `left` does.
+
+    `preorder` is the name of a preorder, as for `spanproof lts compare --preorder`.
+    """
     return comparison(left, right, bounds).ask(named(preorder, PREORDERS), "preorder")
 
 
 def satisfies(process: AnyProcess, formula: str, bounds: Bounds = DEFAULT) -> Checked:
-    """Whether a process satisfies a formula, as `spanproof lts check` asks."""
+    """Decide whether a process satisfies a formula, as `spanproof lts check` does."""
     return checked(process, parse(Source("formula", formula)), bounds)
 
 
 def minimise(process: AnyProcess, relation: str, bounds: Bounds = DEFAULT) -> Lts:
-    """The smallest equivalent system. Raises SpanproofError at a bound."""
+    """Return the smallest system that is equivalent to the process under `relation`.
+
+    Raises SpanproofError if a limit in `bounds` is reached.
+    """
     from spanproof.topics.processes.relations.minimisation import minimal
 
     return minimal(process.lts(bounds), named(relation, MINIMISED), bounds).lts

@@ -63,10 +63,16 @@ def load(
     semantics: str = "early",
     internal: Collection[str] = INTERNAL,
 ) -> AnyProcess:
-    """The process that `system` names: `load("buffers.ccs:Chain")`, `load("a.0 | b.0", "ccs")`.
+    """Load a process from a file or a term.
 
-    `semantics` is for π: early, late or reduction. `internal` names τ in .aut files.
-    Raises UsageError, TraceError, and BoundError for a stored system beyond the bounds.
+    For example, `load("buffers.ccs:Chain")` loads the process `Chain` from a file, and `load("a.0 |
+    b.0", "ccs")` parses a term.
+
+    - `semantics`: for the π-calculus, "early", "late" or "reduction".
+    - `internal`: the labels that mean τ in .aut files.
+
+    Raises UsageError for invalid arguments, TraceError for invalid input, and BoundError if a
+    stored system exceeds `bounds`.
     """
     language, path, term = address(system, language)
     bounds.told(f"reading {path or 'the term'}")

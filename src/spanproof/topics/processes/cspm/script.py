@@ -48,7 +48,10 @@ def _start(source: Source) -> Token:
 
 
 class Script:
-    """Made by `load` or `of`. One thread at a time may use a script and its processes."""
+    """A parsed CSPm script. Create one with `Script.of`.
+
+    Only one thread at a time may use a script and its processes.
+    """
 
     def __init__(self, source: Source, declarations: tuple[syntax.Declaration, ...]) -> None:
         self.source, meter = source, Meter()
@@ -65,7 +68,11 @@ class Script:
 
     @classmethod
     def of(cls, source: Source | str, *, keep_going: bool = False) -> Script:
-        """The script in a text. With `keep_going`, wrong assertions wait for `each_assertion`."""
+        """Parse a script from text.
+
+        With `keep_going`, an invalid assertion raises no error here, and `each_assertion` reports
+        it.
+        """
         text = Source("script.csp", source) if isinstance(source, str) else source
 
         def read() -> Script:
@@ -80,7 +87,7 @@ class Script:
 
     @classmethod
     def for_term(cls, expression: str) -> Script:
-        """The script that declares the undefined lower-case names of a process as channels."""
+        """Return a script that declares each undefined lower-case name in a term as a channel."""
         text = ""
         while True:
             script = cls.of(text)
@@ -95,11 +102,11 @@ class Script:
 
     @cached_property
     def assertions(self) -> tuple[Assertion, ...]:
-        """Those of the script, in order; their processes are not evaluated yet."""
+        """The script's assertions, in order. Their processes have not been evaluated yet."""
         return tuple(map(self._made, self._asserts))
 
     def each_assertion(self) -> list[Assertion | Mistake]:
-        """As `assertions`, but an error in one does not hide the others."""
+        """Return the assertions, with a `Mistake` in place of each one that is invalid."""
         found: list[Assertion | Mistake] = []
         for node in self._asserts:
             try:
@@ -113,33 +120,33 @@ class Script:
         return self._run(node.at, make)
 
     def prints(self) -> list[Printed]:
-        """What the script's `print` declarations show."""
+        """Evaluate the script's `print` declarations, and return their results."""
         return [Printed(each.text, self._run(each.at, code, ())) for each, code in self._prints]
 
     def check_types(self) -> None:
-        """Evaluate the fields of the channels and constructors now, not at their first use."""
+        """Evaluate the fields of all channels and constructors now, instead of on first use."""
         for binding in self._scope.names.values():
             if binding.at and isinstance(binding.value, Symbol) and binding.value.fields:
                 self._run(binding.at, binding.value.fields.force)
 
     def evaluate(self, expression: str) -> str:
-        """The value of an expression, as CSPm writes it."""
+        """Evaluate an expression, and return its value in CSPm syntax."""
         return self._value(expression, show)
 
     def event(self, text: str) -> str:
-        """The label of a complete event: `c.1+1` gives "c.2"."""
+        """Return the label of a complete event. For example, `c.1+1` gives "c.2"."""
         return self._value(text, self._scope.program.alphabet.label)
 
     def events(self, expression: str) -> EventSet:
-        """The labels in a set of events: a `frozenset`, unless they cannot be listed."""
+        """Return the labels in a set of events, as a `frozenset` if they can be enumerated."""
         return self._value(expression, self._scope.program.alphabet.event_set)
 
     def process(self, expression: str) -> Term:
-        """The term of a process expression."""
+        """Evaluate a process expression, and return its term."""
         return self._ask(expression, Parser.quoted, self._named)
 
     def assertion(self, text: str) -> Assertion:
-        """One more assertion, written with or without the word assert."""
+        """Parse an assertion in this script's scope. The keyword `assert` is optional."""
         return self._ask(
             text,
             lambda parser: parser.assertion(parser.accept("assert") or parser.next),

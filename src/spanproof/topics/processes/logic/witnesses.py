@@ -42,7 +42,7 @@ class Witness(NamedTuple):
 
 
 class Checked(NamedTuple):
-    """A verdict on a formula with its witness; unknown has a `reason` instead."""
+    """The verdict on a formula, and its witness. An unknown verdict has a `reason` instead."""
 
     verdict: Verdict
     witness: Witness | None

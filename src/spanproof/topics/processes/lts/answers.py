@@ -26,11 +26,17 @@ class Related(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """Whether two processes are related; for a preorder, whether right allows what left does.
+    """The result of comparing two processes, `left` and `right`, with its evidence.
 
-    Violated: `side` satisfies `formula`, or can do `trace` and then refuse all of `refusal` or
-    diverge; the other side cannot. Holds: `related`. Unknown: `reason` names the bound; with
-    another verdict it says why the evidence is missing.
+    For a preorder, the question is whether `right` allows everything that `left` does. The evidence
+    depends on `verdict`:
+
+    - Holds: `related` is the relation between the states that proves it.
+    - Violated: the process `side` satisfies `formula`, or it can perform `trace` and then refuse
+      all events in `refusal` or diverge. The other process cannot.
+    - Unknown: `reason` names the limit that was reached.
+
+    With the first two verdicts, a `reason` explains why the evidence is missing.
     """
 
     question: Question

@@ -26,20 +26,26 @@ def _quiet(_what: str) -> None:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Bounds:
-    """The limits of each search: states (None: the defaults) and bytes of the whole process."""
+    """Limits for each search.
+
+    - `states`: the maximum number of states, or None for the defaults.
+    - `memory`: the maximum memory of the whole Python process, in bytes.
+    - `told`: a function that is called with progress messages.
+    """
 
     states: int | None = None
     memory: int = MEMORY
     told: Callable[[str], None] = _quiet
 
     def limit(self, *, terms: bool = False) -> int:
-        """The most states that one search may hold."""
+        """Return the maximum number of states that one search may hold."""
         return min(self.states or (TERM_STATES if terms else PACKED_STATES), _STATES_MAX)
 
     def check(self, what: str, n_states: int, n_bytes: int = 0, *, terms: bool = False) -> None:
-        """Report progress, before `n_bytes` more are allocated. Raises BoundError.
+        """Report progress, and check the limits before `n_bytes` more bytes are allocated.
 
-        `what` is an activity: "exploring Buffer". Costs a system call: not for every state.
+        `what` describes the activity, such as "exploring Buffer". Each call makes a system call, so
+        do not call it for every state. Raises BoundError if a limit would be exceeded.
         """
         self.told(f"{what}: {n_states:,} states")
         if n_states > (limit := self.limit(terms=terms)):

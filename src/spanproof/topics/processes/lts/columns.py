@@ -1,4 +1,4 @@
-"""A labelled transition system as columns: no Python object for a state or a transition."""
+"""A labelled transition system stored as arrays, with no object per state or transition."""
 
 from __future__ import annotations
 
@@ -16,10 +16,11 @@ from spanproof.topics.processes.lts.labels import TAU, TICK
 
 @dataclass(frozen=True, eq=False)
 class Lts:
-    """State s has the transitions offsets[s]:offsets[s+1] of `label` and `target`.
+    """A labelled transition system, stored as arrays.
 
-    `labels` names the labels, each once; label 0 is τ. A state's transitions are in no
-    particular order and may repeat, until `tidy`. States need not be reachable.
+    The transitions of state s are the entries `offsets[s]:offsets[s+1]` of `label` and `target`.
+    `labels` lists the name of each label once, and label 0 is the internal action τ. A state's
+    transitions are unordered and may repeat, unless you call `tidy`. States need not be reachable.
     """
 
     labels: tuple[str, ...]
@@ -37,7 +38,10 @@ class Lts:
         target: Integers,
         initial: int = 0,
     ) -> Lts:
-        """From transitions in any order; those of one state keep theirs. O(n + m)."""
+        """Build a system from arrays of transitions in any order.
+
+        The transitions of each state keep their relative order. O(states + transitions).
+        """
         offsets = np.zeros(n_states + 1, np.int32)
         given = [np.ascontiguousarray(column, np.int32) for column in (source, label, target)]
         by_label, by_target = np.empty_like(given[0]), np.empty_like(given[0])
@@ -49,7 +53,7 @@ class Lts:
     def listed(
         transitions: Iterable[tuple[int, str, int]], n_states: int = 1, initial: int = 0
     ) -> Lts:
-        """From (source, label, target), with at least `n_states` states."""
+        """Build a system of at least `n_states` states from `(source, label, target)` tuples."""
         ids = {TAU: 0}
         rows = [(s, ids.setdefault(a, len(ids)), t) for s, a, t in transitions]
         source, label, target = np.array(rows, np.int32).reshape(-1, 3).T
@@ -58,42 +62,45 @@ class Lts:
 
     @property
     def n_states(self) -> int:
-        """How many states it has."""
+        """The number of states."""
         return len(self.offsets) - 1
 
     @property
     def n_transitions(self) -> int:
-        """How many transitions it has."""
+        """The number of transitions."""
         return len(self.target)
 
     @cached_property
     def source(self) -> Int32:
-        """The state that each transition leaves."""
+        """The source state of each transition."""
         return np.repeat(np.arange(self.n_states, dtype=np.int32), np.diff(self.offsets))
 
     @cached_property
     def ids(self) -> dict[str, int]:
-        """The number of each label."""
+        """A mapping from each label's name to its number."""
         return {name: i for i, name in enumerate(self.labels)}
 
     @cached_property
     def transposed(self) -> Lts:
-        """Every transition turned round: `target` holds predecessors."""
+        """The system with every transition reversed, so that `target` contains predecessors."""
         return Lts.of(self.labels, self.n_states, self.target, self.label, self.source)
 
     @cached_property
     def taus(self) -> Lts:
-        """The τ-transitions alone."""
+        """The system with only its τ-transitions."""
         return self.where(self.label == 0)
 
     @cached_property
     def stable(self) -> Mask:
-        """The states without τ."""
+        """A mask of the states that have no outgoing τ-transition."""
         return np.equal(np.diff(self.taus.offsets), 0)
 
     @cached_property
     def tau_components(self) -> Int32:
-        """Each state's strongly connected component under τ; τ never leads to a higher number."""
+        """The strongly connected component of each state, using only τ-transitions.
+
+        A τ-transition never leads to a component with a higher number.
+        """
         n, taus = self.n_states, self.taus
         component = np.full(n, -1, np.int32)
         scratch = np.zeros(n, np.int32), np.empty(n, np.int32), np.empty(3 * n, np.int32)
@@ -102,7 +109,7 @@ class Lts:
 
     @cached_property
     def on_tau_cycle(self) -> Mask:
-        """The states that τ can lead back to."""
+        """A mask of the states that lie on a cycle of τ-transitions."""
         taus, component = self.taus, self.tau_components
         found = np.zeros(self.n_states, np.bool_)
         found[taus.source[component[taus.source] == component[taus.target]]] = True
@@ -110,36 +117,36 @@ class Lts:
 
     @cached_property
     def divergent(self) -> Mask:
-        """The states on or before a τ-cycle."""
+        """A mask of the states that are on a τ-cycle, or can reach one by τ-transitions."""
         on = self.on_tau_cycle
         return self.taus.transposed.reached(on) if on.any() else on
 
     @cached_property
     def deadlocked(self) -> Mask:
-        """The states without transitions, but for those that ✓ leads to."""
+        """A mask of the states with no transitions, except those reached by termination (✓)."""
         found: Mask = np.diff(self.offsets) == 0
         found[self.target[self.label == self.ids.get(TICK, -1)]] = False
         return found
 
     @cached_property
     def deterministic(self) -> bool:
-        """Whether no label, τ included, leads from a state to two."""
+        """Whether each label, including τ, leads from each state to at most one state."""
         tidy = self.tidy()
         return not np.any((np.diff(tidy.source) == 0) & (np.diff(tidy.label) == 0))
 
     def moves(self, state: int) -> list[tuple[str, int]]:
-        """(label, target) of each transition of a state."""
+        """Return the transitions of a state as `(label, target)` pairs."""
         mine = slice(self.offsets[state], self.offsets[state + 1])
         pairs = zip(self.label[mine].tolist(), self.target[mine].tolist(), strict=True)
         return [(self.labels[a], t) for a, t in pairs]
 
     def transitions(self) -> list[tuple[int, str, int]]:
-        """All of them as Python values, as `listed` takes them."""
+        """Return all transitions as `(source, label, target)` tuples, as `listed` accepts them."""
         rows = zip(self.source.tolist(), self.label.tolist(), self.target.tolist(), strict=True)
         return [(s, self.labels[a], t) for s, a, t in rows]
 
     def where(self, kept: Mask) -> Lts:
-        """With these transitions only."""
+        """Return the system with only the transitions that the mask selects."""
         before = np.zeros(self.n_transitions + 1, np.int32)
         np.cumsum(kept, out=before[1:])
         rows = np.flatnonzero(kept)
@@ -148,23 +155,23 @@ class Lts:
         )
 
     def hidden(self) -> Lts:
-        """With every transition a τ: the bare graph."""
+        """Return the system with every label replaced by τ, which leaves only its graph."""
         return Lts((TAU,), self.offsets, np.zeros_like(self.label), self.target, self.initial)
 
     def breadth_first(self, starts: Sequence[int] | Integers) -> Int32:
-        """The states that can be reached from these distinct ones, nearest first."""
+        """Return the states reachable from `starts`, nearest first. `starts` must be distinct."""
         queue, seen = np.empty(self.n_states, np.int32), np.zeros(self.n_states, np.bool_)
         queue[: len(starts)], seen[starts] = starts, True
         return queue[: lts_graph.spread(self.offsets, self.target, len(starts), queue, seen)]
 
     def reached(self, starts: Mask) -> Mask:
-        """The states that can be reached from these."""
+        """Return a mask of the states that are reachable from those in the mask `starts`."""
         found = np.zeros(self.n_states, np.bool_)
         found[self.breadth_first(np.flatnonzero(starts))] = True
         return found
 
     def reachable(self) -> Lts:
-        """The part that the initial state reaches, numbered breadth-first from 0."""
+        """Return the part reachable from the initial state, renumbered breadth-first from 0."""
         order = self.breadth_first([self.initial])
         number = np.full(self.n_states, -1, np.int32)
         number[order] = np.arange(len(order), dtype=np.int32)
@@ -172,14 +179,20 @@ class Lts:
         return Lts.of(self.labels, len(order), number[part.source], part.label, number[part.target])
 
     def tidy(self) -> Lts:
-        """Each state's transitions once, sorted by the label's number, then by target."""
+        """Return the system with duplicate transitions removed.
+
+        Each state's transitions are sorted by label number, and then by target.
+        """
         offsets, label, target = self.offsets.copy(), self.label.copy(), self.target.copy()
         keys = np.empty(int(np.diff(offsets).max(initial=0)), np.int64)
         m = lts_graph.tidy(offsets, label, target, keys)
         return Lts(self.labels, offsets, label[:m], target[:m], self.initial)
 
     def over(self, labels: Sequence[str]) -> Lts:
-        """The same system with another table of labels, which has τ first and all of its own."""
+        """Return the same system with a different table of labels.
+
+        `labels` must start with τ, and contain all of this system's labels.
+        """
         ids = {name: i for i, name in enumerate(labels)}
         number = np.array([ids[name] for name in self.labels], np.int32)
         return Lts(tuple(labels), self.offsets, number[self.label], self.target, self.initial)

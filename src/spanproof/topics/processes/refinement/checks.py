@@ -25,27 +25,37 @@ _TERMINATING: Final = -1  # in place of a count of events: the process chose ✓
 def refines(
     spec: System, impl: System, model: Model, bounds: Bounds = DEFAULT
 ) -> Counterexample | None:
-    """`spec [model= impl`: every behaviour of the implementation is one of the specification."""
+    """Check `spec [model= impl`: every behaviour of `impl` is also a behaviour of `spec`.
+
+    `model` is "T" (traces), "F" (failures) or "FD" (failures-divergences). Returns a
+    counterexample, or None if the refinement holds.
+    """
     return shortest_offence(spec, impl, Demand.of(model), bounds)
 
 
 def deadlock_free(
     system: System, model: Model = "F", bounds: Bounds = DEFAULT
 ) -> Counterexample | None:
-    """Before it terminates, the system never refuses everything; in FD, nor does it diverge."""
+    """Check that the system never refuses all events before it has terminated.
+
+    In the model "FD", it must not diverge either. Returns a counterexample, or None.
+    """
     demand = Demand("deadlock", model == "FD")
     return shortest_offence(_anything, system, demand, bounds)
 
 
 def divergence_free(system: System, bounds: Bounds = DEFAULT) -> Counterexample | None:
-    """The system reaches no τ-cycle."""
+    """Check that the system cannot reach a τ-cycle. Returns a counterexample, or None."""
     return shortest_offence(_anything, system, Demand(divergence=True), bounds)
 
 
 def deterministic(
     system: System, model: Model = "FD", bounds: Bounds = DEFAULT
 ) -> Counterexample | None:
-    """After no trace can an event both happen and be refused; in FD, nor does it diverge."""
+    """Check that there is no trace after which an event can be both performed and refused.
+
+    In the model "FD", the system must not diverge either. Returns a counterexample, or None.
+    """
     demand = Demand("nondeterminism", model == "FD")
     return shortest_offence(system, system, demand, bounds)
 
@@ -53,10 +63,13 @@ def deterministic(
 def has_trace(
     system: Lts | AnyProcess, trace: Sequence[str], model: Model = "T", bounds: Bounds = DEFAULT
 ) -> Counterexample | None:
-    """The system can do these events; in F it cannot refuse one, in FD nor diverge before one.
+    """Check that the system can perform the events of `trace` in order.
 
-    Only states along the trace are explored. The path has the system's own states; for the
-    kind "trace" it ends before the event that is impossible.
+    In the model "F", it must also be unable to refuse any of them. In "FD", it must not diverge
+    before any of them either. Only the states along the trace are explored.
+
+    Returns a counterexample, or None. The counterexample's path consists of the system's own
+    states. If its kind is "trace", the path ends before the impossible event.
     """
     process = Stored(system) if isinstance(system, Lts) else system
     along = Unfolding(_Along(process, trace), bounds)
