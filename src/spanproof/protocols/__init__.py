@@ -1,4 +1,7 @@
-"""Consensus, commit, broadcasts and replicated stores as pure state machines, and their mutants."""
+"""Consensus, commit, broadcast and replication protocols as pure state machines.
+
+Each protocol also has *mutants*: variants with a deliberate bug.
+"""
 
 from spanproof.protocols.node import NOBODY, TIMEOUT_NS, Effects, Node, Settings
 from spanproof.protocols.protocol import Binary, Mutant, Protocol, Space, Use, View

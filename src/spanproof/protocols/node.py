@@ -14,42 +14,45 @@ from typing import Any, Final, Protocol
 from spanproof.vocabulary.consensus import Kind
 
 NOBODY: Final = -1
-"""In place of a node's id: there is none."""
+"""The node id that means "no node"."""
 TIMEOUT_NS: Final = 150_000_000
-"""After this long a silent node is suspected: the Raft paper's lower bound."""
+"""The time after which a silent node is suspected. It is the Raft paper's lower bound."""
 Settings = SimpleNamespace
 """A protocol's settings for one run, as attributes."""
 Request = tuple[Any, ...]
 
 
 class Effects(Protocol):
-    """What a node can do. Effects are ordered: whatever is sent, output or attested after a
-    `persist` leaves only once that record is durable, and never if the node crashes before."""
+    """The interface through which a node acts: messages, timers, its disk and events.
+
+    Effects are ordered. A `send`, `output` or `attest` that follows a `persist` takes effect only
+    once that record is durable, and not at all if the node crashes first.
+    """
 
     @property
     def now(self) -> int:
         """The node's own clock, in nanoseconds."""
 
     def random(self, n: int) -> int:
-        """A number from 0 to n − 1."""
+        """Return a random integer from 0 to n − 1."""
 
     def send(self, to: int, message: Hashable) -> None:
-        """A message to the node itself is never lost or delayed."""
+        """Send a message to node `to`. A message to the node itself is never lost or delayed."""
 
     def set_timer(self, name: str, delay_ns: int) -> None:
-        """Replaces a timer of that name."""
+        """Start a timer, replacing any existing timer with this name."""
 
     def cancel_timer(self, name: str) -> None:
-        """Stop the timer of that name, if it is set."""
+        """Cancel the timer with this name, if it is set."""
 
     def persist(self, record: Hashable) -> None:
-        """Append a record to the node's log on disk; a record survives whole or not at all."""
+        """Append a record to the node's log on disk. It survives a crash whole or not at all."""
 
     def rewrite(self, records: Sequence[Hashable]) -> None:
-        """Replace the whole log, by renaming a new file."""
+        """Replace the whole log with these records, by writing a new file and renaming it."""
 
     def output(self, request: Request, result: Hashable) -> None:
-        """Answer a client."""
+        """Send the result of a request to its client."""
 
     def note(
         self,
@@ -60,7 +63,7 @@ class Effects(Protocol):
         mark: int = -1,
         value: Hashable = None,
     ) -> None:
-        """Record an event now; the columns are those of `vocabulary.consensus`."""
+        """Record an event immediately. `vocabulary.consensus` defines the fields of each kind."""
 
     def attest(
         self,
@@ -71,31 +74,40 @@ class Effects(Protocol):
         mark: int = -1,
         value: Hashable = None,
     ) -> None:
-        """Record an event when a message that is sent now leaves."""
+        """Record an event once earlier `persist` calls are durable, as `send` waits for them."""
 
 
 class Node:
-    """One of `cluster`, the ids of all nodes. All its state is in its attributes."""
+    """The base class of a protocol's nodes. A node keeps all of its state in attributes.
+
+    `id` is the node's own id, and `cluster` contains the ids of all nodes.
+    """
 
     def __init__(self, id: int, cluster: tuple[int, ...], settings: Settings) -> None:  # noqa: A002
         self.id, self.cluster, self.settings = id, cluster, settings
 
     def on_start(self, io: Effects) -> None:
-        """The first start, with an empty disk."""
+        """Called at the first start, when the disk is empty."""
 
     def on_recover(self, io: Effects, records: Sequence[Any]) -> None:  # noqa: ARG002
-        """A start after a crash, on a new object, with the records that survived."""
+        """Called on a new object after a crash, with the persisted records that survived.
+
+        By default it calls `on_start`.
+        """
         self.on_start(io)
 
     def on_message(self, io: Effects, source: int, message: Any) -> None:
-        """By default the method named after the message's type: `on_RequestVote`."""
+        """Called when a message arrives from node `source`.
+
+        By default it calls the method named after the message's type, such as `on_RequestVote`.
+        """
         getattr(self, "on_" + type(message).__name__)(io, source, message)
 
     def on_timer(self, io: Effects, name: str) -> None:
-        """A timer that was set has fired."""
+        """Called when a timer fires."""
 
     def on_request(self, io: Effects, request: Request) -> None:
-        """A client asks for something: a tuple of text and numbers."""
+        """Called with a client's request, which is a tuple of strings and numbers."""
 
 
 def election_timeout_ns(io: Effects) -> int:

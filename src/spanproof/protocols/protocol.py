@@ -16,21 +16,27 @@ Maker = Callable[[int, tuple[int, ...], Settings], Node]
 
 
 class View(NamedTuple):
-    """What a workload sees: `asked` are the requests so far, `draw(n)` a number below n."""
+    """The information from which a workload chooses its next request.
+
+    `nodes` are the running nodes, `asked` are the requests so far, and `draw(n)` returns a random
+    integer below n.
+    """
 
     nodes: Nodes
     asked: Sequence[Request]
     draw: Callable[[int], int]
 
     def one_of(self, things: Sequence[Any]) -> Any:
-        """One of these, drawn by chance."""
+        """Return a random element of `things`."""
         return things[self.draw(len(things))]
 
 
 class Mutant(NamedTuple):
-    """A planted bug: it is caught when a property of `breaks` fails.
+    """A variant of a protocol with a deliberate bug.
 
-    `settings`, `faults`, `n_nodes` and `strategy` give it the room that it needs to show.
+    `node` creates the faulty node, and `what` describes the bug. The bug counts as caught when one
+    of the properties in `breaks` fails. `settings`, `faults`, `n_nodes` and `strategy` set up runs
+    in which it can occur.
     """
 
     node: Maker
@@ -43,16 +49,22 @@ class Mutant(NamedTuple):
 
 
 class Space(NamedTuple):
-    """What `explore` walks, and asks of each state's nodes.
+    """The state space that `explore` searches, and the properties that it checks.
 
-    settings    those that differ from the defaults
-    requests    ids → (node, request); each may arrive once, at any time
-    epoch       a node's term or round, which is bounded; `epochs`, `messages` and `depth` are the
-                default bounds
-    symmetric   ids → those that may be exchanged
-    network     "unordered": each message arrives at most once; "duplicating": any number of times
-    remember    (memory, node, request, result) → memory, for each output; properties then get the
-                memory as a second argument
+    A property is a named function of the nodes in a state.
+
+    - `always`, `sometimes`, `eventually`: the properties that must hold in every state, in at least
+      one state, and at some point of every fair run.
+    - `settings`: the settings that differ from the defaults.
+    - `requests`: `requests(ids)` returns `(node, request)` pairs. Each may arrive once, at any
+      time.
+    - `epoch`: `epoch(node)` returns the node's term or round, which the search bounds.
+    - `epochs`, `messages`, `depth`: the default bounds.
+    - `symmetric`: `symmetric(ids)` returns the ids of the nodes that are interchangeable.
+    - `network`: with "unordered", each message arrives at most once. With "duplicating", it may
+      arrive any number of times.
+    - `remember`: `remember(memory, node, request, result)` is called for each output, and returns
+      the new memory. If it is set, properties receive the memory as a second argument.
     """
 
     always: Mapping[str, Callable[..., bool]] = {}
@@ -70,7 +82,12 @@ class Space(NamedTuple):
 
 
 class Use(Enum):
-    """What a message is to a node in some state."""
+    """Whether a node in its current state can use a message.
+
+    - `NOW`: the node acts on it.
+    - `LATER`: the node would only store it.
+    - `NEVER`: it has no effect, now or later.
+    """
 
     NOW = auto()
     LATER = auto()  # the node would only keep it
@@ -78,18 +95,21 @@ class Use(Enum):
 
 
 class Binary(NamedTuple):
-    """What `run flp` must know of a protocol whose nodes take ("propose", 0 or 1) and decide.
+    """The description of a binary consensus protocol that `spanproof run flp` needs.
 
-    decision   a node's, or None
-    proposers  ids → those that have an input
-    node       in place of the protocol's own; `settings`: those that differ from the defaults
-    round      a node's round, from 1. It never falls, and the node makes no number below it
-    fields     attributes and fields that hold such numbers: `stride` × round + anything less; 0 is
-               none. The rules may only compare them, count on, and tell rounds apart modulo
-               `period(nodes)`
-    use        (node, message) → `Use`
+    The nodes receive the request `("propose", 0)` or `("propose", 1)`, and decide on a value.
+    `io.random(2)` is a coin whose result the adversary chooses.
 
-    `io.random(2)` is a coin, which the adversary flips.
+    - `decision`: `decision(node)` returns the node's decision, or None.
+    - `proposers`: `proposers(ids)` returns the ids of the nodes that get an input.
+    - `node`: a node class to use instead of the protocol's own.
+    - `settings`: the settings that differ from the defaults.
+    - `round`: `round(node)` returns the node's round, starting at 1. It must never decrease, and
+      the node must not generate numbers of an earlier round.
+    - `fields`: the names of the attributes and message fields that contain round numbers. Such a
+      number is `stride` × round plus a remainder below `stride`, and 0 means none. The protocol may
+      only compare these numbers, increment them, and distinguish rounds modulo `period(n_nodes)`.
+    - `use`: `use(node, message)` returns a `Use`.
     """
 
     decision: Callable[[Any], int | None] = lambda node: node.decision
@@ -105,29 +125,40 @@ class Binary(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Protocol:
-    """A name and a node's class; the rest buys workloads, liveness, guidance and exploration.
+    """The definition of a protocol, as the simulator and the node runtime need it.
 
-    settings   name → the values that a run draws from; the first is the default
-    fits       whether drawn settings go together
-    tolerates  settings → the faults that random runs may inject beyond the network's, of "crash",
-               "stop" (for good, a minority), "jump" (of a clock), "drift", "deaf" (a node that
-               receives nothing, on the calm network too)
-    ids        `--nodes` → the ids of all nodes
-    request    view → (node, request): the workload
-    last       view → (node, request) or None: what is asked on the calm network until it settles
-    settled    nodes → something that stays the same once all is done, None before
-    correct    nodes → those of which the end is asked
-    leads      whether a node takes itself for the leader
-    shapes     nodes → abstractions of their state; guided search seeks those that are rare
-    recorded   the kinds of event that it notes whenever they occur
-    assumes    settings → what its safety rests on beyond the fault model, a sentence each
+    Only `name` and `node`, the node class, are required. The other fields enable workloads,
+    liveness checks, guided search and exploration.
 
-    Of a store, whose requests are those of `store.py`:
-    serves      which of them it takes
-    level       (settings, nodes) → what it promises: "linearizable" or "eventual"
-    last_reads  view → (node, request), for each read that is made once it has settled
-    server      the node's class → one that any client may ask, if it is not that already
-    in_service  the settings of `spanproof node` that differ from the defaults
+    - `settings`: maps each setting to the values that a run chooses from. The first is the default.
+    - `fits`: `fits(settings)` returns whether the chosen settings are compatible.
+    - `tolerates`: `tolerates(settings)` returns the faults that random runs may inject besides
+      network faults. They are "crash", "stop" (a minority stops permanently), "jump" (of a clock),
+      "drift", and "deaf" (a node receives nothing, even after network faults have ended).
+    - `ids`: `ids(n)` returns the ids of all nodes for `--nodes n`.
+    - `request`: the workload. `request(view)` returns the next `(node, request)`.
+    - `last`: `last(view)` returns a `(node, request)` or None. It is the workload after network
+      faults have ended, until the system settles.
+    - `settled`: `settled(nodes)` returns None while work remains, and then a value that stays the
+      same.
+    - `correct`: `correct(nodes)` returns the nodes that are required to settle.
+    - `leads`: `leads(node)` returns whether the node considers itself the leader.
+    - `shapes`: `shapes(nodes)` returns abstractions of their state. Guided search looks for rare
+      ones.
+    - `recorded`: the kinds of event that the nodes record every time they occur.
+    - `assumes`: `assumes(settings)` returns a sentence for each assumption that safety needs beyond
+      the fault model.
+
+    These fields apply to a store, whose requests are defined in `store.py`:
+
+    - `serves`: the kinds of request that the store accepts.
+    - `level`: `level(settings, n_nodes)` returns the promised consistency level, "linearizable" or
+      "eventual".
+    - `last_reads`: `last_reads(view)` returns a `(node, request)` for each read to make after the
+      store has settled.
+    - `server`: `server(node_class)` returns a node class that accepts requests from any client, if
+      the original class does not.
+    - `in_service`: the settings for `spanproof node` that differ from the defaults.
     """
 
     name: str
@@ -155,7 +186,7 @@ class Protocol:
 
     @property
     def declared(self) -> frozenset[Kind]:
-        """`recorded`, as kinds of event."""
+        """`recorded` as a set of `Kind` values."""
         return frozenset(map(Kind, self.recorded))
 
 

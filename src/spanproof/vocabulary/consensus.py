@@ -38,7 +38,7 @@ GUARANTEES: Final = ("reliable", "causal", "total")  # of a broadcast, each by i
 
 
 class Kind(IntEnum):
-    """What happened; the name in lower case is that of the span event."""
+    """The kind of a consensus event. Its name in lower case is the name of the span event."""
 
     # -- any protocol
     LOGGED = 0

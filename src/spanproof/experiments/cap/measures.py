@@ -1,4 +1,7 @@
-"""Clients' spans → availability, latency, staleness, lost writes and levels. Knows no protocol."""
+"""Measure availability, latency, staleness, lost writes and consistency from clients' spans.
+
+The measurements do not depend on the protocol.
+"""
 
 from __future__ import annotations
 
@@ -94,7 +97,11 @@ def _ms(ns: int) -> float:
 
 
 def measured(schedule: Schedule, store: Store) -> Measured:
-    """Run a store under the schedule, and judge its consistency and each operation by the trace."""
+    """Run a store under a schedule, and return the measurements from its trace.
+
+    They include the store's consistency, the outcome of each operation, and whether the replicas
+    converged.
+    """
     spans = schedule.spans(store)
     (judged,) = consistency(Recording(spans, names=False), budget=_BUDGET)
     by_key: defaultdict[Any, list[Operation]] = defaultdict(list)

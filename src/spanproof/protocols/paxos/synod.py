@@ -22,7 +22,10 @@ class Prepare(NamedTuple):
 
 
 class Promise(NamedTuple):
-    """`accepted` is 0 if the acceptor has accepted nothing."""
+    """Phase 1b: an acceptor's promise, with the ballot and value that it last accepted.
+
+    `accepted` is 0 if the acceptor has not accepted any proposal.
+    """
 
     ballot: int
     accepted: int
@@ -37,7 +40,7 @@ class Accept(NamedTuple):
 
 
 class Accepted(NamedTuple):
-    """Phase 2b: an acceptor has accepted it."""
+    """Phase 2b: an acceptor has accepted this value."""
 
     ballot: int
     value: Any

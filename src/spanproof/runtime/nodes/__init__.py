@@ -1,4 +1,4 @@
-"""The protocols' nodes in real processes: over TCP or Maelstrom's streams, with a log on disk."""
+"""Run protocol nodes as real processes with a log on disk, over TCP or under Maelstrom."""
 
 from spanproof.runtime.nodes.client import Client
 from spanproof.runtime.stores.connection import LostError, RefusedError

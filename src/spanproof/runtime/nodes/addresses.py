@@ -1,4 +1,4 @@
-"""How addresses are written: HOST:PORT, or a port alone for the loopback interface."""
+"""Node addresses: HOST:PORT, or only a port for the loopback interface."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from typing import Final, NamedTuple
 from spanproof.errors import UsageError
 
 LOOPBACK: Final = "127.0.0.1"
-"""The host of an address that names none."""
+"""The default host, used if an address has only a port."""
 ID_MAX: Final = 99  # a ballot of Paxos has two digits for its node
 
 
 class Address(NamedTuple):
-    """Where a node listens; it prints as HOST:PORT."""
+    """The host and port on which a node listens. It prints as HOST:PORT."""
 
     host: str
     port: int

@@ -16,11 +16,13 @@ _ANSWER_MAX: Final = 2**28
 
 
 class Client:
-    """`Client("127.0.0.1:7101", timeout=10)`. It connects when it is first used, and after a
-    failure.
+    """A client of a store node, such as `Client("127.0.0.1:7101", timeout=10)`.
 
-    Each method raises RefusedError if the request certainly had no effect, and LostError if nobody
-    knows. Keys and values are anything that JSON can hold.
+    It connects on first use, and reconnects on the next request after a failure. Keys and values
+    can be any JSON values.
+
+    Requests raise RefusedError if they definitely had no effect, and LostError if their outcome is
+    unknown.
     """
 
     def __init__(self, where: str, timeout: float = 10.0) -> None:
@@ -41,7 +43,7 @@ class Client:
             self._file = None
 
     def read(self, key: Any) -> Any:
-        """None if nobody wrote the key."""
+        """Return the value of the key, or None if it has never been written."""
         return self.ask({"type": "read", "key": key}, Error.KEY_DOES_NOT_EXIST).get("value")
 
     def write(self, key: Any, value: Any) -> None:
@@ -49,14 +51,17 @@ class Client:
         self.ask({"type": "write", "key": key, "value": value})
 
     def cas(self, key: Any, expected: Any, new: Any) -> bool:
-        """Write `new` if the key holds `expected`."""
+        """Write `new` if the key's value is `expected`, and return whether it was written."""
         body = {"type": "cas", "key": key, "from": expected, "to": new}
         return (
             self.ask(body, Error.KEY_DOES_NOT_EXIST, Error.PRECONDITION_FAILED)["type"] != "error"
         )
 
     def ask(self, body: Body, *expected: Error) -> Body:
-        """Any request; errors with the `expected` codes are answers too."""
+        """Send any request, and return the response.
+
+        An error response with one of the `expected` codes is returned instead of raised.
+        """
         (answer,) = self.pipeline([body])
         if answer.get("type") == "error" and answer.get("code") not in expected:
             kind = RefusedError if answer.get("code") in DEFINITE else LostError
@@ -64,9 +69,10 @@ class Client:
         return answer
 
     def pipeline(self, bodies: Iterable[Body], window: int = 1000) -> Iterator[Body]:
-        """The answers as they come, errors too, with up to `window` requests under way.
+        """Send requests with up to `window` in flight, and yield the responses as they arrive.
 
-        `in_reply_to` is the request's place, from 0. Requests under way take effect in any order.
+        Error responses are yielded too. A response's `in_reply_to` is the index of its request,
+        starting at 0. Requests that are in flight together may take effect in any order.
         """
         self._connect()
         lines = (

@@ -1,4 +1,4 @@
-"""`Proxy`: a TCP link that can be cut, for machines that allow no network namespaces."""
+"""`Proxy`: a TCP link that can be cut, for machines that do not allow network namespaces."""
 
 from __future__ import annotations
 
@@ -12,9 +12,13 @@ State = Literal["open", "one-way", "cut"]
 
 
 class Proxy:
-    """Passes connections on to `target`. One way: requests arrive, and an answer cuts the link.
+    """A TCP proxy that forwards connections to `target`, and can simulate a broken link.
 
-    `refused` is set once it has turned a connection away, `answered` once an answer has passed.
+    Its `state` is "open", "cut" or "one-way". In the state "one-way", requests still arrive, but a
+    response cuts the link.
+
+    The asyncio event `refused` is set once a connection has been refused, and `answered` is set
+    once a response has been forwarded.
     """
 
     def __init__(self, target: Address) -> None:
@@ -23,18 +27,18 @@ class Proxy:
         self._ends: set[asyncio.StreamWriter] = set()
 
     async def listen(self, port: int = 0) -> Address:
-        """Begin to listen on loopback; with port 0, on one that the system picks."""
+        """Listen on the loopback interface, and return the address. Port 0 picks a free port."""
         self._server = await asyncio.start_server(self._pass_on, LOOPBACK, port)
         return Address(*self._server.sockets[0].getsockname()[:2])
 
     def set(self, state: State) -> None:
-        """Change the link; "cut" breaks the connections that it has."""
+        """Change the state of the link. "cut" also aborts the existing connections."""
         self.state = state
         for end in self._ends if state == "cut" else ():
             end.transport.abort()
 
     def close(self) -> None:
-        """Stop listening, and break all connections."""
+        """Stop listening, and abort all connections."""
         self._server.close()
         self.set("cut")
 

@@ -15,11 +15,11 @@ TABLE: Final = "spanproof_workload"
 
 
 class RefusedError(Exception):
-    """The store said no: the operation certainly had no effect."""
+    """The store refused the operation, which definitely had no effect."""
 
 
 class LostError(Exception):
-    """Nobody knows whether the operation had an effect; the connection is of no more use."""
+    """The outcome of the operation is unknown, and the connection is no longer usable."""
 
 
 class Step(NamedTuple):
