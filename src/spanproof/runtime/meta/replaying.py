@@ -40,11 +40,13 @@ _COLUMN = {
 def replay(
     table: Table, *, level: int = 1, resource: Mapping[str, Any] | None = None, scope: str = ""
 ) -> Table:
-    """The inner trace of a meta-trace: same ids, names, times, attributes, events, links, status.
+    """Rebuild the original trace from the spans that `meta_trace` recorded.
 
-    `level` 1 gives what the program traced, 2 the spans of level 1, and so on; the resource and the
-    scope are the caller's to name, since no operation does. Raises TraceError where operations are
-    missing or were cut. O(operations).
+    The result has the same ids, names, times, attributes, events, links and status. `level=1`
+    rebuilds the program's own spans, `level=2` rebuilds the spans of level 1, and so on. The
+    recorded operations do not include the resource or the scope, so pass them as arguments.
+
+    Raises TraceError if operations are missing or truncated. O(operations).
     """
     recorder = Recorder(
         resource, spans_max=len(table) + 1, events_max=len(table) + 1, environment={}

@@ -40,9 +40,10 @@ _nested: Final[ContextVar[int]] = ContextVar("refutations within each other", de
 
 @dataclass(frozen=True, slots=True)
 class Described:
-    """What the predicate is asked about: a span, and the whole program that may trace it.
+    """The question for a predicate: will the `program` trace a span with this `name`?
 
-    To run the program, `exec` its text with `Described`, a `tracer` and a `will_trace`.
+    `program` is the complete source text. To run it, call `exec` with the globals `Described`,
+    `tracer` and `will_trace`.
     """
 
     name: str
@@ -50,7 +51,7 @@ class Described:
 
 
 class Refuted(Enum):
-    """What is wrong with a predicate."""
+    """The way in which a predicate failed. Each value describes the failure."""
 
     WRONG = "it is wrong"
     FICKLE = "it answers equal questions differently"
@@ -61,9 +62,13 @@ class Refuted(Enum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Refutation:
-    """`trace`: what the program traced, with a span `contrary` exactly if the answer was False.
+    """The evidence that a `will_trace` predicate fails.
 
-    `answer` is the first one, None where there was none; `said` is what came instead.
+    - `refuted`: the way in which it failed.
+    - `answer`: the predicate's first answer, or None if it gave none.
+    - `said`: a description of what happened instead of a consistent answer.
+    - `trace`: the program's spans. They include a span `contrary` if and only if the answer was
+      False.
     """
 
     refuted: Refuted
@@ -79,11 +84,14 @@ class _NoAnswerError(Exception):
 
 
 def refute(will_trace: Callable[[Described], bool], *, timeout_s: float = 5.0) -> Refutation:
-    """The trace on which `will_trace` was wrong, or why it is no predicate.
+    """Run a program on which `will_trace` gives the wrong answer, and return the evidence.
 
-    It is asked three times at most, each time for at most `timeout_s`; then it is stopped, if it
-    runs Python code. Predicates may refute others, themselves too, ten deep, and are then asked
-    once each.
+    If `will_trace` does not give a consistent True or False answer, the result reports that
+    instead. It is called at most three times. A call that takes longer than `timeout_s` seconds is
+    stopped, provided that it is running Python code.
+
+    A predicate may itself call `refute`, even on itself, up to ten levels deep. In a nested call,
+    the predicate is called only once.
     """
     recorder = Recorder({"service.name": "self-reference"}, environment={})
     tracer = recorder.get_tracer("spanproof.self_reference")

@@ -43,13 +43,18 @@ _writing: Final[ContextVar[int]] = ContextVar("level that is being written", def
 def meta_trace(
     tracer: Tracer, outer: Tracer | None = None, *, depth: int = 1, spans_max: int = 100_000
 ) -> Tracer:
-    """A tracer that does what `tracer` does, and traces with `outer` that it does it.
+    """Wrap `tracer` so that each of its operations is itself traced by the tracer `outer`.
 
-    Each operation becomes a span, `start_span`, `set_attribute`, `add_event`, `end_span` …, that
-    holds what it was called with, so that `replay` can rebuild the inner trace. With a depth of 2
-    those spans are traced in turn, and so on: level k costs 2ᵏ⁻¹ spans an operation. All levels
-    together write at most `spans_max`; the last one says that it is. Without `outer`, the global
-    provider's tracer writes. Raises UsageError for a depth beyond 10.
+    Each operation, such as `start_span`, `set_attribute`, `add_event` or `end_span`, becomes a span
+    that records its arguments. `replay` can rebuild the original trace from these spans.
+
+    - `outer`: the tracer that records the operations, by default that of the global provider.
+    - `depth`: with 2, the operations of `outer` are traced in turn, and so on. Level k costs 2ᵏ⁻¹
+      spans for each operation.
+    - `spans_max`: the most spans that all levels together may write. The last span is marked to
+      show that the limit was reached.
+
+    Raises UsageError unless `depth` is from 1 to 10.
     """
     if not 1 <= depth <= DEPTH_MAX:
         raise UsageError(f"a depth of {depth}", f"1 to {DEPTH_MAX}: each level doubles the spans")

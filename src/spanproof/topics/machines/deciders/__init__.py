@@ -18,6 +18,9 @@ __all__ = ["Certificate", "Effort", "as_fields", "decide", "find", "proves"]
 def decide(
     arrays: Arrays, begin: Configuration = BLANK, effort: Effort = USUAL
 ) -> Certificate | None:
-    """A checked certificate that the machine never halts from there; None: undecided."""
+    """Return a verified certificate that the machine never halts when started from `begin`.
+
+    Returns None if no proof was found, in which case the machine may or may not halt.
+    """
     found = find(arrays, begin, effort)
     return found if found and proves(found, arrays, begin) else None

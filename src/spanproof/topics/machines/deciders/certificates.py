@@ -101,9 +101,9 @@ class Bouncer:
 Certificate: TypeAlias = (
     Cycle | TranslatedCycle | BackwardReasoning | Neighbourhoods | Halves | Bouncer
 )
-"""Why a machine never halts, in a form that `proves` can check."""
+"""A proof that a machine never halts, which `proves` can check."""
 
 
 def as_fields(certificate: Certificate) -> dict[str, Any]:
-    """The certificate as JSON has it: its kind, then its parameters."""
+    """Return the certificate as a dict for JSON, with its kind and then its parameters."""
     return {"kind": certificate.kind, **asdict(certificate)}

@@ -31,7 +31,7 @@ _Entry: TypeAlias = tuple[int, int, int]  # next state, symbol written, −1 or 
 
 
 def proves(certificate: Certificate, arrays: Arrays, begin: Configuration = BLANK) -> bool:
-    """Whether the certificate proves that the machine never halts from there."""
+    """Return whether the certificate proves that the machine never halts from `begin`."""
     return _CHECKS[type(certificate)](certificate, arrays, begin)
 
 

@@ -30,15 +30,16 @@ from spanproof.topics.machines.turing.machine import Arrays
 
 
 class Effort(NamedTuple):
-    """How far each search goes.
+    """Limits for the searches for a certificate.
 
-    steps     of the machine, for the two kinds of cycles, which need the most
-    depth     of backward reasoning
-    length    of the neighbourhoods, to each side
-    contexts  of the neighbourhoods: how many may be remembered
-    classes   of the automaton that sorts halves of the tape
-    budget    of backward reasoning, neighbourhoods, automata: steps on parts of a tape, each
-    shapes    of tapes that grow: how many are guessed
+    - `steps`: the machine steps to simulate for the two kinds of cycle, which need the most.
+    - `depth`: the depth of backward reasoning.
+    - `length`: the number of cells that a neighbourhood has on each side of the head.
+    - `contexts`: the number of neighbourhoods that may be stored.
+    - `classes`: the number of classes of the automaton that summarises half of the tape.
+    - `budget`: the steps on partial tapes that backward reasoning, neighbourhoods and automata may
+      each take.
+    - `shapes`: the number of shapes to guess for a growing tape (a `Bouncer`).
     """
 
     steps: int = 1_000_000
@@ -191,5 +192,8 @@ SEARCHES: Final[tuple[Callable[[Arrays, Configuration, Effort], Certificate | No
 def find(
     arrays: Arrays, begin: Configuration = BLANK, effort: Effort = USUAL
 ) -> Certificate | None:
-    """The first certificate that a search comes upon, in their order, or None."""
+    """Run the searches in order, and return the first certificate found, or None.
+
+    Unlike `decide`, this does not verify the certificate.
+    """
     return next((found for search in SEARCHES if (found := search(arrays, begin, effort))), None)

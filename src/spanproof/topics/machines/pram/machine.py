@@ -26,17 +26,24 @@ _IDLE: Final = 16  # steps that are let pass cost as much as one
 Reads: TypeAlias = tuple[int, ...]
 Writes: TypeAlias = dict[int, int]
 Processor: TypeAlias = Generator[Reads | Writes, Reads, None]
-"""A processor, its registers being its variables.
+"""A PRAM processor, written as a generator. Its local variables are its registers.
 
-    left, right = yield i, j  # the step's reads, answered with what the cells hold
-    yield {k: left + right}  # the step's writes, which end the step
+    left, right = yield i, j  # read cells i and j
+    yield {k: left + right}  # write cell k, which ends the step
 
-Whoever reads again without having written is one step further on; `yield {}` lets a step pass.
+A second read without a write in between starts a new step. `yield {}` skips a step.
 """
 
 
 class Model(Enum):
-    """What may happen to one cell in one step, the strictest first."""
+    """The concurrent accesses to one cell that a PRAM allows in a step, strictest first.
+
+    - `EREW`: only one processor may access the cell.
+    - `CREW`: several may read it, but only one may write it.
+    - `COMMON`: several may write it, if they all write the same value.
+    - `ARBITRARY`: several may write it, and any one of them wins.
+    - `PRIORITY`: several may write it, and the lowest-numbered processor wins.
+    """
 
     EREW = "erew"  # one processor may touch it
     CREW = "crew"  # several may read it, one may write it
@@ -46,7 +53,7 @@ class Model(Enum):
 
 
 class Step(NamedTuple):
-    """What one processor did in one step: cells and their values, as read and as written."""
+    """One step of one processor. `reads` and `writes` map cells to their values."""
 
     processor: int
     reads: Writes
@@ -61,13 +68,18 @@ def run(
     seed: int = 0,
     work_max: int = WORK_MAX,
 ) -> Iterator[list[Step]]:
-    """Play until every processor has ended; `memory` changes in place.
+    """Run the processors until all have ended, modifying `memory` in place.
 
-    Yields each step of the machine: what its active processors did, the lowest number first. In
-    a step all reads come before all writes. On `arbitrary` the seed says who wins a cell, on
-    every other model the lowest number does, whether or not the model allows that there be
-    several. Raises UsageError where a processor leaves the memory or asks for too much at a time,
-    LimitError beyond `work_max`, which whoever lets steps pass uses up as well. O(work).
+    For each step of the machine, this yields a list with the `Step` of each active processor, in
+    order of processor number. Within a step, all reads happen before all writes.
+
+    If several processors write one cell, `seed` determines the winner under `Model.ARBITRARY`.
+    Under every other model the lowest-numbered processor wins, even if the model forbids concurrent
+    writes.
+
+    Raises UsageError if a processor accesses a cell outside the memory, or too many cells in one
+    step. Raises LimitError if the work exceeds `work_max`, towards which skipped steps also count.
+    O(work).
     """
     random = Random(seed).random  # noqa: S311 - a choice that can be repeated
     memory[:] = map(_word, memory)

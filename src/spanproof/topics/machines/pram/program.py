@@ -12,10 +12,18 @@ from spanproof.topics.machines.pram.machine import WORK_MAX, Model, Processor, S
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Program:
-    """What its processors do, and how problem and answer lie in the memory.
+    """A PRAM program: its processors, and the layout of its input and output in memory.
 
-    Every function is given n, the size of the problem, where it needs it. `sequential` solves the
-    same problem on the same memory as well as one processor can: speed-up over a bad one is none.
+    In the functions below, n is the size of the problem.
+
+    - `needs`: the strictest model that allows all of the program's accesses, for any input.
+    - `n_processors(n)`: the number of processors.
+    - `processor(p, n)`: the processor with number p.
+    - `sequential(n)`: a single processor that solves the same problem in the same memory. It should
+      be as efficient as possible, because speed-up is measured against it.
+    - `memory(input, n)`: the initial memory cells.
+    - `answer(cells, n)`: the output, read from the final memory.
+    - `example(random, n)`: a random input of size n.
     """
 
     name: str
@@ -40,9 +48,12 @@ def play(
     sequential: bool = False,
     work_max: int = WORK_MAX,
 ) -> tuple[Iterator[list[Step]], list[int]]:
-    """(the steps, the memory that they change as they are taken).
+    """Start a program on the input `given` of size `n`, and return `(steps, memory)`.
 
-    Raises LimitError where there are more processors than steps allowed.
+    `steps` is an iterator as returned by `run`, and `memory` changes as you consume it. With
+    `sequential`, the program's single-processor version runs instead.
+
+    Raises LimitError if the program has more than `work_max` processors.
     """
     if program.n_processors(n) > work_max:
         raise LimitError(

@@ -6,14 +6,14 @@ from typing import NamedTuple
 
 
 class Configuration(NamedTuple):
-    """A state, the head's cell, and the tape from its first to its last symbol that is no blank.
+    """A snapshot of a machine: its state, head position and tape.
 
-    Two of them are equal if and only if the machine goes on in the same way on the same cells.
+    Two configurations are equal if and only if the machine continues identically on the same cells.
 
-    state   a number as in `Arrays`, a halting one included
-    head    the cell under the head; a run begins at 0
-    first   the cell of `tape[0]`; 0 on a blank tape
-    tape    numbers of symbols; no blank at either end
+    - `state`: a state number as in `Arrays`, which may be a halting state.
+    - `head`: the cell under the head. A run begins at cell 0.
+    - `first`: the cell of `tape[0]`, or 0 if the tape is blank.
+    - `tape`: the symbol numbers from the first non-blank cell to the last.
     """
 
     state: int
@@ -22,12 +22,12 @@ class Configuration(NamedTuple):
     tape: bytes
 
     def symbol(self, cell: int) -> int:
-        """What stands there."""
+        """Return the number of the symbol in this cell."""
         i = cell - self.first
         return self.tape[i] if 0 <= i < len(self.tape) else 0
 
     def window(self, start: int, end: int) -> bytes:
-        """The cells from `start` to `end`, the latter excluded."""
+        """Return the symbols in the cells from `start` up to, but not including, `end`."""
         lo, hi = start - self.first, end - self.first
         inside = self.tape[max(lo, 0) : max(hi, 0)]
         before = min(max(-lo, 0), end - start)

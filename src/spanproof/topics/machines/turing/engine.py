@@ -35,7 +35,13 @@ Tape = Bytes
 
 
 class Result(StrEnum):
-    """How a run ended."""
+    """How a run ended.
+
+    - `ACCEPT`, `REJECT`: the machine reached its accepting or rejecting state.
+    - `HALT`: it reached a halting state that neither accepts nor rejects.
+    - `UNDEFINED`: δ has no entry for the current state and symbol.
+    - `TIMEOUT`: it reached the limit on steps or cells, and may or may not halt later.
+    """
 
     ACCEPT = "accept"
     REJECT = "reject"
@@ -49,13 +55,14 @@ _ENDS: Final = {ACCEPT: Result.ACCEPT, REJECT: Result.REJECT, HALT: Result.HALT}
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Run:
-    """What a run came to.
+    """The outcome of running a machine.
 
-    steps     taken, from the configuration that it began with
-    nonzeros  cells that are not blank at the end
-    cells     that the head stood on, the last one included: the space used
-    leftmost  the first of them
-    final     the last configuration
+    - `steps`: the number of steps taken since the configuration in which this run began.
+    - `nonzeros`: the number of non-blank cells at the end.
+    - `cells`: the space used, which is the number of cells that the head visited, including the
+      last.
+    - `leftmost`: the leftmost of those cells.
+    - `final`: the last configuration.
     """
 
     result: Result
@@ -67,11 +74,11 @@ class Run:
 
 
 class Answer(NamedTuple):
-    """What became of a machine that somebody asked about.
+    """A machine, its run on one input, and any proof that it never halts.
 
-    name             as it was called: its line, or its file
-    word             the input, by numbers of symbols
-    non_termination  a proof that it never halts: its kind and parameters, or None
+    - `name`: the machine as the caller named it, in one-line notation or as a file.
+    - `word`: the input, as symbol numbers.
+    - `non_termination`: the kind and parameters of a proof that it never halts, or None.
     """
 
     name: str
@@ -87,7 +94,7 @@ class Answer(NamedTuple):
 
     @property
     def open(self) -> bool:
-        """Whether nobody knows if the machine halts."""
+        """Whether it is still unknown if the machine halts: it timed out, with no proof."""
         return self.run.result is Result.TIMEOUT and self.non_termination is None
 
 
@@ -99,10 +106,11 @@ def run(
     cells_max: int = CELLS_MAX,
     progress: Callable[[int], None] | None = None,
 ) -> Run:
-    """Run a machine on an input, which stands from cell 0 on, the head on its first symbol.
+    """Run a machine on an input that starts at cell 0, with the head on its first symbol.
 
-    `progress` is told the steps taken, now and then. With more than `cells_max` cells of tape the
-    run is a time-out of fewer steps than allowed. O(steps) time, O(cells) space.
+    The result is a timeout after `max_steps` steps, or earlier if the tape would need more than
+    `cells_max` cells. `progress` is called periodically with the number of steps taken. O(steps)
+    time and O(cells) space.
     """
     begin = initial(machine.read(tape))
     return resume(machine.arrays, begin, max_steps, cells_max=cells_max, progress=progress)
@@ -116,9 +124,10 @@ def resume(
     cells_max: int = CELLS_MAX,
     progress: Callable[[int], None] | None = None,
 ) -> Run:
-    """Go on from a configuration; `run` for machines that are known by their arrays alone.
+    """Like `run`, but take the machine as `Arrays`, and start from the configuration `begin`.
 
-    In two halves a run ends as in one: the final configuration of the first begins the second.
+    Resuming from the final configuration of an earlier run ends in the same way as one
+    uninterrupted run.
     """
     from spanproof.kernels.turing import run as steps_of
 

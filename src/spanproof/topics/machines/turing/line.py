@@ -27,10 +27,12 @@ def looks_like_one(text: str) -> bool:
 
 
 def parse(text: str) -> Machine:
-    """The machine that a line describes: start A, blank 0, every other symbol an input's.
+    """Parse a machine in one-line notation, such as "1RB1LB_1LA1RZ".
 
-    Raises TraceError with the character's position. Printed again, it is the same text, with `Z`
-    for any other letter that halts.
+    The start state is A, the blank is 0, and all other symbols form the input alphabet.
+    `print_line` returns the same text, except that it writes every halting state as `Z`.
+
+    Raises TraceError, with the position of the character, if the text is invalid.
     """
     rows = text.split("_")
     if len(rows) > _STATES_MAX:
@@ -85,9 +87,10 @@ def _place(at: int) -> str:
 
 
 def print_line(machine: Machine) -> str:
-    """The machine as a line: states and symbols lose their names, and keep their order.
+    """Return the machine in one-line notation. States and symbols are renamed, in order.
 
-    Raises UsageError for what the format cannot say: accepting, more than 25 states or 10 symbols.
+    Raises UsageError if the machine has an accepting or rejecting state, more than 25 states, or
+    more than 10 symbols, because the notation cannot express these.
     """
     n_states, n_symbols = len(machine.working), len(machine.symbols)
     if n_states > _STATES_MAX or n_symbols > 10:

@@ -19,20 +19,20 @@ from spanproof.arrays import Bytes, Int32
 from spanproof.errors import TraceError
 
 ACCEPT: Final = -1
-"""In place of a next state: the machine accepts."""
+"""The next-state number that means that the machine accepts."""
 REJECT: Final = -2
-"""In place of a next state: the machine rejects."""
+"""The next-state number that means that the machine rejects."""
 HALT: Final = -3
-"""In place of a next state: it halts, and neither accepts nor rejects."""
+"""The next-state number that means that the machine halts without accepting or rejecting."""
 UNDEFINED: Final = -4
-"""In place of a next state: there is no transition."""
+"""The next-state number that means that there is no transition."""
 
 SYMBOLS_MAX: Final = 128  # the engine keeps one bit of a cell for itself
 ENTRIES_MAX: Final = 1_000_000
 
 
 class Transition(NamedTuple):
-    """What δ says: go to `next`, write `write`, move one cell to the left or the right."""
+    """One entry of δ: enter state `next`, write the symbol `write`, and `move` "L" or "R"."""
 
     next: str
     write: str
@@ -40,12 +40,14 @@ class Transition(NamedTuple):
 
 
 class Arrays(NamedTuple):
-    """δ by numbers: entry state·|Γ| + symbol; state 0 is the start, symbol 0 the blank.
+    """The transition function δ as arrays, indexed by state · |Γ| + symbol.
 
-    next       int32[|Q|·|Γ|]  a state, or ACCEPT, REJECT, HALT, UNDEFINED
-    write      uint8[|Q|·|Γ|]  a symbol
-    move       int8[|Q|·|Γ|]   −1 left, +1 right
-    n_symbols  |Γ|
+    State 0 is the start state, and symbol 0 is the blank. Each array has |Q| · |Γ| entries.
+
+    - `next`, int32: the next state, or ACCEPT, REJECT, HALT or UNDEFINED.
+    - `write`, uint8: the symbol to write.
+    - `move`, int8: −1 for left, or +1 for right.
+    - `n_symbols`: the size of the tape alphabet, |Γ|.
     """
 
     next: Int32
@@ -56,16 +58,19 @@ class Arrays(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Machine:
-    """A Turing machine; building one raises TraceError that names the field which is wrong.
+    """A Turing machine.
 
-    states           Q, the halting ones among them
-    input_alphabet   Σ, without the blank
-    tape_alphabet    Γ ⊃ Σ, with the blank
-    delta            δ: (state, symbol) → Transition; a missing entry halts as undefined
-    start            q₀
-    accept, reject   q_accept and q_reject, or None
-    halt             a halting state that is neither, or None
-    blank            the symbol on all but finitely many cells
+    - `states`: the set Q, including the halting states.
+    - `input_alphabet`: Σ, which does not contain the blank.
+    - `tape_alphabet`: Γ, which contains Σ and the blank.
+    - `delta`: δ, a mapping from `(state, symbol)` to a `Transition`. If an entry is missing, the
+      machine stops there with the result "undefined".
+    - `start`: the start state q₀.
+    - `accept`, `reject`: the accepting and the rejecting state, or None.
+    - `halt`: a halting state that neither accepts nor rejects, or None.
+    - `blank`: the symbol that fills all but finitely many cells.
+
+    Raises TraceError, naming the field, if the definition is invalid.
     """
 
     states: tuple[str, ...]
@@ -153,30 +158,30 @@ class Machine:
 
     @cached_property
     def halting(self) -> dict[str, int]:
-        """The halting states with their numbers."""
+        """A mapping from the name of each halting state to its number."""
         named = ((self.accept, ACCEPT), (self.reject, REJECT), (self.halt, HALT))
         return {state: number for state, number in named if state is not None}
 
     @cached_property
     def working(self) -> tuple[str, ...]:
-        """The states by their numbers: the start, then the others that do not halt."""
+        """The names of the non-halting states, indexed by number. The start state is first."""
         others = (q for q in self.states if q != self.start and q not in self.halting)
         return (self.start, *others)
 
     @cached_property
     def symbols(self) -> tuple[str, ...]:
-        """The symbols by their numbers: the blank, then the others."""
+        """The tape symbols, indexed by number. The blank is first."""
         return (self.blank, *(a for a in self.tape_alphabet if a != self.blank))
 
     def state_name(self, number: int) -> str:
-        """The name of a state's number, halting ones included."""
+        """Return the name of the state with this number, which may be a halting state."""
         if number >= 0:
             return self.working[number]
         return next(name for name, own in self.halting.items() if own == number)
 
     @cached_property
     def arrays(self) -> Arrays:
-        """δ by numbers."""
+        """The transition function δ as arrays of numbers."""
         state = {name: i for i, name in enumerate(self.working)} | self.halting
         symbol = {name: i for i, name in enumerate(self.symbols)}
         n = len(self.working) * len(symbol)
@@ -192,7 +197,7 @@ class Machine:
         return Arrays(to, write, move, len(symbol))
 
     def unreachable(self) -> tuple[str, ...]:
-        """Working states that no path of δ leads to: worth a warning."""
+        """Return the non-halting states that no sequence of transitions leads to from the start."""
         reached, waiting = {self.start}, [self.start]
         follow: dict[str, list[str]] = {}
         for (q, _symbol), transition in self.delta.items():
@@ -205,10 +210,11 @@ class Machine:
         return tuple(q for q in self.working if q not in reached)
 
     def read(self, text: str | Iterable[str]) -> tuple[int, ...]:
-        """An input as numbers of symbols: characters, or names one after another.
+        """Convert an input, given as a string or a sequence of symbols, to symbol numbers.
 
-        A text is cut at spaces where a symbol has a longer name. Raises TraceError for what is
-        not in the input alphabet; the blank is allowed within.
+        A string is split into characters, or at whitespace if any symbol's name is longer than one
+        character. Raises TraceError for a symbol that is neither in the input alphabet nor the
+        blank.
         """
         if isinstance(text, str) and max(map(len, self.tape_alphabet)) > 1:
             text = text.split()

@@ -28,15 +28,18 @@ class Widths(NamedTuple):
 
 
 def widths(arrays: Arrays) -> Widths:
-    """As few as will do; a state has one at least, or its rules would not be told apart."""
+    """Return the smallest numbers of bits that can encode a state and a symbol.
+
+    A state takes at least one bit, because its rules could not be distinguished otherwise.
+    """
     n_states = arrays.next.size // arrays.n_symbols
     return Widths(max((n_states - 1).bit_length(), 1), (arrays.n_symbols - 1).bit_length())
 
 
 def encode(arrays: Arrays, tape: Sequence[int] = ()) -> str:
-    """The universal machine's input for a machine and its input, as numbers of symbols.
+    """Encode a machine and its input as the input of the universal machine.
 
-    O(entries · log(states · symbols) + tape).
+    `tape` is a sequence of symbol numbers. O(entries · log(states · symbols) + tape).
     """
     width = widths(arrays)
     rules = ["#*1:1" + _bits(0, width.state)]  # as if M had just come to its input from the left
@@ -53,9 +56,10 @@ def encode(arrays: Arrays, tape: Sequence[int] = ()) -> str:
 
 
 def decode(tape: bytes, width: Widths, head: int = 0) -> Configuration:
-    """M's configuration, its head on that cell, from the tape that the universal machine is on.
+    """Decode the simulated machine's configuration from the universal machine's tape.
 
-    True at every fetch, and when the machine has ended: bits that were marked still count.
+    `head` is the cell number to give to the simulated head. The result is valid at every `Fetch`
+    and after the machine has ended, because marked bits are read like unmarked ones.
     """
     left, table, right = tape.translate(_LETTERS).decode().translate(_PLAIN).split("|")
     to_right, _colon, rest = table.partition("*")[2].partition(":")

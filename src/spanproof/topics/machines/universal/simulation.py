@@ -25,7 +25,11 @@ _FETCH: Final = UNIVERSAL.working.index(FETCH)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Fetch:
-    """M after `steps` steps, the universal machine's own configuration, and how long it took."""
+    """A snapshot of the universal machine between two steps of the simulated machine.
+
+    The simulated machine is in `configuration` after `steps` steps. The universal machine is in the
+    configuration `universal` after `universal_steps` steps.
+    """
 
     steps: int
     configuration: Configuration
@@ -35,9 +39,12 @@ class Fetch:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Simulation:
-    """What became of M, by the universal machine's own end, and what that cost.
+    """The outcome and cost of simulating a machine M on the universal machine.
 
-    `description` is the length of ⟨M⟩ on the tape; `final` is M's last configuration.
+    - `result`: how M ended, as shown by the way in which the universal machine ended.
+    - `steps`, `final`: the number of M's steps, and its last configuration.
+    - `universal_steps`: the number of steps that the universal machine took.
+    - `description`: the length of M's encoding ⟨M⟩ on the tape.
     """
 
     result: Result
@@ -48,9 +55,11 @@ class Simulation:
 
 
 def fetches(arrays: Arrays, tape: Sequence[int] = ()) -> Iterator[Fetch]:
-    """Every configuration of M, as it stands on the universal machine's tape, until M ends.
+    """Simulate a machine M on the universal machine, and yield a `Fetch` per configuration.
 
-    Without end if M has none. O(⟨M⟩ · log ⟨M⟩ + cells of M) a step.
+    The configurations are decoded from the universal machine's tape. If M never halts, the iterator
+    never ends. Each step costs O(⟨M⟩ · log ⟨M⟩ + cells of M), where ⟨M⟩ is the length of M's
+    encoding.
     """
     width, pausing = widths(arrays), _pausing()
     at = initial(tuple(map(SYMBOLS.index, encode(arrays, tape))))
@@ -72,7 +81,10 @@ def simulate(
     max_steps: int = 10_000,
     watch: Callable[[Fetch], None] | None = None,
 ) -> Simulation:
-    """Let the universal machine run M for at most `max_steps` steps of M; `watch` sees each."""
+    """Simulate at most `max_steps` steps of a machine on the universal machine.
+
+    `watch` is called with the `Fetch` of each configuration.
+    """
     for last in fetches(arrays, tape):
         if watch:
             watch(last)

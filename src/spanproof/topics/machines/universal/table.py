@@ -88,4 +88,4 @@ home           L  | R fetch
 UNIVERSAL: Final[Machine] = assemble(
     _NEXT_STATE + _STRIKING_OUT + _SYMBOL + _APPLYING + _WRITING, SYMBOLS, "begin", "01#*:|"
 )
-"""The universal machine itself: a `Machine` like any other."""
+"""The universal Turing machine. It is an ordinary `Machine`."""
