@@ -48,7 +48,7 @@ def _start(source: Source) -> Token:
 
 
 class Script:
-    """A parsed CSPm script. Create one with `Script.of`.
+    """A parsed CSPm script. Create one with `Script.of`, or with `load` from a file.
 
     Only one thread at a time may use a script and its processes.
     """
