@@ -112,7 +112,7 @@ class Patterns(Spans):
             time = max(limits.n_plus_one_ms * MS, limits.n_plus_one_share * length(entry(own[0])))
             slow = in_turn >= limits.n_plus_one_calls and covered(own) >= time
             varied = of[0] != "url" or len({url(s) or path(s) for s in own}) >= least
-            if varied and (slow or in_turn >= limits.n_plus_one_many):
+            if (varied or self.looks_up_again(own)) and (slow or in_turn >= limits.n_plus_one_many):
                 loops.append((of, own))
         detailed = {id(s) for of, own in loops if of[0] != "name" for s in own}
         outer = {id(s.parent) for _of, own in loops for s in own}
@@ -124,6 +124,16 @@ class Patterns(Spans):
             )
         ]
         return sorted((key[:2], *rest) for key, *rest in totals(cases))
+
+    def looks_up_again(self, calls):
+        calls = in_order(calls)
+        urls = [url(s) or path(s) for s in calls]
+        returns = any(urls[n] != urls[n - 1] and urls[n] in urls[:n] for n in range(1, len(urls)))
+        pause = self.limits.n_plus_one_pause_ms * MS
+        n_pauses = sum(b.start - a.end >= pause for a, b in pairwise(calls))
+        polls = n_pauses >= (len(urls) / len(set(urls)) - 1) / 2
+        waits = any(length(s) >= 10_000 * MS for s in calls)
+        return method(calls[0]) == "GET" and returns and not polls and not waits
 
     def gap_inside(self):
         cases, limits, busy_until = [], self.limits, self.busy_until

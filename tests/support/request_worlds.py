@@ -25,7 +25,7 @@ from spanproof.vocabulary.thresholds import Thresholds
 
 LOW = Thresholds(
     lost_requests=2, lost_chance=0.05, leaked_chain=3,
-    n_plus_one_calls=3, n_plus_one_ms=12, n_plus_one_many=5,
+    n_plus_one_calls=3, n_plus_one_ms=12, n_plus_one_many=5, n_plus_one_pause_ms=3,
     retry_nested=4, retry_tight=3, retry_pause_ms=2, abandoned_ms=4, gap_ms=10, gap_share=0.2,
     serial_call_ms=3, serial_pause_ms=2, serial_saving_ms=10,
     queue_spans=6, queue_waiting=3, queue_wait_share=0.3, pool_tasks=5, pool_rounds=2, id_names=2,
@@ -128,6 +128,7 @@ class RequestWorld(Script):
             ("SELECT", lambda n: {"db.query.text": statement.format(n), "server.address": "db"}),
             ("GET", lambda n: self.http((path or f"/{'pqrs'[n % 4]}").format(n))),
             ("GET", lambda n: self.http(f"/{'pqrs'[n % 4]}")),
+            ("GET", lambda n: self.http(f"/u/{self.pick((n, n, 0)) % 2}", chance=0.05)),
             ("Get", lambda _n: {"rpc.service": "Stock", "rpc.method": "Get"}),
             ("chat", lambda _n: {"gen_ai.request.model": "m"}),
             ("load", lambda _n: {}),

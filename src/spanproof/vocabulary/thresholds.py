@@ -39,6 +39,7 @@ class Thresholds:
     n_plus_one_ms: float = _number(50, "total duration of those calls")
     n_plus_one_share: float = _share(0.2, "share of the request that those calls take")
     n_plus_one_many: int = _count(30, "calls that are reported even if they are fast")
+    n_plus_one_pause_ms: float = _number(10, "time between calls that suggests polling")
     retry_nested: int = _count(6, "attempts, if two layers retry")
     retry_tight: int = _count(5, "attempts, if there is no pause between them")
     retry_pause_ms: float = _number(10, "median time between attempts that counts as a pause")

@@ -64,6 +64,73 @@ def test_their_look_alikes_are(statement):
     assert len(queries(40, statement=statement).findings("pattern")) == 1
 
 
+def lookups(ids, length=40, pauses=(1,), place="pricing/price/{}", method="GET", status=200):
+    world, at = Script(), 0
+    entry = world.add(WEB, "GET /orders", SERVER, 0, len(ids) * (length + max(pauses)))
+    for nth, item in enumerate(ids):
+        asked = asks(place.format(item), status) | {"http.request.method": method}
+        world.add(WEB, method, CLIENT, at, length, entry, asked)
+        at += length + pauses[nth % len(pauses)]
+    return [one for one in world.findings("pattern") if one.code == "pattern.n_plus_one"]
+
+
+THREE = ("123" * 7)[:20]
+
+
+@pytest.mark.parametrize("pauses", [(1,), (9,), (1,) * 7 + (30,)])
+def test_a_loop_over_few_urls_is_an_n_plus_one(pauses):
+    (finding,) = lookups(THREE, pauses=pauses)
+    assert finding.message.startswith("20 calls in one request, only 3 distinct: web · GET /orders")
+    assert finding.advice.startswith("cache each result")
+    assert finding.evidence["distinct_calls"] == 3
+    (varied,) = lookups(range(20))
+    assert "distinct" not in varied.message
+    assert "cache" not in varied.advice
+    assert fingerprint(finding) == fingerprint(varied)
+
+
+@pytest.mark.parametrize(
+    "loop",
+    [
+        pytest.param({"ids": "1" * 40}, id="polling one job"),
+        pytest.param({"ids": THREE, "pauses": (1, 1, 10)}, id="polling three jobs in rounds"),
+        pytest.param(
+            {"ids": "123121111", "pauses": (1, 1, 50, 1, 50, 50, 50, 50, 1)}, id="jobs end"
+        ),
+        pytest.param({"ids": THREE, "length": 10_000}, id="long polls"),
+        pytest.param({"ids": "12" * 20, "length": 2, "pauses": (0, 1000)}, id="heartbeats"),
+        pytest.param({"ids": "111122223333"}, id="retries after answers with status 200"),
+        pytest.param({"ids": THREE, "status": 503}, id="retries across replicas"),
+        pytest.param({"ids": THREE, "place": "pricing/list?page={}"}, id="pages"),
+        pytest.param({"ids": THREE, "method": "POST"}, id="bodies that may differ"),
+    ],
+)
+def test_other_calls_to_few_urls_are_not(loop):
+    assert lookups(**loop) == []
+
+
+@pytest.mark.parametrize(
+    ("statement", "n_distinct"),
+    [
+        ("SELECT a::text FROM t WHERE id = {}", 3),
+        ("GET price:{}", 3),
+        ("SELECT a FROM t WHERE id = 7", None),
+        ("UPDATE t SET n = n + 1 WHERE id = {}", None),
+        *(
+            (f"SELECT a FROM t WHERE b = {{}} AND id = {p}", None)
+            for p in ("?", "$1", "%s", ":id", "@p")
+        ),
+    ],
+)
+def test_queries_are_called_equal_only_if_they_read_and_show_their_values(statement, n_distinct):
+    world = queries(12)
+    for nth, call in enumerate(world.spans[1:]):
+        call.attributes["db.query.text"] = statement.format(nth % 3)
+    (finding,) = world.findings("pattern")
+    assert finding.evidence.get("distinct_calls") == n_distinct
+    assert ("only 3 distinct" in finding.message) == ("cache" in finding.advice) == bool(n_distinct)
+
+
 def test_a_library_s_name_in_the_resource_makes_no_other_process():
     world, library = queries(8), host("web")
     library.attributes["otel.library.name"] = "spring"

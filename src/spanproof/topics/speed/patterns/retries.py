@@ -23,7 +23,7 @@ from spanproof.vocabulary.thresholds import MS
 _LAYERS_MAX: Final = 8  # above an attempt that are looked at
 _RETRYABLE: Final = (408, 425, 429)
 _CHALLENGES: Final = (401, 407)
-_POLL_NS: Final = 10**10  # attempts that last as long are long polls, which need no pause
+LONG_POLL_NS: Final = 10**10  # attempts that last as long are long polls, which need no pause
 
 
 class _Nesting(NamedTuple):
@@ -66,7 +66,7 @@ def tally_storms(scene: Scene, runs: Groups) -> Tally:
     nested, pause = nesting.worst >= 0, _median_pauses(requests, runs)
     tight = (runs.sizes >= limits.retry_tight) & (pause < limits.retry_pause_ms * MS)
     tight &= requests.attributes.url.present[runs.first]
-    tight &= runs.median(requests.duration[runs.rows]) < _POLL_NS
+    tight &= runs.median(requests.duration[runs.rows]) < LONG_POLL_NS
     inner = np.zeros(len(runs), np.bool_)
     for above in layers:
         inner |= np.append(nested[runs.number], False)[above[runs.bounds[:-1]]]

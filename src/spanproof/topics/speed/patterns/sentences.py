@@ -102,8 +102,10 @@ def _abandoned(total: Total) -> Finding:
 
 def _repeats(total: Total) -> Finding:
     facts, is_query = total.worst.facts, total.worst.facts["shape"] == "statement"
+    n_distinct = facts.get("distinct_calls", facts["calls"])
+    few = f", only {n_distinct:,} distinct" if 3 * n_distinct <= 2 * facts["calls"] else ""
     message = (
-        f"{facts['calls']:,} {'queries' if is_query else 'calls'} in one request: "
+        f"{facts['calls']:,} {'queries' if is_query else 'calls'} in one request{few}: "
         f"{_title(total)} repeats {facts['call']}{_cost(total, 'request')}"
     )
     advice = "send all items in one call, or make the calls at the same time"
@@ -111,6 +113,8 @@ def _repeats(total: Total) -> Finding:
         advice = _advice("load all rows with one JOIN or IN (…)", _EAGER_LOADING, total)
     elif is_query:
         advice = "send all items as one batch or pipeline"
+    if few:
+        advice = f"cache each result for the rest of the request, or {advice}"
     detail = (
         f"{'The worst' if total.n_cases > 1 else 'The'} request waits for them for "
         f"{roughly(facts['worst_cost_ns'])} of {roughly(facts['request_ns'])}."
