@@ -45,6 +45,7 @@ def test_calls_per_request_are_over_the_traces_that_have_them():
     second = [ROOT._replace(trace=2), get(0, 5, "a/9", parent=6, trace=2)]
     report = critical_path(traced([*TWO_PEERS, *second, ROOT._replace(trace=3)]))
     assert figures(content(report)["by_label"], "label")["GET a/{id}"] == (25, 4, 2)
+    assert "  1 to 3  " in next(row for row in text(report).splitlines() if row.endswith("a/{id}"))
 
 
 def test_what_if_takes_a_label_or_a_name():

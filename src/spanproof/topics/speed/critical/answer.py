@@ -143,6 +143,7 @@ def _report(
                 in_flight_ns=t.in_flight_ns, traces=t.traces, quantiles_ns=t.quantiles_ns,
                 calls=operations.calls[number[t.operation]],
                 requests=operations.requests[number[t.operation]],
+                calls_range=operations.calls_range[number[t.operation]],
             )
             for t in totals.by_operation()
         ),

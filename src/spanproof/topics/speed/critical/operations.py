@@ -37,12 +37,17 @@ class Operations:
     @cached_property
     def requests(self) -> list[int]:
         """In how many traces it occurs; spans without a trace id count as one."""
-        calls = self.totals.paths.calls
-        width = calls.n_traces + 1
-        pairs = np.sort(self.totals.label * np.int64(width) + calls.identity.trace + 1)
-        distinct = pairs[np.diff(pairs, prepend=-1) != 0]
-        found: list[int] = np.bincount(distinct // width, minlength=self._n).tolist()
+        found: list[int] = np.bincount(self._by_trace[0], minlength=self._n).tolist()
         return found
+
+    @cached_property
+    def calls_range(self) -> list[tuple[int, int]]:
+        """The fewest and the most calls in one of the traces in which it occurs."""
+        operation, n_calls = self._by_trace
+        fewest, most = np.array(self.calls, np.int64), np.zeros(self._n, np.int64)
+        np.minimum.at(fewest, operation, n_calls)
+        np.maximum.at(most, operation, n_calls)
+        return list(zip(fewest.tolist(), most.tolist(), strict=True))
 
     def count_errors(self, failed: Mask) -> list[int]:
         """How many calls failed."""
@@ -99,6 +104,16 @@ class Operations:
     def _count(self, chosen: Mask) -> list[int]:
         found: list[int] = np.bincount(self.totals.label[chosen], minlength=self._n).tolist()
         return found
+
+    @cached_property
+    def _by_trace(self) -> tuple[Int64, Int64]:
+        """For each operation in each trace: (the operation, its calls there)."""
+        calls = self.totals.paths.calls
+        width = calls.n_traces + 1
+        pairs = self.totals.label * np.int64(width) + calls.identity.trace + 1
+        pairs = np.sort(pairs[~self._inner])
+        first = np.flatnonzero(np.diff(pairs, prepend=-1))
+        return pairs[first] // width, np.diff(first, append=pairs.size)
 
     @cached_property
     def _inner(self) -> Mask:

@@ -46,6 +46,7 @@ class OperationShare:
     quantiles_ns: tuple[int, ...]
     calls: int = 0  # on a path or not
     requests: int = 0  # traces that have such a call
+    calls_range: tuple[int, int] = (0, 0)  # the fewest and the most in one of those traces
 
     @property
     def calls_per_request(self) -> float:

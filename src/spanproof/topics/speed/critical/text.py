@@ -19,6 +19,10 @@ if TYPE_CHECKING:  # `check` names the slowest operation without the report
 _NEAR_MAX: Final = 5  # spans beside the path that are shown, those of least slack first
 _WAITS_MAX: Final = 3
 _UNTIL: Final = {"root": "until the root's end", "last": "until the last end"}
+_LEGEND: Final = (
+    "exclusive: time on the critical path, without the time in child spans",
+    "p50/trace, p99/trace: that time for all calls in a trace together, not for one call",
+)
 _WAITS: Final = {
     "client": "waits for the client",
     "queue": "waits for a message",
@@ -37,6 +41,7 @@ def text(report: CriticalPathReport, *, by: str = "operation", top: int = 20) ->
     else:
         rows = {"operation": _operations, "context": _contexts, "trace": _traces}[by](report)
         lines += [*table(rows[: top + 1]), *more(len(rows) - 1 - top, by)]
+        lines += _LEGEND if by == "operation" else ()
     if report.gen_ai:
         lines += ["", *_gen_ai(report, top)]
     if report.waits:
@@ -130,13 +135,14 @@ def share(part: int, whole: int) -> str:
 
 def _operations(report: CriticalPathReport) -> list[tuple[str, ...]]:
     waits = any(row.in_flight_ns for row in report.by_operation)
-    head = ("share", "exclusive", *(["in flight"] if waits else []), "traces", "median", "99 %")
-    rows: list[tuple[str, ...]] = [(*head, "calls/request", "operation")]
+    head = ("share", "exclusive", *(["in flight"] if waits else []), "traces")
+    rows: list[tuple[str, ...]] = [(*head, "p50/trace", "p99/trace", "calls/trace", "operation")]
     for row in report.by_operation:
         waited = [duration(row.in_flight_ns)] if waits else []
         times = (share(row.exclusive_ns, report.total_ns), duration(row.exclusive_ns), *waited)
         quantiles = (duration(row.quantiles_ns[0]), duration(row.quantiles_ns[-1]))
-        calls = f"{row.calls_per_request:,.1f}".removesuffix(".0")
+        fewest, most = row.calls_range
+        calls = f"{most:,}" if fewest == most else f"{fewest:,} to {most:,}"
         rows.append((*times, f"{row.traces:,}", *quantiles, calls, name(row.operation)))
     return rows
 
