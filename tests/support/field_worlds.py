@@ -50,6 +50,7 @@ class Span:
     attributes: dict = field(default_factory=dict)
     error: str | None = None
     unit_ns: int = 1
+    exceptions: tuple = ()  # the attributes of each event
 
     def encoded(self):
         on = self.on
@@ -61,6 +62,9 @@ class Span:
             fixed64(8, (start + self.end - self.start) // self.unit_ns),
         ]
         fields += [key_value(9, *pair) for pair in self.attributes.items()]
+        for event in self.exceptions:
+            described = b"".join(key_value(3, *pair) for pair in event.items())
+            fields.append(block(11, fixed64(1, start) + text(2, "exception") + described))
         if self.parent:
             fields.append(block(4, self.parent.id))
             if on.flags:

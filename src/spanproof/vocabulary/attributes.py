@@ -53,6 +53,7 @@ ERROR_TEXT: Final = (
     "error",
     "exception.type",
 )
+ERROR_STACK: Final = "exception.stacktrace"
 ERROR_CODE: Final = (
     "http.response.status_code",
     "http.status_code",

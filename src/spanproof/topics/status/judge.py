@@ -8,7 +8,7 @@ O(spans + attributes), and a sort of the spans in error.
 from __future__ import annotations
 
 import re
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 
@@ -24,6 +24,7 @@ from spanproof.topics.status.reasons import alike, is_address, without_numbers, 
 CODE: Final = "status.origin"
 _MESSAGE_MAX: Final = 120
 _NAMED_MAX: Final = 3
+_PLACE_MAX: Final = 100  # characters of a frame's file, and of its function
 _METHOD: Final = re.compile(r"^[\w.]+/")
 _GROUPS_MAX: Final = 20  # in the evidence
 
@@ -80,7 +81,7 @@ def _finding(order: Order, cause: list[Origin]) -> Finding:
         time = _time(int(start[first]))
         message += f" at {time}" if n == 1 else f", the first at {time}"
     said = _said(cause)
-    evidence = {
+    evidence: dict[str, Any] = {
         "spans": n,
         "callee": callee,
         "callers": callers,
@@ -97,14 +98,31 @@ def _finding(order: Order, cause: list[Origin]) -> Finding:
             for one in cause[:_GROUPS_MAX]
         ],
     }
+    details, advice = [f"Called by {who}."] * several, ""
+    if stack_trace := cause[0].stack_trace:
+        from spanproof.topics.status.stack_traces import find_application_frame
+
+        how = "add -o report.html and click the span"
+        if frame := find_application_frame(stack_trace):
+            evidence["frame"] = frame._asdict()
+            function = f" in {_tail(frame.function)}" if frame.function else ""
+            details.append(
+                f"Innermost application frame: {_tail(frame.file)}:{frame.line}{function}"
+            )
+            advice = f"start at that line; to see the stack trace, {how}"
+        else:
+            details.append(f"The span has a stack trace. To see it, {how}.")
+            advice = "start with that stack trace"
+    if callee and unreached:
+        advice = f"check that {callee} runs, and read its logs"
     return Finding.of(
         CODES,
         CODE,
         f"{message}: {said}" if said else message,
         (first,),
         evidence,
-        details=(f"Called by {who}.",) * several,
-        advice=f"check that {callee} runs, and read its logs" if callee and unreached else "",
+        details=tuple(details),
+        advice=advice,
         subject=_subject(cause[0]),
     )
 
@@ -123,6 +141,10 @@ def _said(cause: list[Origin]) -> str:
     if reasons[0] and (len(message) > _MESSAGE_MAX // 2 or len(reasons) > 1):
         return ", then ".join(reasons)
     return message if len(message) <= _MESSAGE_MAX else message[: _MESSAGE_MAX - 1] + "…"
+
+
+def _tail(name: str) -> str:
+    return name if len(name) <= _PLACE_MAX else "…" + name[1 - _PLACE_MAX :]
 
 
 def _some(names: list[str]) -> str:

@@ -18,7 +18,7 @@ from spanproof.table.grouping import rows_where
 from spanproof.table.identity import Identity
 from spanproof.table.texts import Texts
 from spanproof.topics.status.reasons import callee_in, is_address, reason_of, without_particulars
-from spanproof.vocabulary.attributes import CALLEE, CALLEE_PORT, ERROR_CODE, ERROR_TEXT
+from spanproof.vocabulary.attributes import CALLEE, CALLEE_PORT, ERROR_CODE, ERROR_STACK, ERROR_TEXT
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
 _CANCEL: Final = re.compile("cancel", re.IGNORECASE)
@@ -35,6 +35,7 @@ class Origin(NamedTuple):
     message: str
     reason: str
     rows: Integers
+    stack_trace: str  # of the span that starts first, or ""
 
 
 def failures(requests: Requests) -> Mask:
@@ -106,6 +107,11 @@ def origins(identity: Identity, rows: Int32) -> Iterator[Origin]:
     ]
     shapes = columns[2].mapped(without_particulars)
     reasons = columns[2].mapped(reason_of)
+    stacks = _first(
+        [_in_events(table, ERROR_STACK), _Texts(*recorded.texts(table, ERROR_STACK))],
+        np.ones(len(table), np.bool_),
+    )
+    start = table.numbers("spans", "start_time_unix_nano")
     key = np.stack(
         [identity.service[rows], columns[0].codes, columns[1].codes, shapes.codes, reasons.codes]
     )
@@ -115,7 +121,8 @@ def origins(identity: Identity, rows: Int32) -> Iterator[Origin]:
         at = int(part[0])
         operation, callee, message = (column.at(at) for column in columns)
         reason = reasons.at(at) if calls[at] else ""
-        yield Origin(names.service(int(rows[at])), operation, callee, message, reason, rows[part])
+        service, stack = names.service(int(rows[at])), stacks.at(int(part[start[part].argmin()]))
+        yield Origin(service, operation, callee, message, reason, rows[part], stack)
 
 
 class _Texts:
@@ -186,18 +193,21 @@ def _named(identity: Identity, callees: _Texts) -> _Texts:
     return callees.mapped(lambda name: min(at[name]) if len(at.get(name, ())) == 1 else name)
 
 
+def _in_events(table: Table, key: str) -> _Texts:
+    """For each span, the attribute's text in the last event that has it."""
+    owner, values = table.numbers("events", "parent_id"), table.attribute("events", key)
+    events = [at for at, text in enumerate(values) if isinstance(text, str)]
+    texts: dict[str, int] = {}
+    codes = np.full(len(table), -1, np.int32)
+    codes[owner[events]] = [texts.setdefault(values[at], len(texts)) for at in events]
+    return _Texts(codes, list(texts))
+
+
 def _message(table: Table) -> _Texts:
     """The status message, else what an attribute or an exception says, else a status code."""
     columns = [_Texts(*table.codes("spans", "status_message"))]
-    owner = table.numbers("events", "parent_id")
     for key in ERROR_TEXT:
-        columns.append(_Texts(*recorded.texts(table, key)))
-        said = table.attribute("events", key)
-        events = [at for at, text in enumerate(said) if isinstance(text, str)]
-        texts: dict[str, int] = {}
-        codes = np.full(len(table), -1, np.int32)
-        codes[owner[events]] = [texts.setdefault(said[at], len(texts)) for at in events]
-        columns.append(_Texts(codes, list(texts)))
+        columns += [_Texts(*recorded.texts(table, key)), _in_events(table, key)]
     for key in ERROR_CODE:
         codes, values = recorded.codes(table, key)
         word = "gRPC status " if "grpc" in key else "HTTP " * ("http" in key)

@@ -1,0 +1,113 @@
+"""The innermost frame of the application's own code in the text of a stack trace.
+
+`exception.stacktrace` holds the language's own format (OpenTelemetry, semantic conventions for
+exceptions): that of Python's `traceback`, Java's `Throwable.printStackTrace`, V8's `Error.stack`,
+Go's `runtime.Stack` or .NET's `Exception.ToString`. Where one exception caused another, the frames
+of the cause come first. Libraries are recognised by their paths, or else by well-known packages.
+
+Only the start and the end of a long text are read, and long lines are skipped.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from typing import Final, NamedTuple
+
+_END_MAX: Final = 50_000  # characters that are read at each end
+_LINE_MAX: Final = 1000
+_LINE: Final = "(?P<line>[0-9]{1,9})"
+
+
+class Frame(NamedTuple):
+    file: str
+    line: int
+    function: str  # "" for an anonymous one
+
+
+class _Format(NamedTuple):
+    """Regular expressions, and a function that orders a text's frames from the innermost."""
+
+    frame: str
+    library_file: str  # searched for in the path, with `/` as its separator
+    library_function: str  # matched at the start of the function's name
+    order: Callable[[str, re.Pattern[str]], Iterator[re.Match[str]]]
+
+
+def find_application_frame(text: str) -> Frame | None:
+    """None if the format is unknown, or if every frame with a file and a line is a library's."""
+    if len(text) > 2 * _END_MAX:
+        text = text[:_END_MAX].rpartition("\n")[0] + "\n\n" + text[-_END_MAX:].partition("\n")[2]
+    lines = (line.removesuffix("\r") for line in text.split("\n"))
+    text = "\n".join(line if len(line) <= _LINE_MAX else "" for line in lines)
+    for form in _FORMATS:
+        for found in form.order(text, re.compile(form.frame, re.MULTILINE)):
+            file, function = found["file"], found["function"] or ""
+            if not (
+                re.search(form.library_file, file.replace("\\", "/"))
+                or re.match(form.library_function, function)
+            ):
+                return Frame(file, int(found["line"]), function)
+    return None
+
+
+def _order_as_written(text: str, frame: re.Pattern[str]) -> Iterator[re.Match[str]]:
+    return frame.finditer(text)
+
+
+def _order_python(text: str, frame: re.Pattern[str]) -> Iterator[re.Match[str]]:
+    """An exception that was only being handled at the time is not a cause, so it comes last."""
+    for chain in reversed(text.split("During handling of the above exception")):
+        for exception in chain.split("The above exception was the direct cause"):
+            yield from reversed([*frame.finditer(exception)])
+
+
+def _order_java(text: str, frame: re.Pattern[str]) -> Iterator[re.Match[str]]:
+    for exception in reversed(text.split("\nCaused by: ")):
+        yield from frame.finditer(exception.partition("\tSuppressed: ")[0])
+
+
+def _order_go(text: str, frame: re.Pattern[str]) -> Iterator[re.Match[str]]:
+    """The frames above `panic` belong to the code that recovered from it."""
+    return frame.finditer(text.rpartition("\npanic(")[2])
+
+
+_NEVER: Final = "(?!)"
+_FORMATS: Final = (
+    _Format(  # Python; exception groups are indented with `|`
+        rf'^[ |]*File "(?P<file>[^"\n]+)", line {_LINE}, in (?P<function>\S+)$',
+        r"(?i)(?:site|dist)-packages/|/lib(?:64)?/python\d|/python[\d.]*/lib/|^<|\.pyx$",
+        _NEVER,
+        _order_python,
+    ),
+    _Format(  # Java; a class loader and a module may precede the class
+        r"^[ \t]+at (?:[^\s/(]*/){0,2}(?P<function>[^\s/(]+)"
+        rf"\((?P<file>[^\s:()]+):{_LINE}\)",
+        _NEVER,
+        r"(?:javax?|jakarta|jdk|sun|kotlinx?|scala|akka|reactor|okhttp3|okio|feign|redis\.clients"
+        r"|com\.(?:sun|google|fasterxml|mysql|mongodb|zaxxer|amazonaws)|software\.amazon"
+        r"|io\.(?:netty|grpc|opentelemetry|micrometer|vertx|quarkus|undertow|lettuce|ktor)"
+        r"|org\.(?:apache|springframework|hibernate|eclipse|postgresql|jboss|glassfish|h2))\.",
+        _order_java,
+    ),
+    _Format(  # .NET; a frame has a file only where debug symbols were deployed
+        rf"^ +at (?P<function>[^\s(]+)\([^()\n]*\) in (?P<file>.+):line {_LINE}$",
+        _NEVER,
+        r"(?:System|Microsoft|Azure|Amazon|Google|Grpc|Npgsql|MySqlConnector|MongoDB|Dapper"
+        r"|StackExchange|Newtonsoft|Polly|OpenTelemetry)\.",
+        _order_as_written,
+    ),
+    _Format(  # JavaScript: `at function (place)` or `at place`
+        r"^ +at (?:async )?(?:(?P<function>[^(\n]+) \()?(?:file://)?"
+        rf"(?P<file>[^\n]+):{_LINE}:[0-9]+\)?$",
+        r"node_modules/|^node:|^internal/|^eval at |<anonymous>",
+        _NEVER,
+        _order_as_written,
+    ),
+    _Format(  # Go: a line for the function, then one for the place
+        rf"^(?P<function>\S+?)(?:\([^()\n]*\))?\n\t(?P<file>.+\.go):{_LINE}(?=[ \n])",
+        r"/pkg/mod/|(?:^|/)vendor/|@v\d|^/usr/(?:local|lib)/go[^/]*/src/",
+        r"(?:runtime|reflect|sync|testing|net|database|encoding|crypto|io|os|context)[./]",
+        _order_go,
+    ),
+)
