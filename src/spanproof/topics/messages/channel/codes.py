@@ -66,7 +66,7 @@ CODES: Final[dict[str, Code]] = {
     ),
     "channel.out_of_scope": Code(
         Severity.NOTE,
-        "a task used a restricted name that it was never given",
+        "a task used a private channel that it was never given",
         "The task got the name in an untraced way, such as a global variable. The trace cannot "
         "show which other tasks have it, or in what order they ran.",
         "Send the name over a channel, or pass it to the task at its start.",

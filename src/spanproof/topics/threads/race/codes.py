@@ -29,7 +29,7 @@ CODES: Final[dict[str, Code]] = {
     ),
     "race.happens_before": Code(
         Severity.WARNING,
-        "conflicting accesses are unordered, but only after an earlier race",
+        "two accesses may race, but perhaps only because of an earlier race",
         "They may be a result of that race: a thread may have reached this access only because "
         "of the value that it read there.",
         "Fix this check's errors first, then check again.",
