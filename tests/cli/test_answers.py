@@ -35,7 +35,6 @@ TIMED = {"run meta-tracing", "run parallel"}
 SCENARIO = {"id": "a", "strategy": "one_for_one", "intensity": 1, "period": 5,
             "specs": [["db", "permanent", False]], "steps": []}  # fmt: skip
 ESCAPE = re.compile(r"\x1b\[[\d;]*m")
-SHOP = "examples/shop/recorded/healthy.jsonl.gz"
 WANTED, OTHER = "ab" * 16, "cd" * 16
 
 
@@ -204,7 +203,6 @@ def test_one_trace_keeps_its_cut_ids_and_its_log_records(folder):
 @pytest.mark.parametrize(
     "words",
     [
-        "check examples/consistency/stale-read.jsonl --only consistency",
         "draw --threads examples/consistency/stale-read.jsonl",
         "conform examples/conformance/cases.json",
     ],
@@ -215,13 +213,40 @@ def test_trace_is_refused_where_the_answer_needs_the_rest(words, folder):
     assert (answer.status, "remove --trace" in answer.err) == (2, True)
 
 
-def test_a_check_of_one_trace_names_the_checks_that_it_skips(folder):
-    assert "race" in folder.run(f"spanproof check {SHOP}").out
-    first = folder.run(f"spanproof show --list {SHOP}").out[:32]
-    answer = folder.run(f"spanproof check {SHOP} --trace {first}")
-    assert answer.status == 0
-    assert "skipped: one trace is not enough to check race" in answer.out
-    assert "race" not in answer.out.splitlines()[-1]
+@pytest.mark.parametrize(
+    ("path", "more", "check"),
+    [
+        ("examples/shop/recorded/deadlock.jsonl.gz", "", "deadlock"),
+        ("examples/consistency/stale-read.jsonl", "--only consistency", "consistency"),
+    ],
+)
+def test_a_check_that_needs_the_other_traces_does_not_pass(path, more, check, folder):
+    whole = json.loads(folder.run(f"spanproof check {path} {more} --json").out)
+    trace = next(each["trace_id"] for each in whole["findings"] if each["code"].startswith(check))
+    answer = folder.run(f"spanproof check {path} {more} --json --trace {trace}")
+    (result,) = (each for each in json.loads(answer.out)["checks"] if each["check"] == check)
+    assert (answer.status, result["verdict"]) == (3, "unknown")
+    assert "remove --trace" in result["reason"]
+
+
+def test_a_check_of_one_trace_notes_what_it_cannot_see(folder):
+    write_two_traces(folder)
+    assert "only one trace was checked" in folder.run("spanproof check two.jsonl --trace ab").out
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "lts check --language ccs a.0 --formula '<b>tt' --json",
+        "cspm é.csp --json",
+        "refine é.csp --json",
+    ],
+)
+def test_json_that_was_released_as_ascii_stays_ascii(words, folder):
+    (folder.path / "é.csp").write_text('print "é"\nassert STOP [T= STOP {- é -}\n', "utf-8")
+    answer = folder.run(f"spanproof {words}")
+    assert answer.out.isascii()
+    assert not json.dumps(json.loads(answer.out), ensure_ascii=False).isascii()
 
 
 def test_convert_takes_its_output_either_way(folder):

@@ -71,3 +71,10 @@ def test_the_named_interpreter_runs_the_program(command, tmp_path):
     assert (answer.status, answer.out) == (7, f"{'yes' if other else None} False -q x\n")
     assert answer.err == ("" if other else "spanproof: wrote app.spans.jsonl\n")
     assert (tmp_path / "app.spans.jsonl").stat().st_size
+
+
+@pytest.mark.parametrize(("words", "arguments"), [("-m app a -- -b", "a -- -b"), ("-mapp a", "a")])
+@pytest.mark.thorough
+def test_a_module_gets_all_its_arguments(words, arguments, tmp_path):
+    (tmp_path / "app.py").write_text("import sys\nprint(*sys.argv[1:])")
+    assert Folder(tmp_path).run(f"spanproof record {words}").out == f"{arguments}\n"

@@ -78,12 +78,13 @@ def run(args: argparse.Namespace) -> int:
     if args.id is not None:
         found = [each for each in found if args.id in (each.id, each.path)]
     several, form = len(found) > 1, output.format
-    if not found or (several and form in _OF_ONE):
+    if not found:
+        raise UsageError("found no history" + ("" if args.id is None else f" {args.id!r}"))
+    if several and form in _OF_ONE:
         raise UsageError(
-            f"found {len(found)} histories, but {form} holds only one" if several
-            else "found no history" + f" {args.id!r}" * (args.id is not None),
-            "choose one with --id NAME, or use --format ndjson" * several,
-        )  # fmt: skip
+            f"found {len(found)} histories, but {form} holds only one",
+            "choose one with --id NAME, or use --format ndjson",
+        )
     forms: Forms = {
         "text": lambda: "\n".join(_as_text(each, args.explain) for each in found),
         "otlp-jsonl": lambda: map(_as_spans, found),

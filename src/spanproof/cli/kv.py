@@ -110,6 +110,6 @@ def run(args: argparse.Namespace) -> int:
         return output.write(Answer({"text": lambda: "ok\n", "json": lambda: '"ok"\n'}))
     status = {name: answer.get(name) for name in ("id", "leader")}
     value = status if kind == "status" else answer.get("value")
-    line = json.dumps(value, ensure_ascii=False)  # at any depth, unlike `as_json`
+    line = json.dumps(value, ensure_ascii=False)
     line = line if line.isprintable() else json.dumps(value)
     return output._replace(format="json").write(Answer({"json": lambda: f"{line}\n"}))

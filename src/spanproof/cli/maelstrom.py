@@ -186,6 +186,7 @@ def _faults(text: str) -> tuple[str, ...]:
 def run(args: argparse.Namespace) -> int:
     from pathlib import Path
 
+    from spanproof.drawing.json_text import written
     from spanproof.errors import UsageError
     from spanproof.experiments.maelstrom import host, report, workloads
     from spanproof.topics.stores.levels import levels_of, no_level
@@ -232,5 +233,8 @@ def run(args: argparse.Namespace) -> int:
         signal.signal(signal.SIGHUP, hung_up)
     doing("checking the history")
     result = report.result_of(test, record, levels or workload.levels, args.availability or 0)
-    forms: Forms = {"text": lambda: report.text(result), "json": lambda: report.content(result)}
+    forms: Forms = {
+        "text": lambda: report.text(result),
+        "json": lambda: written(report.content(result)),
+    }
     return output.write(Answer(forms, result.verdict.exit_status))

@@ -43,7 +43,7 @@ def add_output(
     group.add_argument(
         "--format",
         choices=formats,
-        help=f"the format of the answer (default: {default})" + f"; {more}" * bool(more),
+        help=f"the format of the answer (default: {default})" + (f"; {more}" if more else ""),
     )
     if "json" in formats:
         group.add_argument(

@@ -65,7 +65,8 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.cli.interpreters import split_command
     from spanproof.errors import UsageError
 
-    python, program = split_command(["-m", *args.module] if args.module else args.program)
+    module = ["-m", *args.module] if args.module else []  # argparse ends this list at "--"
+    python, program = split_command([*module, *args.program])
     if program in ([], ["-m"]):
         raise UsageError("there is nothing to run", "name a Python file, or -m MODULE")
     if not (args.output or args.quiet) and "-o" in program and program[-1].endswith(".jsonl"):

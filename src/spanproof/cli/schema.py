@@ -29,6 +29,7 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
+    from spanproof.drawing.json_text import written
     from spanproof.report.schema import schema
 
-    return options.output(args).write(Answer({"json": lambda: schema(args.name)}))
+    return options.output(args).write(Answer({"json": lambda: written(schema(args.name))}))

@@ -128,10 +128,9 @@ class _Reader(KeyReader):
         also = ("read", "write") if "r" in known else ()
         if not isinstance(name, str) or (known and name not in (*known, *also)):
             others = [other for other, told in OBJECTS.items() if name in told.functions]
-            hint = (
-                f"its functions are {', '.join(known)}"
-                + f"; these objects have it: {', '.join(others)}" * bool(others)
-            )
+            hint = f"its functions are {', '.join(known)}"
+            if others:
+                hint += f"; these objects have it: {', '.join(others)}"
             raise self._wrong(f"a {kind} has no function {name!r}", hint, *keys)
 
     def _by_function(

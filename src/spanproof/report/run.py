@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from typing import Final, Literal, Unpack
@@ -12,7 +12,6 @@ from typing import Final, Literal, Unpack
 import numpy as np
 
 from spanproof.drawing.spans import SpanLines
-from spanproof.errors import UsageError
 from spanproof.findings import FINDINGS_MAX, Finding, Judgement, Severity, Verdict
 from spanproof.order.clocks import clocks_of
 from spanproof.order.vouched import Vouched
@@ -35,6 +34,10 @@ from spanproof.report.results import result_of, severity_of
 from spanproof.topics.registry import CHECKS, Check, about, check_of, chosen
 
 _NEED_WHOLE_RUN: Final = ("threads", "messages", "stores", "consensus", "monitors")
+_ONE_TRACE: Final = (
+    "only one trace was checked; lost context, queueing and conflicts with other traces need "
+    "the whole input"
+)
 
 
 def check(
@@ -92,7 +95,7 @@ def check(
     identity = recording.identity  # what cannot be read or repaired is no fault of one check
     checks = checks or [name for name, row in CHECKS.items() if concerns(row, recording)]
     if recording.trace:
-        checks, inputs = _for_one_trace(checks, inputs, named=bool(only))
+        inputs = _with_remarks(inputs, [_ONE_TRACE])
     judgements = [_restricted(each, codes) for each in judged(recording, checks, limit)]
     name = partial(_named, recording, SpanLines(recording.order))
     left_out: dict[str, Counter[str]] = {"ignored": Counter(), "known": Counter()}
@@ -143,23 +146,6 @@ def check(
         report = replace(report, most_time=LazyText(partial(_most_time, recording)))
     drawn = partial(_drawn, recording, findings)
     return drawn(report) if draw else replace(report, pictures=Pictures(drawn))
-
-
-def _for_one_trace(
-    checks: Sequence[str], inputs: tuple[Input, ...], *, named: bool
-) -> tuple[list[str], tuple[Input, ...]]:
-    """Skip, with a remark, the checks that would take the absence of other traces for a fault.
-
-    Raises UsageError if the caller named such a check, or if no other check is left.
-    """
-    skipped = [name for name in checks if CHECKS[name].home.partition(".")[0] in _NEED_WHOLE_RUN]
-    if not skipped:
-        return list(checks), inputs
-    remark = f"one trace is not enough to check {', '.join(skipped)}"
-    if named or len(skipped) == len(checks):
-        raise UsageError(remark, "remove --trace")
-    first = replace(inputs[0], remarks=(*inputs[0].remarks, f"skipped: {remark}"))
-    return [name for name in checks if name not in skipped], (first, *inputs[1:])
 
 
 def _with_usual_clocks(vouched: Vouched, usual: Settled, recording: Recording) -> Vouched:
@@ -253,6 +239,11 @@ def _with_idle_mappings(inputs: tuple[Input, ...], recording: Recording) -> tupl
 
     idle = [m.name for m in recording.mappings if not has_operations(recording.identity, [m])]
     remarks = (f"[history.{name}] matches no span, so it was not checked" for name in idle)
+    return _with_remarks(inputs, remarks)
+
+
+def _with_remarks(inputs: tuple[Input, ...], remarks: Iterable[str]) -> tuple[Input, ...]:
+    """Remarks about the whole recording go with its first input."""
     return (replace(inputs[0], remarks=(*inputs[0].remarks, *remarks)), *inputs[1:])
 
 
@@ -286,10 +277,16 @@ def _drawn(recording: Recording, findings: list[Finding], report: Report) -> Rep
 
 
 def judged(recording: Recording, checks: Iterable[str], limit: int | None) -> Iterator[Judgement]:
-    """The answer of each of these checks."""
+    """The answer of each of these checks.
+
+    With one trace, a check that would take the absence of the others for a fault has no answer.
+    """
     for name in checks:
         recording.how.progress(f"checking {name}")
-        yield judge_or_give_up(CHECKS[name], recording, limit)
+        if recording.trace and CHECKS[name].home.partition(".")[0] in _NEED_WHOLE_RUN:
+            yield Judgement(check=name, lacking="one trace is not enough; help: remove --trace")
+        else:
+            yield judge_or_give_up(CHECKS[name], recording, limit)
 
 
 def _restricted(judgement: Judgement, codes: frozenset[str]) -> Judgement:

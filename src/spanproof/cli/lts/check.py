@@ -100,7 +100,7 @@ def _lines(system: str, checked: Checked) -> Iterator[str]:
         yield f"  the proof covers {size}; write it with --witness FILE"
     if witness and (witness.is_one_run or verdict is Verdict.VIOLATED):
         path, loop = (", ".join(map(str, steps)) for steps in (witness.path, witness.loop))
-        yield f"  run: <{path}>" + f", then <{loop}> repeats forever" * bool(loop)
+        yield f"  run: <{path}>" + (f", then <{loop}> repeats forever" if loop else "")
         if witness.claim:
             truth = "true" if verdict is Verdict.HOLDS else "false"
             yield f"  {witness.claim} is {truth} in the last state: {witness.state}"

@@ -133,6 +133,7 @@ def run(args: argparse.Namespace) -> int:
             f"--{given[0]} cannot be used with {'--replay' if args.replay else 'a file of cases'}",
             "remove it",
         )
+    args.output = args.output or "-"  # release 0.2.0 accepts an empty name
     if args.cases:
         return _cases(args)
     if args.traces is None and args.output.lower().endswith(TRACE_EXTENSIONS):

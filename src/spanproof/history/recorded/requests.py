@@ -20,14 +20,12 @@ from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import Mapping
 from spanproof.history.recorded.outcomes import Ends, ends
 from spanproof.history.recorded.places import Places
+from spanproof.history.recorded.reasons import NO_ANSWER, NO_KEY, UNKNOWN_CHANGE
 from spanproof.history.recorded.selection import returns, selected
 from spanproof.history.recorded.values import BARE, OBSERVING, Values, pool_of, values
 from spanproof.vocabulary.consistency import OBJECTS
 
 TRIES: Final = "parts of a call that another span records"
-NO_KEY: Final = "without a key"
-NO_ANSWER: Final = "reads without a recorded answer"
-UNKNOWN_CHANGE: Final = "on objects that were changed in an unknown way"
 NO_ANSWERS: Final = "no span records an answer"
 VALUES: Final = "values"
 

@@ -12,6 +12,7 @@ from spanproof.arrays import Int64, Integers, Mask
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import FIELD, Mapping
 from spanproof.history.recorded.places import Places
+from spanproof.history.recorded.reasons import NO_FUNCTION
 from spanproof.vocabulary.consistency import OBJECTS
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -21,7 +22,6 @@ NOT_SELECTED: Final = "not selected"
 OTHER_SIDE: Final = "not on the client side (server, internal)"
 COPY: Final = "a copy of another span"
 _ROUNDED_NS: Final = 1000  # Jaeger and Zipkin keep microseconds
-NO_FUNCTION: Final = "not mapped to a function of the object"
 _ASKING: Final = (SpanKind.CLIENT, SpanKind.PRODUCER, SpanKind.CONSUMER)
 _SHOWN: Final = 10
 _ALSO: Final = {"read": "r", "write": "w"}  # of transactions, as registers call them

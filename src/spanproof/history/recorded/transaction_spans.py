@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Any
 
 import numpy as np
 
@@ -13,12 +13,12 @@ from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import Mapping, source
 from spanproof.history.recorded.outcomes import ends
 from spanproof.history.recorded.places import Places
+from spanproof.history.recorded.reasons import NO_TRANSACTION
 from spanproof.history.recorded.selection import NOT_SELECTED
 from spanproof.history.recorded.sessions import left_alone, sessions
 from spanproof.history.transaction_building import ACCESS, Transaction, transactions_of
 from spanproof.vocabulary import operations as names
 
-NO_TRANSACTION: Final = "without readable operations"
 Operations = list[tuple[str, Any, Any]]
 
 

@@ -24,6 +24,7 @@ from spanproof.formats.source import pipes_kept
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.operations import Assumed
 from spanproof.history.recorded import Mapping, Recorded, histories
+from spanproof.history.recorded.reasons import describe_reason
 from spanproof.history.recorded.sessions import overlaps
 from spanproof.order.names import Names
 from spanproof.recording import Options, Recording, Source
@@ -282,7 +283,7 @@ def told(recorded: Recorded) -> Iterator[str]:
     of = "transaction" if isinstance(recorded.history, Transactions) else "operation"
     yield f"{plural(recorded.spans, 'span')} became {plural(len(recorded.history), of)}"
     for rule, of_rule in recorded.left_out.items():
-        yield f"{plural(of_rule.n, 'span')} left out: {rule}"
+        yield f"{plural(of_rule.n, 'span')} left out: {describe_reason(rule)}"
     for note, n in recorded.notes.items():
         yield f"{note} ({n:,})"
     yield from recorded.lacking

@@ -12,6 +12,7 @@ import numpy as np
 from spanproof.findings.printable import printable
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.recorded import Recorded
+from spanproof.history.recorded.reasons import describe_reason
 from spanproof.topics.stores.report.wording import call, extent, when, who
 
 Name = Callable[[int], str]
@@ -28,7 +29,8 @@ def render(
     """The history in lines; with `explain`, only so many operations, each with its span, and so
     many spans of each rule that left any out. `name` says what a span row is called."""
     lines = [f"{printable(title)}: {extent(history)}"]
-    left_out = recorded.left_out if recorded is not None and explain else {}
+    by_key = recorded.left_out if recorded is not None and explain else {}
+    left_out = {describe_reason(key): spans for key, spans in by_key.items()}
     for note in notes:
         lines.append(f"  {printable(note)}")
         of_rule = left_out.get(note.partition(": ")[2])
