@@ -91,7 +91,7 @@ def test_a_baseline_and_githubs_hashes_change_only_with_the_faults():
 )
 def test_a_file_that_is_no_baseline_is_refused(text):
     Path("known.json").write_text(text)
-    with pytest.raises(UsageError, match=r"not a baseline|:1: not JSON"):
+    with pytest.raises(UsageError, match=r"not a spanproof baseline|:1: not JSON"):
         spanproof.check(build(1, "a"), baseline="known.json")
 
 
@@ -146,7 +146,7 @@ def test_a_baseline_replaces_a_baseline_and_no_other_file(capsys):
     for name in ("other.json", "spanproof.toml"):
         before = Path(name).read_bytes()
         assert cli.main(["check", "old.json", "--write-baseline", name]) == 2
-        assert f"{name} exists and is not a baseline" in capsys.readouterr().err
+        assert f"{name} exists and is not a spanproof baseline" in capsys.readouterr().err
         assert Path(name).read_bytes() == before
 
 

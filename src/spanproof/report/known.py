@@ -48,9 +48,14 @@ def subject(told: NamedFinding) -> str:
     ]
     if "metric" in told.evidence:
         named += services(told)
-    return ", ".join([*sorted(spans), *sorted(set(named))]) or _AMOUNT.sub(
-        "#", _VARYING.sub("#", told.message[:1000])
-    )
+    return ", ".join([*sorted(spans), *sorted(set(named))]) or _subject_in_message(told)
+
+
+def _subject_in_message(finding: NamedFinding) -> str:
+    from spanproof.report.released_wording import restore_wording
+
+    message = restore_wording(finding.code, finding.message[:1000])
+    return _AMOUNT.sub("#", _VARYING.sub("#", message))
 
 
 def _each(value: Any) -> list[Any]:
