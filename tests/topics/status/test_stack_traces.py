@@ -80,6 +80,8 @@ DOTNET = """System.InvalidOperationException: no total\r
         ("Error\n    at connect (node:net:1595:16)", None),
         ("main.main()\n\t/src/main.go:1", None),  # Go's SDK cuts the text, here within a number
         ("cart.rb:23:in `total'", None),
+        ('  File "socket.py", line 706, in readinto', None),
+        ('  File "./main.py", line 7, in read', ("./main.py", 7, "read")),
     ],
 )
 def test_each_format_is_read(text, frame):

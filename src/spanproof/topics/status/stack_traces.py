@@ -76,7 +76,8 @@ _NEVER: Final = "(?!)"
 _FORMATS: Final = (
     _Format(  # Python; exception groups are indented with `|`
         rf'^[ |]*File "(?P<file>[^"\n]+)", line {_LINE}, in (?P<function>\S+)$',
-        r"(?i)(?:site|dist)-packages/|/lib(?:64)?/python\d|/python[\d.]*/lib/|^<|\.pyx$",
+        r"(?i)(?:site|dist)-packages/|/lib(?:64)?/python\d|/python[\d.]*/lib/|\.pyx$"
+        r"|^(?![/.]|[a-z]:)",  # `<string>`, or a shortened path, which could be a library's
         _NEVER,
         _order_python,
     ),
