@@ -186,6 +186,7 @@ ATTRIBUTES: Final = {
         ),
         "describes the error of a span that has no status message",
     ),
+    "exception.stacktrace": "locates a failure in the application's code",
     **dict.fromkeys(
         ("container.name", "k8s.container.name", "k8s.deployment.name"),
         "matches a container whose counters were reset with the callee of failed calls",

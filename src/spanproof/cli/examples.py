@@ -32,7 +32,7 @@ _TRACES: Final = {
         "--list --all --rows",
         "spanproof show traces.json",
         "spanproof show traces.json --list",
-        "spanproof show traces.json 4bf92f",
+        "spanproof show web.log cart.log --trace 4bf92f",
     ),
     "draw": Brief(
         "--output --axis --threads",
