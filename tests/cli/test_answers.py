@@ -217,7 +217,11 @@ def test_trace_is_refused_where_the_answer_needs_the_rest(words, folder):
     ("path", "more", "check"),
     [
         ("examples/shop/recorded/deadlock.jsonl.gz", "", "deadlock"),
-        ("examples/consistency/stale-read.jsonl", "--only consistency", "consistency"),
+        (
+            "examples/shop/recorded/stale.jsonl.gz",
+            "--only consistency",
+            "consistency",
+        ),
     ],
 )
 def test_a_check_that_needs_the_other_traces_does_not_pass(path, more, check, folder):
@@ -237,13 +241,14 @@ def test_a_check_of_one_trace_notes_what_it_cannot_see(folder):
 @pytest.mark.parametrize(
     "words",
     [
-        "lts check --language ccs a.0 --formula '<b>tt' --json",
+        "lts check --language ccs a.0 --formula '<\"é\">tt' --json",
         "cspm é.csp --json",
         "refine é.csp --json",
     ],
 )
 def test_json_that_was_released_as_ascii_stays_ascii(words, folder):
-    (folder.path / "é.csp").write_text('print "é"\nassert STOP [T= STOP {- é -}\n', "utf-8")
+    script = 'print "é"\nassert STOP [T= (if "é" == "" then STOP else STOP)\n'
+    (folder.path / "é.csp").write_text(script, "utf-8")
     answer = folder.run(f"spanproof {words}")
     assert answer.out.isascii()
     assert not json.dumps(json.loads(answer.out), ensure_ascii=False).isascii()

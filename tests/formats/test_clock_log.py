@@ -293,7 +293,7 @@ def test_a_logs_own_expression_is_not_run(tmp_path):
     """It would backtrack for longer than the universe has been there."""
     regex = r"(?<host>(\w+)+)!(?<clock>{.*}) (?<event>.*)"
     text = f'{regex}\n\n{"a" * 60} x\nb!{{"b":1}} one\n'
-    with pytest.raises(TraceError, match="not a common one") as caught:
+    with pytest.raises(TraceError, match="an unfamiliar regular expression") as caught:
         log(text, tmp_path)
     assert caught.value.place == "line 1"
     assert f"--log-regex '{regex}'" in caught.value.hint
@@ -301,7 +301,7 @@ def test_a_logs_own_expression_is_not_run(tmp_path):
     assert spans_of(mine.table) == [[("b", {"b": 1}, "one")]]
     assert mine.notes == {"unmatched_text": 1}
     between = next(iter(OWN)) + "\n^#+$\n\n" + written("clock, then event")
-    with pytest.raises(TraceError, match="between its executions") as caught:
+    with pytest.raises(TraceError, match="unfamiliar separator between executions") as caught:
         log(between, tmp_path)
     assert caught.value.place == "line 2"
 

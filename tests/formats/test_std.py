@@ -101,7 +101,7 @@ def test_names_of_all_lengths_stay_apart_when_the_tables_grow(seed: int) -> None
 def test_what_is_no_event_is_refused_with_its_line(line: str) -> None:
     with pytest.raises(ValueError):
         plain.events(line)
-    with pytest.raises(TraceError, match="is no event") as error:
+    with pytest.raises(TraceError, match="is not an event") as error:
         execution_of(f"T1|r(x)|1\n\n\n{line}\nT1|r(x)|1")
     assert error.value.place == "line 4"
 

@@ -211,10 +211,10 @@ def test_resources_group_and_keep_the_order():
 WRONG = [
     ({"traceId": 5}, "[1].traceId", "5 where a string"),
     ({"timestamp": "soon"}, "[1].timestamp", '"soon" where a number of microseconds'),
-    ({"timestamp": -1}, "[1].timestamp", "outside the times"),
+    ({"timestamp": -1}, "[1].timestamp", "outside OTLP"),
     ({"timestamp": True}, "[1].timestamp", "true where"),
     ({"timestamp": {}}, "[1].timestamp", "an object where"),
-    ({"timestamp": 2**63}, "[1].timestamp", "outside the times"),
+    ({"timestamp": 2**63}, "[1].timestamp", "outside OTLP"),
     ({"duration": [1]}, "[1].duration", "a list where"),
     ({"duration": 0.00001}, "[1].duration", "0.00001 where"),
     ({"kind": 3}, "[1].kind", "3 where a string"),

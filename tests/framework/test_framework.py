@@ -260,7 +260,7 @@ def test_a_cancelled_supervisor_ends_its_actor(recorder, tracer):
 def test_what_cannot_be_supervised_is_refused(tracer):
     with pytest.raises(UsageError, match="`run`"):
         asyncio.run(SupervisorTracer(tracer).supervise(TracedActor()))
-    with pytest.raises(UsageError, match="no strategy"):
+    with pytest.raises(UsageError, match="not a strategy"):
         SupervisorTracer(tracer, "again")
 
 

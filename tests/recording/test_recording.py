@@ -66,7 +66,7 @@ def test_options_that_would_be_ignored_are_refused():
         spanproof.check(Recording(RACE), keep_going=True)
     with pytest.raises(TypeError, match="keep_gong"):
         spanproof.skew(RACE, keep_gong=True)
-    with pytest.raises(UsageError, match="a Recording is no path"):
+    with pytest.raises(UsageError, match="expected a path, not Recording"):
         spanproof.read(Recording(RACE))
 
 

@@ -84,9 +84,9 @@ def test_documents_are_read_as_files_are():
 @pytest.mark.parametrize(
     ("given", "said"),
     [
-        (None, "NoneType is no path"),
-        ([1], "int is no path"),
-        ((), "no span is given"),
+        (None, "a trace, not NoneType"),
+        ([1], "a trace, not int"),
+        ((), "no files or spans were given"),
         (InMemorySpanExporter(), "has no spans"),
         (json.dumps(REQUESTS), r"text\.encode"),
         (io.BytesIO(), "its bytes"),

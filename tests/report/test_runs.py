@@ -88,7 +88,7 @@ def test_processes_that_cannot_be_told_apart_leave_the_others_their_answer():
     mixed = process(0, ALONE) + process(0, ALONE)
     report = spanproof.check(mixed)
     reasons = {result.check: result.reason for result in report.checks if result.verdict is UNKNOWN}
-    assert "has done two things" in reasons["race"]
+    assert "has two operations with the number" in reasons["race"]
     assert "structure" not in reasons
     assert errors(spanproof.check(mixed + process(10, RACY))) == ["race.schedulable"]
 

@@ -163,7 +163,9 @@ class SupervisorTracer:
         period_s: int = 5,
     ) -> None:
         if not (callable(strategy) or strategy in tuple(Strategy)):
-            raise UsageError(f"{strategy!r} is no strategy", "write Strategy.Stop, or a function")
+            raise UsageError(
+                f"{strategy!r} is not a strategy", "write Strategy.Stop, or a function"
+            )
         self._tracer, self._strategy = tracer, strategy
         self._intensity, self._period_s = intensity, period_s
 
@@ -179,7 +181,7 @@ class SupervisorTracer:
         """
         if not isinstance(actor, TracedActor) or type(actor).run is TracedActor.run:
             raise UsageError(
-                f"{type(actor).__name__} is no TracedActor with a method `run`",
+                f"{type(actor).__name__} is not a TracedActor with a method `run`",
                 "write one, or give the actor a mailbox with ActorSystem.supervise",
             )
         name, child, run = f"supervisor-{next(_numbers)}", type(actor).__name__.lower(), Run()

@@ -31,7 +31,7 @@ def paths_or_document(source: Any) -> Paths | Document:
         return _parsed(source)
     for method, instead in (("read", "its bytes"), ("SerializeToString", "SerializeToString()")):
         if hasattr(source, method):
-            raise UsageError(f"a {type(source).__name__} is no trace", f"give {instead}")
+            raise UsageError(f"expected a trace, not {type(source).__name__}", f"give {instead}")
     if hasattr(source, "get_finished_spans"):
         return _spans(list(source.get_finished_spans()))
     items = list(source) if isinstance(source, Iterable) else [source]
@@ -62,7 +62,7 @@ def _spans(spans: list[Any]) -> Document:
     if not spans:
         raise UsageError("the exporter has no spans", "end them, and flush: provider.force_flush()")
     if strange := [span for span in spans if not objects.is_span(span)]:
-        raise UsageError(f"a {type(strange[0]).__name__} is neither a path nor a trace", _TAKEN)
+        raise UsageError(f"expected a path or a trace, not {type(strange[0]).__name__}", _TAKEN)
     try:
         return Document("spans", objects.request_of(spans), SDK_OBJECTS)
     except (AttributeError, TypeError, KeyError, ValueError, OverflowError) as error:

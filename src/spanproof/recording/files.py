@@ -71,7 +71,7 @@ def _expanded(paths: Paths) -> list[tuple[str, bool]]:
     files: list[tuple[str, bool]] = []
     several = list(paths) if isinstance(paths, Iterable) and not isinstance(paths, str) else [paths]
     if strange := [one for one in several if not isinstance(one, str | os.PathLike)]:
-        raise UsageError(f"a {type(strange[0]).__name__} is no path", "name files")
+        raise UsageError(f"expected a path, not {type(strange[0]).__name__}", "name files")
     names = [os.fspath(one) for one in several]
     if not all(names) or not names:
         raise UsageError("no file is named", "name a file, a directory, a glob, or -")

@@ -59,8 +59,8 @@ def doubts(tables: Sequence[Table], names: Mapping[str, str]) -> tuple[str, ...]
     known, found, idle = _conventional(), [], []
     for old, new in names.items():
         if new not in known:
-            hint = suggestion(new, sorted(known), "it is taken for an attribute")
-            found.append(f"[{_TABLE}] leads to {new}, which is no name of the conventions; {hint}")
+            hint = suggestion(new, sorted(known), "it is treated as an attribute")
+            found.append(f"[{_TABLE}] maps to {new}, which is not a conventional name; {hint}")
         if all(views.code_of(texts, old) < 0 for texts in (named if new in _NAMED else keys)):
             idle.append(old)
     if idle:

@@ -65,7 +65,7 @@ class _Members(list[tuple[str, object]]):
 
 
 def _no_number(name: str) -> NoReturn:
-    raise ValueError(f"{name} is no number")
+    raise ValueError(f"{name} is not a number")
 
 
 def checked(members: list[tuple[str, object]]) -> dict[str, int]:
@@ -97,7 +97,9 @@ def _check_node(node: object) -> None:
     try:
         node.encode()
     except UnicodeEncodeError:
-        raise TraceError(f"{_shown(node)} is no text: half a character", "", _EXPECTED) from None
+        raise TraceError(
+            f"{_shown(node)} is not valid text: it has a lone surrogate", "", _EXPECTED
+        ) from None
 
 
 def _no_count(node: str, count: object) -> TraceError:

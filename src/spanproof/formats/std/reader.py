@@ -41,7 +41,7 @@ def execution_of(text: str | bytes | Bytes, *, complete: bool = False) -> Execut
 
     `T122` and `122` are one thread. A wake follows the first notification of its wait that woke
     nobody else. `complete`: nothing happened after the last event. Raises TraceError with the
-    line of what is no event, or against the rules of locks and threads. O(bytes).
+    line of what is not an event, or against the rules of locks and threads. O(bytes).
     """
     data = np.frombuffer(text.encode() if isinstance(text, str) else text, np.uint8)
     if data[:3].tobytes() == UTF8_BOM:
@@ -92,7 +92,7 @@ def _scanned(data: Bytes, n: int) -> tuple[Bytes, Int32, dict[int, pa.StringArra
         slots, names = larger, np.concatenate([names, np.empty(3 * names.size, np.int64)])
     if at >= 0:
         line = data[at : at + 80].tobytes().split(b"\n")[0].decode("utf-8", "replace")
-        raise TraceError(f"{line!r} is no event", _line_at(data, at), _SHAPE)
+        raise TraceError(f"{line!r} is not an event", _line_at(data, at), _SHAPE)
     n_events = int(state[k.STATE_ROW])
     told = names[: k.NAME * int(state[k.STATE_NAMES])].reshape(-1, k.NAME)
     return (
