@@ -174,3 +174,17 @@ def test_the_demo_on_one_screen():
     assert "cartservice went away: 18 calls to it fail, the first at 12:24:14" in lines[2]
     assert "3 CPU counters of container cart-service fell to 0" in lines[4]
     assert report.explained["causality.reversed_edge"] == {"skew.rounded": 30}
+
+
+@pytest.mark.parametrize("key", ["asgi.event.type", "type"])
+@pytest.mark.parametrize(("calls", "origin"), [(["connect"], "connect"), ([], "GET /")])
+def test_the_span_that_sends_an_asgi_response_is_not_an_origin(key, calls, origin):
+    world, web = World(), host("web")
+    request = world.span(web, "GET /", SERVER, T0, T0 + 9 * MS, error="")
+    for name in calls:
+        world.span(web, name, CLIENT, T0 + MS, T0 + 2 * MS, request, error="pool is empty")
+    sent = {key: "http.response.start", "http.status_code": 500}
+    end = T0 + 8 * MS
+    world.span(web, "GET / http send", INTERNAL, end, end + MS, request, attributes=sent, error="")
+    (finding,) = spanproof.check(world.table, only="status").findings
+    assert [span.name for span in finding.spans] == [origin]

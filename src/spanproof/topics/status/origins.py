@@ -19,9 +19,11 @@ from spanproof.table.identity import Identity
 from spanproof.table.texts import Texts
 from spanproof.topics.status.reasons import callee_in, is_address, reason_of, without_particulars
 from spanproof.vocabulary.attributes import CALLEE, CALLEE_PORT, ERROR_CODE, ERROR_STACK, ERROR_TEXT
+from spanproof.vocabulary.calls import ASGI_EVENT
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
 _CANCEL: Final = re.compile("cancel", re.IGNORECASE)
+_RESPONSE_START: Final = "http.response.start"
 _FEW: Final = 64  # spans that are followed upwards one by one
 _SAMPLE: Final = 20_000  # answered calls that say which service is at which address
 
@@ -41,13 +43,16 @@ class Origin(NamedTuple):
 def failures(requests: Requests) -> Mask:
     """bool[n]: spans in error, and calls with HTTP 500 or more whose status is unset.
 
-    Not work that was cancelled because its caller gave up: the caller's error came first.
+    Not work that was cancelled because its caller gave up: the caller's error came first. Nor the
+    span in which ASGI sends a failed request's response: it only repeats the request's status.
     """
     table = requests.identity.table
     status, kind = table.numbers("spans", "status_code"), table.numbers("spans", "kind")
     remote = (kind == SpanKind.SERVER) | (kind == SpanKind.CLIENT)
     unmarked = remote & (status == StatusCode.UNSET) & requests.attributes.failed
     failed: Mask = (status == StatusCode.ERROR) | unmarked
+    if failed.any():
+        failed &= ~(requests.under(failed) & _sends_response(table))
     rows = rows_where(failed & requests.timed)
     rows = rows[Texts(*table.codes("spans", "status_message")).take(rows).matches(_CANCEL.search)]
     if rows.size:
@@ -58,6 +63,15 @@ def failures(requests: Requests) -> Mask:
             False
         )
     return failed
+
+
+def _sends_response(table: Table) -> Mask:
+    found = np.zeros(len(table), np.bool_)
+    for key in (*ASGI_EVENT, "type"):  # the second until 2024
+        codes, texts = recorded.texts(table, key)
+        if _RESPONSE_START in texts:
+            found |= codes == texts.index(_RESPONSE_START)
+    return found
 
 
 def deepest(identity: Identity, failed: Mask) -> Int32:
