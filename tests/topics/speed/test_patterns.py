@@ -266,6 +266,22 @@ def test_many_calls_at_once_are_no_queue(draw_length, gap_ms):
         assert calls(n, n, draw_length, gap_ms, seed).findings("pattern") == ()
 
 
+@pytest.mark.parametrize(
+    ("child", "waits_in"), [("connect", "web · connect"), ("work", None), ("background", None)]
+)
+def test_a_queue_names_the_child_span_that_holds_the_wait(child, waits_in):
+    world = Script()
+    for nth in range(40):
+        wait = nth // 2 * 100
+        request = world.add(WEB, "GET /", SERVER, 0, wait + 100)
+        start, length = {"connect": (0, wait), "work": (wait, 100), "background": (0, 9000)}[child]
+        if nth >= 38:
+            world.add(WEB, child, CLIENT, start, length, request)
+    (finding,) = (one for one in world.findings("pattern") if one.code == "pattern.queue")
+    assert finding.evidence.get("waits_in") == waits_in
+    assert ("does not show" in finding.details[0]) == (waits_in is None)
+
+
 def test_consumers_that_wait_for_messages_are_no_queue():
     world = calls(60, 1, lambda _draw: 100, 50, 1)
     assert len(world.findings("pattern")) == 1

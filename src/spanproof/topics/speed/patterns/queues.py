@@ -39,7 +39,10 @@ def tally_queues(scene: Scene) -> Tally:
     lines, servers = lines.keep(chosen), servers[chosen]
     chosen = ~_call_another(requests, lines, _waits(requests, lines, servers) > 0)
     lines, servers = lines.keep(chosen), servers[chosen]
+    if not len(lines):
+        return {}
     waits = _waits(requests, lines, servers)
+    child = _find_waiting_children(requests, lines, waits)
     cost, n_waiting = lines.sum(waits), lines.sum(waits > 0)
 
     def describe(line: int) -> Example:
@@ -55,6 +58,8 @@ def tally_queues(scene: Scene) -> Tally:
             "wait_ns": int(own[at]),
             "served_ns": int(np.median((requests.duration[rows] - own)[own > 0])),
         }
+        if child[row] >= 0:
+            facts["waits_in"] = requests.title(int(child[row]))
         key = (requests.service(row), requests.template(row), str(kind[row]))
         return Example(key, rows[max(at + 1 - _SHOWN, 0) : at + 1][::-1], facts)
 
@@ -109,6 +114,20 @@ def tally_pools(scene: Scene) -> Tally:
     cost = lost * (tasks.sum(scene.on_critical_path(tasks.rows)) > 0)
     keys = requests.identity.service[first], requests.operation.codes[first]
     return tally(requests, first, keys, describe, sizes=(lost,), n_spans=tasks.sizes, cost_ns=cost)
+
+
+def _find_waiting_children(requests: Requests, lines: Groups, waits: Int64) -> Int32:
+    """By row: the only child with over half of its wait, even if all work is there too; or −1."""
+    wait = np.zeros(len(requests), np.int64)
+    wait[lines.rows] = waits
+    rows = rows_where(requests.under(wait > 0))
+    parents = requests.parent[rows]
+    chosen = requests.duration[rows] > requests.duration[parents] - wait[parents] // 2
+    chosen &= requests.end[rows] <= requests.end[parents]
+    child = np.full(len(requests), -1, np.int32)
+    child[parents[chosen]] = rows[chosen]
+    child[np.bincount(parents[chosen], minlength=len(requests)) > 1] = -1
+    return child
 
 
 def _wait_at_one_server(scene: Scene, lines: Groups) -> Mask:

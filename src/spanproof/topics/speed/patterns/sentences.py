@@ -21,7 +21,8 @@ _EAGER_LOADING: Final = {
     "erlang": "preload (Ecto)",
 }
 _BACKOFF: Final = {
-    "python": "Retry(total=3, backoff_factor=0.5, status_forcelist=[503]) (urllib3)",
+    "python": "Retry(total=3, backoff_factor=0.5, status_forcelist=[503]) (urllib3), or "
+    "wait_random_exponential (tenacity)",
     "java": "Resilience4j's IntervalFunction.ofExponentialRandomBackoff",
     "dotnet": "Polly's DelayBackoffType.Exponential with UseJitter",
     "nodejs": "p-retry with randomize: true",
@@ -133,9 +134,11 @@ def _queue(total: Total) -> Finding:
         f"they lose {roughly(total.cost_ns)} in all"
     )
     example = "" if facts["example"] == facts["operation"] else f", of {facts['example']}"
+    where = facts.get("waits_in")
+    where = f"Most of it is in {where}" if where else "The file does not show what they wait for"
     detail = (
         f"Without waiting, one takes {roughly(facts['served_ns'])}; the longest wait is "
-        f"{roughly(facts['wait_ns'])}{example}. The file does not show what they wait for."
+        f"{roughly(facts['wait_ns'])}{example}. {where}."
     )
     advice = "look for a lock, or a single connection or worker, and hold it for less time"
     if k > 1:
