@@ -155,7 +155,7 @@ def test_every_command_names_what_is_missing_or_skipped(command, tmp_path, capfd
     status = main([command, str(tmp_path / "a.log")])
     output = "".join(capfd.readouterr())
     assert output.count("too large") == 1
-    assert "other lines" in output or "1 line without a trace skipped" in output
+    assert "other lines" in output or "1 line of other output skipped" in output
     assert status == 3 or command not in ("check", "skew")
 
 

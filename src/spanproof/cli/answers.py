@@ -148,7 +148,8 @@ def format_of(path: str, formats: Sequence[str]) -> str:
     found = EXTENSIONS.get(extension) if extension else formats[0]
     if found is None or found not in formats:
         raise UsageError(
-            f"{path}: unknown file extension", "name it: --format " + "|".join(formats)
+            f"{path}: this command cannot write {extension} files",
+            f"use another extension, or --format {'|'.join(formats)}",
         )
     return found
 

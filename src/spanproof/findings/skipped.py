@@ -12,7 +12,7 @@ UNKNOWN_KEY: Final = "unknown_key:"
 """Begins the note of each key that a format does not have; the key follows."""
 
 _SKIPPED: Final = {  # note: what it counts, and what became of that
-    "other_lines": ("line", "without a trace skipped"),
+    "other_lines": ("line", "of other output skipped"),
     "other_records": ("item", "without a trace skipped"),
     "unmatched_text": ("line", "without an event skipped"),
     "start_event": ("event", "taken for a start, since the clock has no count of its host"),

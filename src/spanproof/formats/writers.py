@@ -35,7 +35,7 @@ def by_ending(out: str) -> str:
             return name
     raise UsageError(
         f"{out}: unknown file extension",
-        "name it: --format " + "|".join(FORMATS),
+        "use another extension, or --format " + "|".join(FORMATS),
     )
 
 

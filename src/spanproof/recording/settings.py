@@ -29,6 +29,7 @@ _TOOL_SHAPE: Final = (
     "[tool.spanproof.history.NAME]"
 )
 _EXPECTED: Final = "expected a TOML file"
+_SYNTAX: Final = 'write the settings as TOML, with text in quotes: fail-on = "warning"'
 # A quick test that spares most files a closer look: `tool.spanproof`, `[tool]` or `tool =`.
 _MAY_HOLD_TABLE: Final = r"""tool["']?\s*+(\.\s*+["']?spanproof|\]|=)"""
 
@@ -63,7 +64,7 @@ def settings(path: str | None = None) -> Settings:
     if found := _read_tool_table(path):
         return found
     text = read_text(path, _EXPECTED)
-    tables = parse_toml(path, text, _EXPECTED)
+    tables = parse_toml(path, text, _SYNTAX)
     if not tables.keys() <= {*TABLES}:  # a named file of any name may be laid out as spanproof.toml
         raise UsageError(f"{path}: there is no table [tool.spanproof]", _TOOL_SHAPE)
     return _checked(Settings(path, text, tables), TABLES, _SHAPE)
@@ -116,7 +117,7 @@ def _has_table(path: str) -> bool:
 
 def _read_tool_table(path: str) -> Settings | None:
     text = read_text(path, _EXPECTED)
-    tools = parse_toml(path, text, _EXPECTED).get("tool")
+    tools = parse_toml(path, text, _SYNTAX).get("tool")
     if not isinstance(tools, dict) or "spanproof" not in tools:
         return None
     found = Settings(path, text, tools["spanproof"], _TOOL)

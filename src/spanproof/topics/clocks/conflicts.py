@@ -114,9 +114,7 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
     if n > 1:
         what = "end after the calls that they answer, by up to"
     message = f"{plural(n, 'span')} of {server} {what} {duration(int(by.max()))}"
-    call = f"{scene.names(edge.effect)} → {scene.names(edge.cause)}"
     trusted = bool(found.definite[row])
-    question = f"{call}. Does {server} work on after it has answered? Then this is harmless."
     edges = [edge]
     evidence: dict[str, Any] = {
         "violations": scene.by_kind(rows),
@@ -139,15 +137,21 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
             }
     clocks = [scene.clocks.names[scene.clocks.of[one.cause]] for one in edges]
     evidence["clocks"] = list(dict.fromkeys(clocks))
+    call = f"{scene.names(edges[-1].effect)} → {scene.names(edges[-1].cause)}"
+    meaning, advice = "No clock offset changes how long they last.", ""
     if not trusted:
         evidence["assumes"] = [Relation.SYNC_END.label]
+        meaning = (
+            "This is harmless if the span is closed after the response, as in many frameworks."
+        )
+        advice = 'to accept it, set distrust = ["sync-end"] under [check] in spanproof.toml'
     return scene.several(
         IMPOSSIBLE if trusted else CONTRADICTION,
         edges,
         message,
         evidence,
-        details=(f"{call}. No clock offset changes how long they last." if trusted else question,),
-        advice="" if trusted else sentences.settle([Relation.SYNC_END.label]),
+        details=(f"{call}. {meaning}",),
+        advice=advice,
         subject=f"{server} ends late",
     )
 
