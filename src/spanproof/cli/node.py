@@ -23,6 +23,9 @@ protocols:
 Clients can connect to any node, with `spanproof kv` or by sending a line of JSON:
   {"type": "write", "key": "x", "value": 1}
 
+To test a cluster of these nodes under network partitions:
+  spanproof maelstrom lin-kv --nemesis partition -- spanproof node raft --maelstrom
+
 Exit status: 0 stopped by a signal or by the end of its input, 1 the node failed, 2 usage.
 """
 

@@ -1,6 +1,6 @@
 """Windows, self times, slack, drag and what-if of spans on the activity graph of their calls.
 
-The graph: docs/latency.md. A span's program is the order of its events:
+The graph: topics/speed/critical/work_span.py. A span's program is the order of its events:
 calls begun (forks) and calls whose end it has seen (joins), then its end. Time before a fork
 or the end is the span's own; time before a join is waiting. `child` stands as
 critical_path.paths leaves it, or unsorted: what is needed is sorted here.

@@ -19,6 +19,9 @@ stale if a newer write was acknowledged before the read began. An acknowledged w
 key ends with an older value. Afterwards, an OTLP pipeline is measured in real processes, over the
 loopback interface.
 
+To see which consistency levels one store met, write the traces and check its history:
+  spanproof run cap --traces cap.jsonl && spanproof consistency cap.jsonl --id lww
+
 Exit status: 0 every store met its guarantee, 1 a store did not, 2 usage.
 """
 

@@ -2,7 +2,7 @@
 
 A cut id is one half of the whole, padded with zeros. That alone could be chance where ids are
 made by hand, so a span of the one must name its parent in the other.
-Source: docs/reference/formats.md; W3C Trace Context, "Interoperating with existing
+Source: docs/reference/normalisation.md; W3C Trace Context, "Interoperating with existing
 systems".
 """
 

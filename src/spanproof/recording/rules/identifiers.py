@@ -1,6 +1,6 @@
 """Ids that name nobody for certain, and links: counted, nothing is changed.
 
-Source: docs/reference/formats.md.
+Source: docs/reference/normalisation.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 Copies have the same trace, span and parent id, name and start. An SDK that has no end yet writes
 none, or a placeholder: a duration of 0, a negative one (JavaScript), or the year 1 (Go), which is
 out of range as an unsigned number. A placeholder looks like a real end, so it gives way only to a
-more plausible one. Source: docs/reference/formats.md; opentelemetry-js, `Span._duration`.
+more plausible one. Source: docs/reference/normalisation.md; opentelemetry-js, `Span._duration`.
 """
 
 from __future__ import annotations

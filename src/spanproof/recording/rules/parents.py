@@ -1,6 +1,6 @@
 """Parents that make no tree: counted, and left to the judges as evidence.
 
-Source: docs/reference/formats.md.
+Source: docs/reference/normalisation.md.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ A pending span is a zero-length child of the span it announces (its parent id is
 id); the real parent stands in an attribute. If the real span is there, the announcement
 says nothing more and is dropped; else it becomes that span, still open. A span that says it
 is pending and has a length, or no time at all, is taken as it stands, and so is one whose
-real parent cannot be read. Source: docs/reference/formats.md; Logfire SDK,
+real parent cannot be read. Source: docs/reference/normalisation.md; Logfire SDK,
 PendingSpanProcessor.
 """
 

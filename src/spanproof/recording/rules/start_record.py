@@ -1,7 +1,7 @@
 """Spans announced by log records: they make way for the span itself, once it has ended.
 
 A span that runs long is announced more than once, each time with all it says by then: where it
-has not ended, the last announcement stays. Source: docs/reference/formats.md.
+has not ended, the last announcement stays. Source: docs/reference/normalisation.md.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Comes first: padded, a trace may turn out to be one that is already there, and its spans to
 be copies or parents of those. Ids that are all zero stay what they are: nobody.
-Source: docs/reference/formats.md; W3C Trace Context, "Interoperating with existing
+Source: docs/reference/normalisation.md; W3C Trace Context, "Interoperating with existing
 systems".
 """
 

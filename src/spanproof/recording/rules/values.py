@@ -1,6 +1,6 @@
 """Attributes given twice and enum numbers without a meaning: counted, all of them kept.
 
-Of a key given twice, the last value is read. Source: docs/reference/formats.md.
+Of a key given twice, the last value is read. Source: docs/reference/normalisation.md.
 """
 
 from __future__ import annotations

@@ -96,7 +96,7 @@ class NodeTracer:
             self._phases.end()
 
     def record(self, event: str, /, **fields: Any) -> None:
-        """Record any event of docs/reference/consensus-events.md by its name.
+        """Record an event by its name; docs/reference/protocols.md lists the events.
 
         Raises ValueError for an unknown event or field.
         """
