@@ -52,7 +52,7 @@ IDS = {"traceId", "spanId", "parentSpanId"}
 
 
 def canonical(message: object) -> bytes:
-    return message.SerializeToString(deterministic=True)  # type: ignore[attr-defined]
+    return message.SerializeToString(deterministic=True)
 
 
 def made(signal: str, seed: int) -> object:

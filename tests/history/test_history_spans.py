@@ -335,7 +335,7 @@ def test_circles_of_parents_end() -> None:
 
 def who(told: Recorded) -> list[str | None]:
     assert isinstance(told.history, History)
-    return [operation(told.history, i).process for i in range(len(told.history))]  # type: ignore[misc]
+    return [operation(told.history, i).process for i in range(len(told.history))]
 
 
 def test_a_session_that_does_two_things_at_once_is_none() -> None:
@@ -377,10 +377,7 @@ SQL = replace(
 def transactions(told: Recorded) -> list[tuple[Any, ...]]:
     assert isinstance(told.history, Transactions)
     found = [transaction(told.history, i) for i in range(len(told.history))]
-    return sorted(
-        (t.begin - NOW, t.commit and t.commit - NOW, t.outcome, t.ops)  # type: ignore[operator]
-        for t in found
-    )
+    return sorted((t.begin - NOW, t.commit and t.commit - NOW, t.outcome, t.ops) for t in found)
 
 
 def test_what_stands_between_begin_and_commit_is_one_transaction() -> None:

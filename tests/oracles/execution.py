@@ -55,6 +55,6 @@ def earliest_first(n: int, before: set[tuple[int, int]], key: Sequence[object]) 
     left, order = set(range(n)), []
     while left:
         free = [i for i in left if not any(b == i and a in left for a, b in before)]
-        order.append(min(free, key=key.__getitem__))  # type: ignore[arg-type]
+        order.append(min(free, key=key.__getitem__))
         left.remove(order[-1])
     return order

@@ -247,7 +247,7 @@ def test_a_thread_runs_what_its_class_or_its_owner_says() -> None:
 
     Worker().start()
     own = Worker()
-    own.run = lambda: did.append("owner")  # type: ignore[method-assign]
+    own.run = lambda: did.append("owner")
     own.start()
     own.join()
     with pytest.raises(RuntimeError, match="threads can only be started once"):

@@ -122,7 +122,7 @@ def changes(tracer: trace.Tracer) -> None:
     span.set_attribute("x", 3)
     span.set_attributes({"z": [4], "y": "5"})
     span.set_attribute("", 1)
-    span.set_attribute(7, 1)  # type: ignore[arg-type]
+    span.set_attribute(7, 1)
     span.update_name("b")
     assert span.is_recording()
     span.end(9)
@@ -263,7 +263,7 @@ def test_what_protobuf_cannot_hold_is_kept_as_text() -> None:
 
 def test_times_that_are_none_are_kept_within_what_can_be_sent() -> None:
     recorder = Recorder()
-    span = recorder.get_tracer("a").start_span("a", start_time=1.5)  # type: ignore[arg-type]
+    span = recorder.get_tracer("a").start_span("a", start_time=1.5)
     span.add_event("early", timestamp=-5)
     span.end(2**70)
     table = recorder.table()

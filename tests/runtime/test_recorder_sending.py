@@ -91,6 +91,6 @@ def test_arguments_that_do_not_go_together(tmp_path: Path) -> None:
         {"path": tmp_path / "a.txt"},
     ):
         with pytest.raises(UsageError):
-            Recorder(**arguments)  # type: ignore[arg-type]
+            Recorder(**arguments)
     with pytest.raises(OSError, match="directory"):
         Recorder(path=tmp_path / "nowhere" / "a.pb")

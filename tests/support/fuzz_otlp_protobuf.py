@@ -94,15 +94,15 @@ def _fill(message: Message, chance: random.Random, depth: int) -> None:
 
 
 def _scalar(field: object, chance: random.Random) -> object:
-    kind = field.cpp_type  # type: ignore[attr-defined]
-    if kind == field.CPPTYPE_STRING:  # type: ignore[attr-defined]
-        is_text = field.type == field.TYPE_STRING  # type: ignore[attr-defined]
+    kind = field.cpp_type
+    if kind == field.CPPTYPE_STRING:
+        is_text = field.type == field.TYPE_STRING
         return chance.choice(WORDS) if is_text else chance.randbytes(chance.choice((0, 1, 8, 16)))
-    if kind == field.CPPTYPE_BOOL:  # type: ignore[attr-defined]
+    if kind == field.CPPTYPE_BOOL:
         return chance.random() < 0.5
-    if kind == field.CPPTYPE_DOUBLE:  # type: ignore[attr-defined]
+    if kind == field.CPPTYPE_DOUBLE:
         return chance.choice((0.0, -0.0, 1.5, float("inf")))
-    signed = kind in (field.CPPTYPE_INT32, field.CPPTYPE_INT64)  # type: ignore[attr-defined]
+    signed = kind in (field.CPPTYPE_INT32, field.CPPTYPE_INT64)
     return chance.choice((*NUMBERS, -1) if signed else NUMBERS)
 
 
@@ -354,11 +354,11 @@ def disagreement(data: bytes, stretch: int | None = 40, signal: str = "traces") 
         return "accepted", ""
     usual = otlp_protobuf.STRETCH_BYTES
     try:
-        otlp_protobuf.STRETCH_BYTES = stretch  # type: ignore[misc]
+        otlp_protobuf.STRETCH_BYTES = stretch
         if not settled(decode(_wire(data))).equals(settled(table)):
             return "accepted", f"stretches of {stretch} bytes give another table"
     finally:
-        otlp_protobuf.STRETCH_BYTES = usual  # type: ignore[misc]
+        otlp_protobuf.STRETCH_BYTES = usual
     return "accepted", ""
 
 

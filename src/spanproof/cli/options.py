@@ -70,7 +70,8 @@ def add_output_file(parser: argparse._ActionsContainer, text: str, default: str 
 class _Quiet(argparse.Action):
     """Progress starts before the options are parsed, so parsing -q has to hide it."""
 
-    def __call__(self, _parser: object, namespace: Any, *_values: object, **_more: object) -> None:  # type: ignore[override]
+    def __call__(self, *arguments: Any, **_more: Any) -> None:
+        _parser, namespace, *_values = arguments
         namespace.quiet = True
         progress.hide()
 

@@ -63,7 +63,7 @@ def calls(
         root = _followed(root)
         _joined(root, *_resent(places, rows, alike, start))
     elif mapping.call != SELF:
-        shared, _names = places.names(mapping.call)  # type: ignore[arg-type]
+        shared, _names = places.names(mapping.call)  # type: ignore[arg-type] # the other cases are handled above
         named = rows[shared[rows] >= 0]
         key = np.unique(shared[named].astype(np.int64) << 32 | alike[named], return_inverse=True)[1]
         order = np.lexsort((named, start[named], key))

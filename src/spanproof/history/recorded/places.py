@@ -110,7 +110,7 @@ class Places:
         for source in sources:
             if found.there.all() and len(self):
                 break
-            found = found.or_else(lambda source=source: self.cells(source, pool))  # type: ignore[misc]
+            found = found.or_else(lambda source=source: self.cells(source, pool))  # type: ignore[misc] # mypy cannot infer a lambda with a default
         return found
 
     def first_name(self, sources: Sequence[Source]) -> tuple[Int32, list[str]]:
@@ -280,7 +280,7 @@ def _test(accepted: tuple[Any, ...]) -> Any:
         if any(type(value) is type(other) and value == other for other in others):
             return True
         if value is None or isinstance(value, bool):
-            text = {True: "true", False: "false"}.get(value, "null")  # type: ignore[arg-type]
+            text = {True: "true", False: "false"}.get(value, "null")  # type: ignore[arg-type] # None takes the default
         else:
             text = str(value)
         return any(pattern.match(text) for pattern in patterns)

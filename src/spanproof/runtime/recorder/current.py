@@ -66,4 +66,4 @@ class Current:
             with anew():
                 return await function(*args, **kwargs)
 
-        return call_async if iscoroutinefunction(function) else call  # type: ignore[return-value]
+        return call_async if iscoroutinefunction(function) else call  # type: ignore[return-value] # each wrapper has the function's type

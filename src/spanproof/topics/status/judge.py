@@ -99,20 +99,10 @@ def _finding(order: Order, cause: list[Origin]) -> Finding:
         ],
     }
     details, advice = [f"Called by {who}."] * several, ""
-    if stack_trace := cause[0].stack_trace:
-        from spanproof.topics.status.stack_traces import find_application_frame
-
-        how = "add -o report.html and click the span"
-        if frame := find_application_frame(stack_trace):
-            evidence["frame"] = frame._asdict()
-            function = f" in {_tail(frame.function)}" if frame.function else ""
-            details.append(
-                f"Innermost application frame: {_tail(frame.file)}:{frame.line}{function}"
-            )
-            advice = f"start at that line; to see the stack trace, {how}"
-        else:
-            details.append(f"The span has a stack trace. To see it, {how}.")
-            advice = "start with that stack trace"
+    if cause[0].stack_trace:
+        detail, advice, facts = _describe_stack_trace(cause[0].stack_trace)
+        details.append(detail)
+        evidence |= facts
     if callee and unreached:
         advice = f"check that {callee} runs, and read its logs"
     return Finding.of(
@@ -124,6 +114,22 @@ def _finding(order: Order, cause: list[Origin]) -> Finding:
         details=tuple(details),
         advice=advice,
         subject=_subject(cause[0]),
+    )
+
+
+def _describe_stack_trace(text: str) -> tuple[str, str, dict[str, Any]]:
+    """(a line of detail, the advice, more evidence)."""
+    from spanproof.topics.status.stack_traces import find_application_frame
+
+    how = "add -o report.html and click the span"
+    frame = find_application_frame(text)
+    if frame is None:
+        return f"The span has a stack trace. To see it, {how}.", "start with that stack trace", {}
+    function = f" in {_tail(frame.function)}" if frame.function else ""
+    return (
+        f"Innermost application frame: {_tail(frame.file)}:{frame.line}{function}",
+        f"start at that line; to see the stack trace, {how}",
+        {"frame": frame._asdict()},
     )
 
 

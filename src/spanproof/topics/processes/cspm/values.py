@@ -71,7 +71,7 @@ class Tuple:
 class Map(dict[Value, Value]):
     """Never changed once it is made."""
 
-    def __hash__(self) -> int:  # type: ignore[override]
+    def __hash__(self) -> int:  # type: ignore[override] # dict declares itself unhashable
         return hash(frozenset(self.items()))
 
 
