@@ -91,6 +91,7 @@ COVERED: Final = {
     "origins": "Failed spans with no failed span below them.",
     "calls": "CLIENT spans with a start and an end.",
     "without_kind": "Spans without a kind, which count as INTERNAL.",
+    "selected_traces": "1 if `--trace` restricted the check to one trace; otherwise absent.",
     "crowded_roots": "SERVER root spans that were not paired with a caller because there were more "
     "than 16 candidates. Absent if 0.",
     "without_times": "Spans without a usable start or end, excluding the spans of spanproof's "

@@ -236,6 +236,11 @@ def test_a_check_that_needs_the_other_traces_does_not_pass(path, more, check, fo
 def test_a_check_of_one_trace_notes_what_it_cannot_see(folder):
     write_two_traces(folder)
     assert "only one trace was checked" in folder.run("spanproof check two.jsonl --trace ab").out
+    path = "examples/shop/recorded/lost-context.jsonl.gz"
+    trace = folder.run(f"spanproof show --list {path}").out[:32]
+    output = folder.run(f"spanproof check {path} --trace {trace}").out
+    assert "partly checked: propagation, pattern: lost context and queues" in output
+    assert "propagation" not in output.splitlines()[-1]
 
 
 @pytest.mark.parametrize(

@@ -201,7 +201,13 @@ def partly_checked(report: Report) -> tuple[list[str], str]:
             reasons.append(f"{plural(n, 'span')} without a kind, not taken for requests or calls")
         if n := covered["without_times"]:
             reasons.append(f"{plural(n, 'span')} without a usable start or end skipped")
-    checks = [r.check for r in results if reasons or r.covered.get("crowded_roots")]
+    checks = [
+        r.check
+        for r in results
+        if reasons or r.covered.keys() & {"crowded_roots", "selected_traces"}
+    ]
+    if any("selected_traces" in result.covered for result in results):
+        reasons.append("lost context and queues do not show in one trace")
     if n := sum(result.covered.get("crowded_roots", 0) for result in results):
         reasons.append(f"{plural(n, 'SERVER root')} with too many possible callers to pair")
     return checks, "; ".join(reasons)

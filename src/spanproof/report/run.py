@@ -34,10 +34,7 @@ from spanproof.report.results import result_of, severity_of
 from spanproof.topics.registry import CHECKS, Check, about, check_of, chosen
 
 _NEED_WHOLE_RUN: Final = ("threads", "messages", "stores", "consensus", "monitors")
-_ONE_TRACE: Final = (
-    "only one trace was checked; lost context, queueing and conflicts with other traces need "
-    "the whole input"
-)
+_ONE_TRACE: Final = "only one trace was checked, so conflicts with other traces were not looked for"
 
 
 def check(

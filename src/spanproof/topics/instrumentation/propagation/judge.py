@@ -16,6 +16,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """A finding for each place where context is lost, and for each service that leaks it."""
     found, n_crowded = _search(recording)
     covered = recording.requests.coverage() | ({"crowded_roots": n_crowded} if n_crowded else {})
+    covered |= {"selected_traces": 1} if recording.trace else {}
     findings = findings_of(found, recording.thresholds)
     return Judgement.of("propagation", findings, limit, covered=covered)
 

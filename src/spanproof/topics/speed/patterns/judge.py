@@ -16,7 +16,8 @@ from spanproof.topics.speed.patterns.sentences import findings_of
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """A finding for each group of requests, the costliest first; at most `limit` of a code."""
     findings = findings_of(tallies(recording))
-    return Judgement.of("pattern", findings, limit, covered=recording.requests.coverage())
+    covered = recording.requests.coverage() | ({"selected_traces": 1} if recording.trace else {})
+    return Judgement.of("pattern", findings, limit, covered=covered)
 
 
 def tallies(recording: Recording) -> dict[str, Tally]:
