@@ -67,6 +67,7 @@ class Finding:
     - `explains`: if this finding is the cause of others, their number by code.
     - `explained_by`: the code of the finding that is the cause of this one, if any.
     - `subject`: identifies the problem in a later run, if its spans are only examples.
+    - `rank`: internal; orders the findings of a check when those of several parts are merged.
     """
 
     code: str
@@ -79,6 +80,7 @@ class Finding:
     explains: dict[str, int] = field(default_factory=dict)
     explained_by: str = ""
     subject: str = ""
+    rank: tuple[Any, ...] = field(default=(), compare=False, repr=False)
 
     @property
     def check(self) -> str:
@@ -120,6 +122,9 @@ class Code(NamedTuple):
     symptom: str = ""
 
 
+CauseKey = tuple[str, tuple[int, ...], str]
+"""A finding of another check: its code, its `rows`, and its evidence's `edge` or ""."""
+
 UNLISTED: Final = Code(Severity.WARNING, "", "", "")
 
 
@@ -131,7 +136,7 @@ class Judgement:
     check could answer. `figures` are named measurements that go into the report's summary.
     A check with `properties` has a verdict on each; `missing` names the fields that one lacks.
     `explains` counts, for codes of other checks, the findings that each of its codes accounts
-    for, listed or not; `cause_of` gives that code for one of them, or "".
+    for, listed or not; `causes` gives that code for the listed ones, by their `CauseKey`.
     """
 
     check: str
@@ -145,6 +150,7 @@ class Judgement:
     properties: tuple[Judgement, ...] = ()
     explains: dict[str, dict[str, int]] = field(default_factory=dict)
     cause_of: Callable[[Finding], str] | None = field(default=None, compare=False, repr=False)
+    causes: dict[CauseKey, str] = field(default_factory=dict, repr=False)
 
     @staticmethod
     def of(check: str, findings: Iterable[Finding], limit: int | None, **more: Any) -> Judgement:

@@ -70,11 +70,41 @@ class Repaired(NamedTuple):
     resources: Int64  # where those of each input end
 
 
+class Circles(NamedTuple):
+    """Spans on cycles of causes, by ascending position. Equal numbers mark one strong component.
+
+    `by_links` counts every link. `by_order` counts those of the order, and is −1 for a span on no
+    such cycle. A cycle that leaves a part is always listed, and any other may be.
+    """
+
+    positions: Int64 = np.zeros(0, np.int64)
+    by_links: Int64 = np.zeros(0, np.int64)
+    by_order: Int64 = np.zeros(0, np.int64)
+
+    def number(self, positions: Int64, *, in_order: bool = False) -> Int64:
+        """The component of the span at each of these positions, or −1."""
+        at = np.searchsorted(self.positions, positions)
+        at[np.append(self.positions, -1)[at] != positions] = -1
+        return np.append(self.by_order if in_order else self.by_links, -1)[at]
+
+
+class Neighbours(NamedTuple):
+    """What a part knows of the others. `read_targets` gives the spans that its links name there."""
+
+    part_number: int = 0
+    circles: Circles = Circles()
+    read_targets: Callable[[], Table] = Table.empty
+
+
 class Contents:
     """`read` gives the inputs; `given` are spans that their caller has repaired as it saw fit."""
 
     def __init__(self, read: Callable[[], list[Reading]], given: Identity | None = None) -> None:
-        self._read, self._given = read, given
+        self._read, self._given, self.neighbours = read, given, Neighbours()
+
+    @property
+    def with_targets(self) -> Contents:
+        return self
 
     @cached_property
     def readings(self) -> list[Reading]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Final, Literal, Unpack
+from typing import TYPE_CHECKING, Final, Literal, TypeVar, Unpack
 
 import numpy as np
 
@@ -19,11 +19,12 @@ from spanproof.order import Order, build
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed
-from spanproof.recording.contents import Contents, Document, Held, InColumns, readings_of
+from spanproof.recording.contents import Circles, Contents, Document, Held, InColumns, readings_of
 from spanproof.recording.files import plainly_paths
 from spanproof.recording.inputs import Input
 from spanproof.recording.rules import Touched
 from spanproof.recording.settings import settings
+from spanproof.recording.steps import Steps, answer_whole, execute
 from spanproof.table import Table
 from spanproof.table.calls import CallAttributes
 from spanproof.table.identity import Identity
@@ -42,6 +43,7 @@ if TYPE_CHECKING:
     from spanproof.order.runs import Runs
     from spanproof.table.labels import Labels
 
+T = TypeVar("T")
 _NAMES: Final = (
     ("spans", "name"),
     ("events", "name"),
@@ -127,6 +129,49 @@ class Recording:
         other.how, other._contents = self.how, contents
         other.vouched, other.threads, other.thresholds = vouched, threads, self.thresholds
         return other
+
+    # -- the recording as a part of a larger input
+
+    def run(self, analysis: Steps[T]) -> T:
+        """Internal: execute an analysis with this recording as the only part."""
+        return execute(analysis, partial(answer_whole, self))
+
+    @property
+    def is_part(self) -> bool:
+        """Internal: whether it holds only some traces of the input."""
+        return self.spans.part is not None
+
+    @property
+    def part_number(self) -> int:
+        """Internal: the key with which rows are sent to this part."""
+        return self._contents.neighbours.part_number
+
+    @cached_property
+    def positions(self) -> Int64:
+        """Internal: by row of `spans`, its position in the input. For a whole, the rows."""
+        return self.spans.positions
+
+    def find_rows(self, positions: Int64) -> Int64:
+        """Internal: the rows of `spans` at these positions, or −1 for those of other parts."""
+        own = self.positions
+        rows = np.searchsorted(own, positions)
+        return np.where(np.append(own, -1)[rows] == positions, rows, -1)
+
+    @cached_property
+    def linked(self) -> Recording:
+        """Internal: the same, followed by the spans of other parts that links or logs here name.
+
+        Those copies have neither parents nor links, and their positions do not ascend.
+        """
+        contents = self._contents.with_targets
+        if contents is self._contents:
+            return self
+        return self._with(contents, self.vouched, self.threads)
+
+    @property
+    def circles(self) -> Circles:
+        """Internal: the cycles of causes that were searched for across the parts."""
+        return self._contents.neighbours.circles
 
     # -- what was read
 

@@ -45,6 +45,12 @@ def folded(judgements: Sequence[Judgement]) -> Folded:
     for each in judgements:
         for code in each.explains.keys() & counts.keys():
             explained[code].update({c: n for c, n in each.explains[code].items() if c in counts})
+        if each.causes:
+            keys = ((f.code, f.rows, f.evidence.get("edge", "")) for f in findings)
+            findings = [
+                replace(f, explained_by=cause) if cause in counts else f
+                for f, cause in zip(findings, list(map(each.causes.get, keys)), strict=True)
+            ]
         if each.cause_of is not None:
             findings = [
                 replace(f, explained_by=cause) if (cause := each.cause_of(f)) in counts else f

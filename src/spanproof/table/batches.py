@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import Field, fields, replace
+from dataclasses import Field, replace
 from itertools import accumulate
 from typing import Any, ClassVar, Self
 
@@ -51,7 +51,7 @@ class Batches:
     @property
     def batches(self) -> dict[str, pa.RecordBatch]:
         """Every batch by name, in the order of the schema."""
-        return {field.name: getattr(self, field.name) for field in fields(self)}
+        return {name: getattr(self, name) for name in self.signal.schemas}
 
     @property
     def nbytes(self) -> int:

@@ -125,7 +125,11 @@ class Check(NamedTuple):
 
     def judge(self, recording: Recording, *, limit: int | None = None) -> Judgement:
         """Its answer, with how many parts of the input were not read. Imports the judge."""
-        answer = import_module(f"{self.package}.judge").judge(recording, limit=limit)
+        module = import_module(f"{self.package}.judge")
+        if hasattr(module, "analyse"):
+            answer = recording.run(module.analyse(limit))
+        else:
+            answer = module.judge(recording, limit=limit)
         left_out = {"left_out": len(recording.left_out)}
         properties = tuple(
             replace(one, covered=one.covered | left_out) for one in answer.properties
