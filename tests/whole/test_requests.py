@@ -128,7 +128,10 @@ def test_a_shifted_clock_changes_no_finding_but_those_between_services(seed):
 @pytest.mark.thorough(every=3)
 def test_the_tallies_of_parts_add_up_to_those_of_the_whole(seed):
     def without_rows(tally):
-        return [(k, one._replace(worst=one.worst._replace(rows=()))) for k, one in tally.items()]
+        return [
+            (k, one._replace(worst=one.worst._replace(rows=()), rank=one.rank[:-1]))
+            for k, one in tally.items()
+        ]
 
     world, parts = world_of(seed), [World() for _ in range(3)]
     for span in world.spans:

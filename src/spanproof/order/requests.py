@@ -144,6 +144,11 @@ class Requests:
         return np.frombuffer(ids.buffers()[1] or b"", np.int64)[ids.offset :][: len(ids)]
 
     @cached_property
+    def positions(self) -> Int64:
+        """What identifies a span across the parts of an input."""
+        return self.identity.table.positions
+
+    @cached_property
     def only_servers(self) -> Int32:
         """The rows of SERVER spans that are the only child of a CLIENT span."""
         callers = self.of_kind(SpanKind.CLIENT) & (self.n_children == 1)

@@ -1,7 +1,8 @@
 """Tallies: for each group of like cases, counts and the worst one. They add up over parts.
 
 A rule finds its cases as columns and returns a tally; its findings are worded from the tally alone.
-Groups are keyed by names and worst cases chosen by size and span id, never by row or clock.
+Groups are keyed by names. Worst cases are chosen by size, span id and position, never by a clock or
+a dictionary code, so the sum of any parts' tallies is exactly the tally of the whole.
 """
 
 from __future__ import annotations
@@ -18,12 +19,13 @@ from spanproof.order.requests import Requests
 from spanproof.table.grouping import Groups
 
 _ADDRESS: Final = re.compile(r"\b\d{1,3}(?:\.\d{1,3}){3}\b|(?<=:)\d{4,5}\b")  # differs between runs
+_HALF: Final = 2**22
 
 
 class Example(NamedTuple):
     """One case: the names of its group, its spans, and plain facts for sentences and evidence.
 
-    `names` are texts of which the group counts the distinct ones.
+    A rule gives `rows`; in a tally they are positions. `names` are texts of which the group counts the distinct ones.
     """
 
     key: tuple[str, ...]
@@ -47,7 +49,7 @@ class Total(NamedTuple):
         return self.worst.names
 
     def plus(self, other: Total) -> Total:
-        worse = max(self, other, key=lambda total: total.rank)
+        worse = max(self, other, key=lambda total: (total.rank, total.worst.rows))
         return worse._replace(
             worst=worse.worst._replace(names=self.names | other.names),
             n_cases=self.n_cases + other.n_cases,
@@ -65,7 +67,7 @@ class Total(NamedTuple):
     ) -> Finding:
         """With the worst case's spans and facts; known in later runs by its group's names."""
         cost = {"cost_ns": self.cost_ns} if self.cost_ns else {}
-        rows = tuple(dict.fromkeys(map(int, self.worst.rows[:ROWS_MAX])))
+        rows = tuple(dict.fromkeys(self.worst.rows))
         subject = _ADDRESS.sub("#", " ".join(self.worst.key)).strip()
         evidence = self.worst.facts | evidence | cost
         return Finding.of(codes, code, message, rows, evidence, subject=subject, **more)
@@ -91,26 +93,43 @@ def tally(
     if not spans.size:
         return {}
     groups = Groups.by(np.arange(spans.size), *keys)
-    ranks = [*(np.asarray(size, np.int64) for size in sizes), requests.tiebreak[spans]]
+    ranks = [np.asarray(size, np.int64) for size in sizes]
+    ranks += [requests.tiebreak[spans], requests.positions[spans]]
     leading = np.ones(spans.size, np.bool_)
     for rank in ranks:
         values = np.where(leading, rank[groups.rows], np.iinfo(np.int64).min)
         leading &= values == groups.max(values)[groups.number]
     worst = groups.max(np.where(leading, groups.rows, -1)).tolist()
     counts = groups.sizes if n_spans is None else groups.sum(n_spans[groups.rows])
-    costs = np.zeros(len(groups)) if cost_ns is None else groups.sum(cost_ns[groups.rows])
+    costs = [0] * len(groups) if cost_ns is None else _sum_exactly(groups, cost_ns[groups.rows])
     totals = (
         Total(
             n_cases,
             int(n),
-            int(cost),
+            cost,
             tuple(int(rank[case]) for rank in ranks),
-            describe(case),
+            _with_positions(requests, describe(case)),
             requests.language(int(spans[case])),
         )
         for case, n_cases, n, cost in zip(worst, groups.sizes.tolist(), counts, costs, strict=True)
     )
     return add_tallies({total.worst.key: total} for total in totals)
+
+
+def _with_positions(requests: Requests, example: Example) -> Example:
+    rows = np.asarray(example.rows[:ROWS_MAX], np.intp)
+    return example._replace(rows=tuple(requests.positions[rows].tolist()))
+
+
+def _sum_exactly(groups: Groups, values: Numbers) -> list[int]:
+    """In two halves, since a rounded sum would depend on the parts."""
+    high, low = (groups.sum(half).tolist() for half in np.divmod(values, _HALF))
+    return [int(upper) * _HALF + int(lower) for upper, lower in zip(high, low, strict=True)]
+
+
+def merge_tallies(first: Tally, second: Tally) -> Tally:
+    """`add_tallies` as the merge of a step."""
+    return add_tallies((first, second))
 
 
 def add_tallies(tallies: Iterable[Tally]) -> Tally:
