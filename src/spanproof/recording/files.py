@@ -39,7 +39,7 @@ def expand(paths: Paths) -> list[str]:
 
     Hidden files are passed over. Raises UsageError where a name leads to nothing.
     """
-    return [path for path, _found in _expanded(paths)]
+    return [path for path, _found in list_files(paths)]
 
 
 def each_alone(paths: Paths, ask: Callable[[str], T]) -> Iterator[T | TraceError]:
@@ -48,10 +48,10 @@ def each_alone(paths: Paths, ask: Callable[[str], T]) -> Iterator[T | TraceError
     One that was found, not named, and is no trace is skipped, unless all are.
     """
     n_skipped = 0
-    files = _expanded(paths)
+    files = list_files(paths)
     for path, found in files:
         try:
-            _refuse_prose(path, found=found)
+            refuse_prose(path, found=found)
             yield ask(path)
         except TraceError as error:
             is_other = found and isinstance(error, NotATraceError)
@@ -60,13 +60,13 @@ def each_alone(paths: Paths, ask: Callable[[str], T]) -> Iterator[T | TraceError
                 yield error if error.path else error.within(path)
 
 
-def _refuse_prose(path: str, *, found: bool) -> None:
+def refuse_prose(path: str, *, found: bool) -> None:
     """The example in a README is no part of the run that lies beside it."""
     if found and path.lower().endswith(".md"):
         raise NotATraceError("not a trace: Markdown", "", "name the file to read it", path)
 
 
-def _expanded(paths: Paths) -> list[tuple[str, bool]]:
+def list_files(paths: Paths) -> list[tuple[str, bool]]:
     """(file, whether it was found rather than named)."""
     files: list[tuple[str, bool]] = []
     several = list(paths) if isinstance(paths, Iterable) and not isinstance(paths, str) else [paths]
@@ -104,23 +104,43 @@ def read_files(paths: Paths, how: How = AS_USUAL) -> list[Reading]:
     "not_a_trace". With `keep_going`, a file that cannot be read at all is left out. Raises
     the first error otherwise, and always where nothing could be read.
     """
-    files = _expanded(paths)
-    readings: list[Reading] = []
-    errors: list[TraceError] = []
+    files = list_files(paths)
+    results: list[Reading | TraceError] = []
     attempts = _attempts(files, how)
     with closing(attempts):  # not when it is collected, which one of its own threads may do
         for (path, found), result in zip(files, attempts, strict=True):
             if isinstance(result, Reading):
                 how.progress(f"read {path}: {len(result.table):,} spans")
-                readings.append(result)
-                continue
-            other = found and isinstance(result, NotATraceError)
-            if not isinstance(result, TraceError) or not (other or how.keep_going):
+                results.append(result)
+            elif may_skip(result, how, found=found):
+                results.append(result)
+            else:
                 raise result
-            errors.append(result)
-            readings.append(_nothing(path, None if other else result))
-    if errors and len(errors) == len(files):
+    return conclude(files, results, how)
+
+
+def may_skip(error: SpanproofError, how: How, *, found: bool) -> TypeGuard[TraceError]:
+    """Whether the other files are read although one raised this error."""
+    is_other = found and isinstance(error, NotATraceError)
+    return isinstance(error, TraceError) and (is_other or how.keep_going)
+
+
+def conclude(
+    files: Sequence[tuple[str, bool]], results: Sequence[Reading | TraceError], how: How
+) -> list[Reading]:
+    """A reading for each file, an empty one if it was skipped. Warns of what is missing.
+
+    Raises the first error if every file was skipped.
+    """
+    errors = [result for result in results if isinstance(result, TraceError)]
+    if len(errors) == len(files):
         raise errors[0]
+    readings = [
+        result
+        if isinstance(result, Reading)
+        else _nothing(path, None if found and isinstance(result, NotATraceError) else result)
+        for (path, found), result in zip(files, results, strict=True)
+    ]
     for reading in readings:
         _warn_of_gaps(reading, how)
     return readings
@@ -144,7 +164,7 @@ def _attempts(files: Sequence[tuple[str, bool]], how: How) -> Generator[Reading 
     def attempt(file: tuple[str, bool]) -> Reading | SpanproofError:
         path, found = file
         try:
-            _refuse_prose(path, found=found)
+            refuse_prose(path, found=found)
             return read_file(path, how)
         except SpanproofError as error:
             return error

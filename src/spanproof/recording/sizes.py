@@ -1,0 +1,42 @@
+"""How large the tables of some files will be, estimated from their sizes and first bytes."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Final
+
+from spanproof.errors import SpanproofError
+from spanproof.formats.sampling import estimate_expansion
+from spanproof.recording.files import Paths, expand
+
+_SAMPLED_FROM: Final = 2**20  # smaller input is not opened
+_SAMPLES_MAX: Final = 8
+_UNSAMPLED_EXPANSION: Final = 4.0
+
+
+def estimate_table_bytes(paths: Paths) -> int:
+    """The size of the files' tables in memory, usually within a factor of two.
+
+    Standard input, pipes and what cannot be opened count as empty: it raises nothing.
+    """
+    try:
+        files = [Path(path) for path in expand(paths) if path != "-"]
+        return estimate_from_sizes((str(f), f.stat().st_size) for f in files if f.is_file())
+    except (SpanproofError, OSError, ValueError):
+        return 0
+
+
+def estimate_from_sizes(files: Iterable[tuple[str, int]]) -> int:
+    """The same for (path, size). Of the files with one suffix, only the largest is opened."""
+    by_suffix: dict[str, list[tuple[int, str]]] = defaultdict(list)
+    for path, size in files:
+        by_suffix["".join(Path(path).suffixes[-2:]).lstrip(".0123456789-")].append((size, path))
+    groups = sorted(((sum(n for n, _ in g), max(g)[1]) for g in by_suffix.values()), reverse=True)
+    total, expansion = 0.0, _UNSAMPLED_EXPANSION
+    for rank, (size, largest) in enumerate(groups):
+        if size >= _SAMPLED_FROM and rank < _SAMPLES_MAX:
+            expansion = estimate_expansion(largest)
+        total += size * expansion
+    return int(total)
