@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from functools import reduce
+
+import numpy as np
 import pytest
 from hypothesis import given, settings
+from hypothesis import strategies as st
 from tests.oracles.identity import Plain
 from tests.support.few_ids import tables
 from tests.support.shared import data_file, shared_cases
@@ -11,8 +15,8 @@ from tests.support.traces import others_facts, our_facts
 
 from spanproof.formats.readers import read_file
 from spanproof.table import Table
-from spanproof.table.facts import facts_of
-from spanproof.table.identity import identify
+from spanproof.table.facts import FactCounts, count_facts, facts_of
+from spanproof.table.identity import MISSING, identify
 
 
 def counted(rows: list[dict[str, str]]) -> list:
@@ -53,3 +57,20 @@ def test_a_file_without_spans_has_facts() -> None:
     facts = facts_of(identify(Table.empty()))
     assert set(facts.values()) == {0}
     assert list(facts) == [name for name in our_facts()[0] if name in facts]
+
+
+@given(st.lists(tables(max_size=6), min_size=1, max_size=3), st.integers(1, 3))
+@settings(max_examples=30)
+def test_the_counts_of_parts_merge_to_the_facts_of_each_file(files: list[Table], n: int) -> None:
+    whole = identify(Table.concat(files))
+    input_of_span = np.repeat(np.arange(len(files), dtype=np.int32), [len(f) for f in files])
+    counts = [
+        count_facts(identify(whole.table.keep(own)), input_of_span[own], len(files))
+        for own in (whole.trace % n == part for part in range(n))
+    ]
+    owner = whole.table.numbers("links", "parent_id")
+    found = np.concatenate([identify(file).target != MISSING for file in files])
+    leaving = owner[found & (whole.trace[owner] % n != whole.link_trace % n)]
+    elsewhere = np.bincount(input_of_span[leaving], minlength=len(files))
+    merged = reduce(FactCounts.merged, counts)
+    assert merged.by_input(elsewhere) == [Plain(file).facts() for file in files]

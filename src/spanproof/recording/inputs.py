@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from spanproof.formats.readers import Reading
-from spanproof.table.facts import facts_of
+from spanproof.table.facts import Facts, facts_of
 from spanproof.table.identity import Identity, identify
 
 
@@ -29,8 +29,12 @@ class Input:
 
 def described(reading: Reading, identity: Identity | None = None) -> Input:
     """The facts of one file's spans; `identity`: their ids, if those are resolved. O(rows)."""
-    facts: dict[str, Any] = facts_of(identity or identify(reading.table))
-    n_traces = int(facts["traces"])
+    return describe(reading, facts_of(identity or identify(reading.table)))
+
+
+def describe(reading: Reading, of_spans: Facts) -> Input:
+    """One file, whose tables may be emptied; `of_spans` is its entry of `FactCounts.by_input`."""
+    facts: dict[str, Any] = of_spans
     if reading.journals:
         from spanproof.journal.facts import facts_of_all
 
@@ -39,8 +43,8 @@ def described(reading: Reading, identity: Identity | None = None) -> Input:
         path=reading.path,
         format=reading.format,
         compression=reading.compression,
-        spans=len(reading.table),
-        traces=n_traces,
+        spans=int(of_spans["spans"]),
+        traces=int(of_spans["traces"]),
         bytes=reading.stored_bytes,
         facts=facts,
         notes=dict(sorted(reading.notes.items())),
