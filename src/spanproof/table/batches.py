@@ -13,6 +13,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.table import views
+from spanproof.table.part import Part
 from spanproof.table.schema import Signal
 from spanproof.vocabulary.otlp import Message
 
@@ -36,6 +37,7 @@ class Batches:
     resources: pa.RecordBatch
     scopes: pa.RecordBatch
     residue: pa.RecordBatch
+    part: Part | None
 
     __slots__ = ()
 
@@ -52,6 +54,11 @@ class Batches:
     def batches(self) -> dict[str, pa.RecordBatch]:
         """Every batch by name, in the order of the schema."""
         return {name: getattr(self, name) for name in self.signal.schemas}
+
+    @property
+    def positions(self) -> Int64:
+        """Internal: int64 by record, ordered as in the whole input. For a whole, the rows."""
+        return np.arange(len(self)) if self.part is None else self.part.positions
 
     @property
     def nbytes(self) -> int:
@@ -176,7 +183,8 @@ class Batches:
             batches[name] = batch
         if self.residue.num_rows:
             batches["residue"] = _kept_residue(self.residue, self.signal.owners, kept, renumber)
-        return self.replacing(**batches)
+        part = self.part and self.part._replace(positions=self.part.positions[records])
+        return replace(self, **batches, part=part)
 
     @classmethod
     def concat(cls, tables: Iterable[Self], requests: Sequence[int] | None = None) -> Self:

@@ -6,12 +6,13 @@ there is one. Refuses to know what records say, and in which order they came abo
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import ClassVar, Final
 
 import pyarrow as pa
 
 from spanproof.table.batches import Batches
+from spanproof.table.part import Part
 from spanproof.table.schema import (
     AROUND,
     ATTRIBUTES,
@@ -45,7 +46,7 @@ SCHEMAS: Final[dict[str, pa.Schema]] = {
         ]
     ),
     "log_attributes": ATTRIBUTES,
-    "bodies": pa.schema([field for field in ATTRIBUTES if field.name != "key"]),
+    "bodies": pa.schema([column for column in ATTRIBUTES if column.name != "key"]),
     "residue": RESIDUE,
 }
 
@@ -81,5 +82,6 @@ class Logs(Batches):
     log_attributes: pa.RecordBatch
     bodies: pa.RecordBatch
     residue: pa.RecordBatch
+    part: Part | None = field(default=None, repr=False)  # internal: set for a part of an input
 
     signal: ClassVar[Signal] = LOGS

@@ -18,7 +18,7 @@ Refuses to know what a series may do and how points are added up.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, ClassVar, Final
 
 import numpy as np
@@ -28,6 +28,7 @@ import pyarrow as pa
 from spanproof.arrays import Float64, Int64
 from spanproof.table import views
 from spanproof.table.batches import Batches, offsets
+from spanproof.table.part import Part
 from spanproof.table.schema import (
     AROUND,
     ATTRIBUTES,
@@ -236,6 +237,7 @@ class Metrics(Batches):
     summary_point_attributes: pa.RecordBatch
     quantiles: pa.RecordBatch
     residue: pa.RecordBatch
+    part: Part | None = field(default=None, repr=False)  # internal: set for a part of an input
 
     signal: ClassVar[Signal] = METRICS
 

@@ -19,7 +19,7 @@ T = TypeVar("T")
 
 
 class Part(NamedTuple):
-    """`positions`: int64 by span, ordered as the rows of the whole input are, but with gaps."""
+    """`positions`: int64 by record, ordered as the rows of the whole input are, but with gaps."""
 
     positions: Int64
     surveys: Mapping[str, Any]

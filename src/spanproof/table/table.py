@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
-from typing import ClassVar, Self
+from dataclasses import dataclass, field
+from typing import ClassVar
 
-import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Mask
 from spanproof.table.batches import Batches, offsets
 from spanproof.table.part import Part
 from spanproof.table.schema import KEY_VALUE_OF, TRACES, Signal
@@ -40,22 +39,6 @@ class Table(Batches):
     part: Part | None = field(default=None, repr=False)  # internal: set for a part of an input
 
     signal: ClassVar[Signal] = TRACES
-
-    @property
-    def positions(self) -> Int64:
-        """Internal: int64 by span, ordered as in the whole input. For a whole, the rows."""
-        return np.arange(len(self)) if self.part is None else self.part.positions
-
-    def keep(self, records: Mask, *, emptied: bool = True) -> Self:
-        """Return a table of the spans that the mask selects, with the rows that belong to them.
-
-        Resources and scopes that are left without spans are kept, unless `emptied` is False.
-        O(rows).
-        """
-        kept = Batches.keep(self, records, emptied=emptied)
-        if self.part is None:
-            return kept
-        return replace(kept, part=self.part._replace(positions=self.part.positions[records]))
 
 
 __all__ = ["KEY_VALUE_OF", "Mask", "Table", "offsets"]

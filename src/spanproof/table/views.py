@@ -12,7 +12,7 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
-from spanproof.arrays import Integers, Mask, Numbers
+from spanproof.arrays import Bytes, Integers, Mask, Numbers
 
 _FEW = 1000
 
@@ -39,6 +39,15 @@ def values(array: pa.Array, null: float = 0) -> npt.NDArray[Any]:
     if not array.null_count:
         return numbers
     return np.where(valid(array), numbers, numbers.dtype.type(null))
+
+
+def id_bytes(array: pa.Array) -> Bytes:
+    """uint8[n, width] of an id column, a view; zeros or anything where an id is null."""
+    width = array.type.byte_width
+    if not len(array):
+        return np.zeros((0, width), np.uint8)
+    data = np.frombuffer(array.buffers()[1], np.uint8)
+    return data[array.offset * width :][: len(array) * width].reshape(-1, width)
 
 
 def column(numbers: Numbers, present: Mask | None = None) -> pa.Array:

@@ -12,9 +12,9 @@ import numpy as np
 
 from spanproof.arrays import Int32, Mask, distinct
 from spanproof.recording.rules.change import Change
-from spanproof.recording.rules.rewriting import id_bytes, with_ids
+from spanproof.recording.rules.rewriting import with_ids
 from spanproof.table.identity import MISSING, Identity
-from spanproof.table.views import valid
+from spanproof.table.views import id_bytes, valid
 
 
 def join(identity: Identity) -> Change | None:

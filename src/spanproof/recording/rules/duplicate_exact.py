@@ -19,7 +19,7 @@ def drop_copies(identity: Identity) -> Change | None:
     """Keep the first of each group of equal spans. O(bytes of the spans whose key stands twice)."""
     if not identity.duplicate.any():
         return None
-    from spanproof.recording.rules.content import span_contents
+    from spanproof.table.contents import span_contents
 
     candidates = np.isin(identity.key, identity.key[identity.duplicate])
     numbers = span_contents(_without_warnings(identity.table.keep(candidates)))

@@ -16,9 +16,10 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.recording.rules.change import Change
-from spanproof.recording.rules.rewriting import id_bytes, with_ids, with_times
+from spanproof.recording.rules.rewriting import with_ids, with_times
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
+from spanproof.table.views import id_bytes
 from spanproof.vocabulary.attributes import (
     LOGFIRE_PENDING,
     LOGFIRE_PENDING_PARENT,

@@ -13,8 +13,9 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
-from spanproof.arrays import Bytes, Int32, Int64
+from spanproof.arrays import Int32, Int64
 from spanproof.table import Table, views
+from spanproof.table.views import id_bytes
 from spanproof.vocabulary.otlp import FIELDS, Message, Type
 
 _OWNERS: Final = {"spans": Message.SPAN, "events": Message.EVENT, "links": Message.LINK}
@@ -50,15 +51,6 @@ def with_times(table: Table, batch: str, column: str, times_ns: Int64, rows: Int
     """The table with other times; `rows` are those that changed."""
     changed = table.with_columns(batch, {column: views.column(times_ns)})
     return _without_residue(changed, batch, column, rows)
-
-
-def id_bytes(array: pa.Array) -> Bytes:
-    """uint8[n, width] of an id column, a view; zeros or anything where an id is null."""
-    width = array.type.byte_width
-    if not len(array):
-        return np.zeros((0, width), np.uint8)
-    data = np.frombuffer(array.buffers()[1], np.uint8)
-    return data[array.offset * width :][: len(array) * width].reshape(-1, width)
 
 
 def _without_residue(table: Table, batch: str, column: str, rows: Int32) -> Table:

@@ -21,9 +21,10 @@ import numpy as np
 from spanproof.arrays import Int32, Mask, distinct
 from spanproof.recording.rules.change import Change
 from spanproof.recording.rules.pending_span import announcing
-from spanproof.recording.rules.rewriting import id_bytes, with_ids
+from spanproof.recording.rules.rewriting import with_ids
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity, raw_ids
+from spanproof.table.views import id_bytes
 from spanproof.vocabulary.attributes import LOCAL_ADDRESS, SERVICE_NAME
 from spanproof.vocabulary.dialects import Dialect
 from spanproof.vocabulary.otlp import SpanKind

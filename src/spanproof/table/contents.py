@@ -17,11 +17,11 @@ import numpy.typing as npt
 import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64
-from spanproof.recording.rules.rewriting import id_bytes
 from spanproof.table import Table, views
 from spanproof.table.interning import Interner
 from spanproof.table.schema import OWNERS, PARENTS
 from spanproof.table.table import offsets
+from spanproof.table.views import id_bytes
 
 _NO_CONTENT: Final = frozenset({"request", "dialect", *(column for column, _ in PARENTS.values())})
 _OFFSET_MAX: Final = 2**31 - 1
@@ -34,28 +34,31 @@ def span_contents(table: Table) -> Int32:
 
     O(bytes of the table) expected.
     """
+    scope = scope_contents(table)[1][table.numbers("spans", "scope")]
+    return _slices([_contents(table, "spans", _residue(table)), scope])
+
+
+def scope_contents(table: Table) -> tuple[Int32, Int32]:
+    """Dense numbers that are equal for equal resources, and for equal scopes of equal resources."""
     residue = _residue(table)
-    numbers: dict[str, Int32] = {}
+    resource = _contents(table, "resources", residue)
+    scope = _contents(table, "scopes", residue)
+    return resource, _slices([scope, resource[table.numbers("scopes", "resource")]])
 
-    def number(name: str) -> Int32:
-        words = _words(table, name)
-        for child, (column, parent) in PARENTS.items():
-            if parent == name and child in numbers:
-                parents = table.numbers(child, column)
-                words.append(_sequences(numbers[child], offsets(parents, words[0].size)))
-        if name in residue:
-            rows, wires = residue[name]
-            words.append(_sequences(wires, offsets(rows, words[0].size)))
-        return _slices(words)
 
-    for name in (
-        "resource_attributes", "entity_keys", "entity_refs", "scope_attributes",
-        "span_attributes", "event_attributes", "link_attributes", "events", "links",
-    ):  # fmt: skip
-        numbers[name] = number(name)
-    resource = number("resources")[table.numbers("scopes", "resource")]
-    scope = _slices([number("scopes"), resource])
-    return _slices([number("spans"), scope[table.numbers("spans", "scope")]])
+def _contents(table: Table, name: str, residue: dict[str, tuple[Int32, Int32]]) -> Int32:
+    """A number for each row of a batch, with all below it but scopes and spans."""
+    if not (n := getattr(table, name).num_rows):
+        return np.zeros(0, np.int32)
+    words = _words(table, name)
+    for child, (column, parent) in PARENTS.items():
+        if parent == name and child not in ("scopes", "spans") and getattr(table, child).num_rows:
+            ends = offsets(table.numbers(child, column), n)
+            words.append(_sequences(_contents(table, child, residue), ends))
+    if name in residue:
+        rows, wires = residue[name]
+        words.append(_sequences(wires, offsets(rows, n)))
+    return _slices(words)
 
 
 def _words(table: Table, name: str) -> Words:

@@ -1,0 +1,186 @@
+"""Tables and narrow rows as messages of Arrow IPC, cut by the part that each record goes to.
+
+A table's message is a record batch of one row, in which each batch is a list of structs and each
+dictionary a list of texts. So Arrow cuts and joins thousands of them without a loop over columns.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from functools import cache
+from itertools import pairwise
+from typing import Any, Final, TypeVar
+
+import numpy as np
+import pyarrow as pa
+
+from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.recording.steps import Columns
+from spanproof.table import views
+from spanproof.table.batches import Batches
+from spanproof.table.part import Part
+from spanproof.table.parts import dictionary_array, take_groups
+
+B = TypeVar("B", bound=Batches)
+_FEW_TEXTS: Final = 4  # per row: up to that many pairs of a message and a text are tabulated
+
+
+def cut_table(table: Batches, records: Integers, to: Integers) -> Iterator[tuple[int, pa.Buffer]]:
+    """(receiver, message) for each receiver of these records, which keep their order."""
+    order, receivers, bounds = _sort_by_receiver(to)
+    if not receivers:
+        return
+    group = np.repeat(np.arange(len(receivers), dtype=np.int32), np.diff(bounds))
+    batch = _nest(*take_groups(table, records[order], group), len(receivers))
+    for row, receiver in enumerate(receivers):
+        yield receiver, batch.slice(row, 1).serialize()
+
+
+def join_tables(kind: type[B], messages: Iterable[pa.Buffer], surveys: Mapping[str, Any]) -> B:
+    """The records of these messages, in order, with their positions."""
+    schema, signal = _schema(kind), kind.signal
+    batches = [pa.ipc.read_record_batch(message, schema) for message in messages]
+    if not batches:
+        return replace(kind.empty(), part=Part(np.zeros(0, np.int64), surveys))
+    nested = batches[0] if len(batches) == 1 else _concat(batches, schema)
+    del batches
+    lists = dict(zip(schema.names, nested.columns, strict=True))
+    bounds = {name: views.values(column.offsets) for name, column in lists.items()}
+    joined = {}
+    for name, fields in signal.schemas.items():
+        arrays = dict(zip(fields.names, lists[name].values.flatten(), strict=True))
+        message = np.repeat(np.arange(nested.num_rows, dtype=np.int32), np.diff(bounds[name]))
+        for column in _text_columns(fields):
+            codes, texts = arrays[column], lists[f"{name}.{column}"].values
+            if nested.num_rows > 1 and len(texts):
+                once = views.computed("dictionary_encode", texts)
+                places = views.values(codes) + bounds[f"{name}.{column}"][message]
+                new = views.values(once.indices).take(places, mode="clip")
+                codes, texts = views.column(new, views.valid(codes)), once.dictionary
+            arrays[column] = dictionary_array(codes, texts)
+        if nested.num_rows > 1:
+            _shift_parents(kind, name, arrays, bounds, message, +1)
+        joined[name] = pa.RecordBatch.from_arrays(list(arrays.values()), schema=fields)
+    positions = views.values(lists["positions"].values)
+    return replace(kind(**joined), part=Part(positions, surveys))
+
+
+def cut_rows(columns: Columns, to: Integers) -> Iterator[tuple[int, pa.Buffer]]:
+    """(receiver, message) for each receiver of these rows."""
+    order, receivers, bounds = _sort_by_receiver(to)
+    arrays = [views.column(values[order]) for values in columns.values()]
+    batch = pa.RecordBatch.from_arrays(arrays, names=list(columns))
+    for receiver, (low, high) in zip(receivers, pairwise(bounds.tolist()), strict=True):
+        yield receiver, batch.slice(low, high - low).serialize()
+
+
+def join_rows(types: Mapping[str, str], messages: Iterable[pa.Buffer]) -> Columns:
+    """The rows of these messages; `types` names their columns and NumPy types."""
+    schema = pa.schema([(name, pa.from_numpy_dtype(np.dtype(t))) for name, t in types.items()])
+    batches = [pa.ipc.read_record_batch(message, schema) for message in messages]
+    if not batches:
+        return {name: np.zeros(0, dtype) for name, dtype in types.items()}
+    joined = _concat(batches, schema)
+    return {name: views.values(joined.column(name)) for name in types}
+
+
+def types_of(columns: Columns) -> dict[str, str]:
+    """What `join_rows` needs to know of these columns."""
+    return {name: values.dtype.str for name, values in columns.items()}
+
+
+def _concat(batches: list[pa.RecordBatch], schema: pa.Schema) -> pa.RecordBatch:
+    return pa.Table.from_batches(batches, schema).combine_chunks().to_batches()[0]
+
+
+def _sort_by_receiver(to: Integers) -> tuple[Int64, list[int], Int64]:
+    """(a stable order, the receivers, where the rows of each begin and the last end)."""
+    counts = np.bincount(to)
+    order = np.argsort(to.astype(np.uint16) if counts.size <= 2**16 else to, kind="stable")
+    receivers = np.flatnonzero(counts)
+    return order, receivers.tolist(), np.append(0, np.cumsum(counts[receivers]))
+
+
+def _text_columns(fields: pa.Schema) -> list[str]:
+    return [field.name for field in fields if pa.types.is_dictionary(field.type)]
+
+
+@cache
+def _schema(kind: type[Batches]) -> pa.Schema:
+    columns = [("positions", pa.list_(pa.int64()))]
+    for name, fields in kind.signal.schemas.items():
+        texts = _text_columns(fields)
+        plain = [(f.name, pa.int32() if f.name in texts else f.type) for f in fields]
+        columns.append((name, pa.list_(pa.struct(plain))))
+        columns += [(f"{name}.{column}", pa.list_(pa.string())) for column in texts]
+    return pa.schema(columns)
+
+
+def _nest(table: Batches, groups: dict[str, Integers], n: int) -> pa.RecordBatch:
+    """A row for each group, with row numbers and dictionaries of its own."""
+    kind, edges = type(table), np.arange(n + 1)
+    bounds = {name: np.searchsorted(of, edges).astype(np.int32) for name, of in groups.items()}
+    lists = {"positions": _lists(bounds[kind.signal.records], views.column(table.positions))}
+    for name, batch in table.batches.items():
+        arrays = dict(zip(batch.schema.names, batch.columns, strict=True))
+        for column in _text_columns(batch.schema):
+            array, present = arrays[column], views.valid(arrays[column])
+            codes = np.zeros(present.size, np.int32)
+            chosen: Mask | slice = present if array.null_count else slice(None)
+            old, group = views.values(array.indices)[chosen], groups[name][chosen]
+            codes[chosen], used, ends = _renumber(old, group, n, len(array.dictionary))
+            arrays[column] = views.column(codes, present)
+            texts = views.computed("take", array.dictionary, views.column(used))
+            lists[f"{name}.{column}"] = _lists(ends, texts)
+        _shift_parents(kind, name, arrays, bounds, groups[name], -1)
+        rows = pa.StructArray.from_arrays(list(arrays.values()), names=list(arrays))
+        lists[name] = _lists(bounds[name], rows)
+    schema = _schema(kind)
+    return pa.RecordBatch.from_arrays([lists[name] for name in schema.names], schema=schema)
+
+
+def _lists(bounds: Integers, values: pa.Array) -> pa.ListArray:
+    return pa.ListArray.from_arrays(views.column(bounds.astype(np.int32)), values)
+
+
+def _renumber(codes: Int32, group: Integers, n: int, n_texts: int) -> tuple[Int32, Int64, Int64]:
+    """(codes within each group, the old code of each new one, where each group's begin)."""
+    if not codes.size:
+        return codes, np.zeros(0, np.int64), np.zeros(n + 1, np.int64)
+    if n * n_texts <= _FEW_TEXTS * codes.size:
+        pairs, used = group.astype(np.int64) * n_texts + codes, np.zeros((n, n_texts), np.bool_)
+        used.reshape(-1)[pairs] = True
+        new = np.cumsum(used, axis=1, dtype=np.int32) - 1
+        return new.reshape(-1)[pairs], used.nonzero()[1], np.append(0, np.cumsum(used.sum(axis=1)))
+    new, slot, olds = np.empty_like(codes), np.empty(n_texts, np.int32), []
+    counting = np.arange(codes.size, dtype=np.int32)
+    for low, high in pairwise(np.searchsorted(group, np.arange(n + 1)).tolist()):
+        own = codes[low:high].astype(np.intp)
+        slot[own] = counting[low:high]  # one row stays for each text
+        olds.append(own[slot[own] == counting[low:high]])
+        slot[olds[-1]] = counting[: olds[-1].size]
+        new[low:high] = slot[own]
+    return new, np.concatenate(olds), np.cumsum([0, *map(len, olds)])
+
+
+def _shift_parents(
+    kind: type[Batches],
+    name: str,
+    arrays: dict[str, pa.Array],
+    bounds: Mapping[str, Integers],
+    group: Integers,
+    sign: int,
+) -> None:
+    """Add to the rows that a batch refers to where their group begins, or subtract it."""
+    if name == "resources" or not group.size:
+        return
+    if name == "residue":
+        column, owner, first = "row", views.values(arrays["owner"]), np.zeros(group.size, np.int32)
+        for number, parent in kind.signal.owners.items():
+            if parent is not None:
+                first[owner == number] = bounds[parent][group[owner == number]]
+    else:
+        column, parent = kind.signal.parents[name]
+        first = bounds[parent][group].astype(np.int32)
+    arrays[column] = views.column(views.values(arrays[column]) + np.int32(sign) * first)

@@ -1,0 +1,83 @@
+"""Tables that are cut into messages and joined again have the records that were sent."""
+
+import numpy as np
+import pytest
+
+import spanproof
+from spanproof.scale.fragments import cut_rows, cut_table, join_rows, join_tables, types_of
+from spanproof.table import Table, views
+from spanproof.table.contents import span_contents
+from spanproof.table.parts import compacted, concat_parts, merged_by_position, share_scopes, take
+from tests.support.paths import ROOT
+
+SHOP = ROOT / "examples/shop/recorded/healthy.jsonl.gz"
+
+
+def with_residue() -> Table:
+    """Ids of other lengths, which stand in the residue, on spans and links."""
+    spans = [
+        {
+            "traceId": f"{n % 5 + 1:016x}",
+            "spanId": f"{n + 1:016x}" if n % 3 else f"span number {n}",
+            "links": [{"traceId": "abcd", "spanId": f"link number {n}"}] * (n % 3),
+        }
+        for n in range(40)
+    ]
+    return spanproof.Recording({"resourceSpans": [{"scopeSpans": [{"spans": spans}]}]}).spans
+
+
+def assert_same_spans(table: Table, whole: Table) -> None:
+    contents = span_contents(concat_parts([whole, table]))
+    assert (contents[len(whole) :] == contents[table.positions]).all()
+
+
+@pytest.mark.parametrize("n_parts", [1, 3, 50])
+@pytest.mark.parametrize("read", [lambda: spanproof.read(SHOP), with_residue])
+def test_each_part_receives_its_spans_from_all_senders(read, n_parts):
+    whole = read()
+    to = np.random.default_rng(n_parts).integers(0, n_parts, len(whole))
+    messages = [
+        message
+        for rows in np.array_split(np.arange(len(whole)), 4)
+        for message in cut_table(share_scopes(whole), rows, to[rows])
+    ]
+    parts = [
+        join_tables(Table, (message for receiver, message in messages if receiver == part), {})
+        for part in range(n_parts)
+    ]
+    for number, part in enumerate(parts[:4]):
+        assert part.positions.tolist() == np.flatnonzero(to == number).tolist()
+        assert_same_spans(part, whole)
+    again = merged_by_position([*parts, parts[0]])
+    assert again.positions.tolist() == list(range(len(whole)))
+    assert_same_spans(again, whole)
+
+
+@pytest.mark.parametrize("signal", ["logs", "metrics"])
+def test_logs_and_metrics_arrive_unchanged(signal):
+    whole = getattr(spanproof.read_mixed(SHOP), signal)
+    assert len(whole) > 4
+    to = np.arange(len(whole)) % 2
+    messages = dict(cut_table(whole, np.arange(len(whole)), to))
+    expected = [whole.keep(to == part, emptied=False) for part in (0, 1)]
+    joined = join_tables(type(whole), messages.values(), {})
+    assert joined.equals(type(whole).concat(expected, [0, 0]))
+
+
+def test_a_compacted_table_has_only_the_texts_of_its_spans():
+    whole = spanproof.read(SHOP)
+    few = compacted(take(whole, np.array([7, 3])))
+    assert_same_spans(few, whole)
+    column = few.span_attributes.column("str")
+    assert set(column.dictionary.to_pylist()) == set(views.listed(column)) - {None}
+    assert few.resources.num_rows <= 2
+
+
+def test_narrow_rows_keep_their_types_and_order():
+    columns = {"a": np.arange(9), "b": np.arange(9) % 2 == 0, "c": np.arange(9, dtype=np.uint8)}
+    messages = dict(cut_rows(columns, np.arange(9) % 3 * 2))
+    assert sorted(messages) == [0, 2, 4]
+    rows = join_rows(types_of(columns), [messages[2], messages[0]])
+    assert types_of(rows) == types_of(columns) == types_of(join_rows(types_of(columns), []))
+    assert rows["a"].tolist() == rows["c"].tolist() == [1, 4, 7, 0, 3, 6]
+    assert rows["b"].tolist() == [False, True, False, True, False, True]
