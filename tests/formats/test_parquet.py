@@ -6,6 +6,7 @@ import io
 import random
 from pathlib import Path
 
+import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
@@ -20,9 +21,22 @@ from spanproof.errors import LimitError, TraceError
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.parquet import file as parquet
-from spanproof.formats.parquet.file import read_parquet, write_parquet
+from spanproof.formats.parquet import footer, nesting
+from spanproof.formats.parquet.file import (
+    list_row_groups,
+    read_mixed,
+    read_parquet,
+    read_row_groups,
+    write_parquet,
+)
+from spanproof.formats.parquet.rows import read_rows, split_into_rows
 from spanproof.formats.readers import read_file
 from spanproof.table import Table
+from spanproof.table.batches import Batches
+from spanproof.table.identity import raw_ids
+from spanproof.table.mixed import Mixed
+from spanproof.table.schema import TRACES as TRACES_SIGNAL
+from spanproof.vocabulary.otlp import Message
 
 DATA = OURS / "otel"
 TRACES = (DATA / "synthetic" / "coverage" / "traces.pb").read_bytes()
@@ -38,6 +52,15 @@ def coverage() -> Table:
     wire = Wire.of([TRACES, unknown])
     wire.ours = False
     return decode(wire)
+
+
+def write_first_layout(table: Table, path: Path, n_rows: int | None = None) -> None:
+    """As the releases 0.1.0 and 0.2.0 wrote it."""
+    metadata = footer.pack_batches([table]) | {footer.FORMAT: b"1"}
+    metadata[footer.CHECKSUM] = footer._checksum(metadata, [TRACES_SIGNAL])
+    schema = nesting.schema_of(TRACES_SIGNAL).with_metadata(metadata)
+    rows = pa.Table.from_arrays(nesting.columns_of(table), schema=schema)
+    pq.write_table(rows, path, row_group_size=n_rows)
 
 
 @settings(
@@ -132,6 +155,151 @@ def test_a_long_text_that_recurs_is_one_text(path):
     assert read_parquet(path).spans["name"].nbytes < 2**22
 
 
+def test_a_row_group_stores_only_its_own_texts(path, monkeypatch):
+    monkeypatch.setattr(parquet, "_ROW_GROUP", 10)
+    message = TracesData()
+    spans = message.resource_spans.add().scope_spans.add().spans
+    for i in range(100):
+        spans.add(name=f"{i:01000}")
+    write_parquet(table_of(message), path)
+    with path.open("rb") as file:
+        groups = list_row_groups(file)
+    assert [group.n_rows for group in groups] == [10] * 10
+    assert all(10_000 < group.unpacked_bytes < 20_000 for group in groups)
+
+
+def test_the_columns_of_the_first_layout_are_unchanged(path):
+    released = OURS / "released" / "4138f91.parquet"
+    write_parquet(read_mixed(released), path)
+    old, new = (pq.read_table(file).flatten() for file in (released, path))
+    assert new.select(old.column_names).schema.types == old.schema.types
+    assert repr(new.select(old.column_names).to_pylist()) == repr(old.to_pylist())
+
+
+# -- by row group, and rewritten
+
+
+def records(tables: list[Batches]) -> str:
+    """Each record with its resource, scope and residue, and without the numbers of these."""
+    rows = [
+        row
+        for table in tables
+        for batch in split_into_rows(table, 100, 2**20)
+        for row in batch.to_pylist()
+    ]
+    for row in rows:
+        del row["scope"], row["resource"]["request"]
+    return repr(rows)  # NaN equals itself
+
+
+@pytest.mark.parametrize("layout", [1, 2])
+def test_any_row_group_is_read_alone(path, monkeypatch, layout):
+    monkeypatch.setattr(parquet, "_ROW_GROUP", 5)
+    table = Table.concat([coverage(), coverage()])
+    write_first_layout(table, path, 5) if layout == 1 else write_parquet(table, path)
+    with path.open("rb") as file:
+        assert [group.n_rows for group in list_row_groups(file)] == [5, 5, 5, 5, 4]
+        for groups in ([1], [2, 3], [0, 4]):
+            pieces = [held.traces for held in read_row_groups(file, groups, batch_bytes=2000)]
+            assert len(pieces) > len(groups)
+            chosen = np.isin(np.arange(len(table)) // 5, groups)
+            assert records(pieces) == records([table.keep(chosen)])
+
+
+@pytest.mark.parametrize("stored", sorted(OURS.glob("released/*.parquet")), ids=lambda p: p.stem)
+def test_stored_files_of_several_signals_are_read_by_row_group(stored):
+    with stored.open("rb") as file:
+        pieces = Mixed.concat(
+            read_row_groups(file, range(len(list_row_groups(file))), batch_bytes=4000)
+        )
+    assert records(list(pieces.tables)) == records(list(read_mixed(stored).tables))
+
+
+@pytest.mark.parametrize("held", ["traces", "metrics", "logs", "all"])
+def test_a_file_that_duckdb_rewrote(path, tmp_path, held):
+    duckdb = pytest.importorskip("duckdb")
+    mixed = read_file(str(DATA / "synthetic" / "coverage" / "mixed-signals.jsonl")).mixed
+    tables = list(mixed.tables) if held == "all" else [getattr(mixed, held)]
+    write_parquet(mixed if held == "all" else tables[0], path)
+    duckdb.sql(f"COPY (SELECT 1 AS added, * FROM '{path}') TO '{tmp_path}/out.parquet'")
+    assert records(list(read_file(f"{tmp_path}/out.parquet").mixed.tables)) == records(tables)
+
+
+def on_hosts(*hosts: str) -> Table:
+    """A request for each host, with three spans."""
+    messages = [TracesData() for _ in hosts]
+    for message, host in zip(messages, hosts, strict=True):
+        resource_spans = message.resource_spans.add()
+        resource_spans.resource.attributes.add(key="process.pid").value.int_value = 7
+        resource_spans.resource.attributes.add(key="host.name").value.string_value = host
+        spans = resource_spans.scope_spans.add().spans
+        for i in range(3):
+            spans.add(name=f"{host}{i}", trace_id=host.encode() * 8, start_time_unix_nano=i)
+    return table_of(*messages)
+
+
+def hosts_of(table: Table) -> list[str]:
+    resources = table.numbers("scopes", "resource")[table.numbers("spans", "scope")]
+    return [table.attribute("resources", "host.name")[row] for row in resources]
+
+
+def test_sql_sees_resources_and_may_join_filter_and_sort_files(tmp_path):
+    duckdb = pytest.importorskip("duckdb")
+    write_parquet(on_hosts("a", "b"), tmp_path / "1.parquet")
+    write_parquet(on_hosts("c"), tmp_path / "2.parquet")
+    rows = f"FROM '{tmp_path}/?.parquet' WHERE host_name != 'b'"
+    pids = f"SELECT DISTINCT a.int FROM (SELECT unnest(resource.attributes) a {rows}) ORDER BY 1"
+    assert duckdb.sql(pids).fetchall() == [(7,), (None,)]
+    duckdb.sql(f"COPY ({rows} ORDER BY start_time_unix_nano, name) TO '{tmp_path}/out.parquet'")
+    back = read_parquet(tmp_path / "out.parquet")
+    assert hosts_of(back) == list("acacac")
+    assert [*raw_ids(back, "spans", "trace_id").values()] == [b"a" * 8, b"c" * 8] * 3
+
+
+def test_a_footer_that_was_copied_to_other_rows_is_not_believed(path, tmp_path):
+    write_parquet(on_hosts("a"), path)
+    write_parquet(on_hosts("b"), tmp_path / "b.parquet")
+    rows = pa.concat_tables(pq.ParquetFile(p).read() for p in (path, tmp_path / "b.parquet"))
+    pq.write_table(rows.replace_schema_metadata(pq.read_metadata(path).metadata), path)
+    back = read_parquet(path)
+    assert hosts_of(back) == list("aaabbb")
+    assert back.resources.num_rows == 2
+
+
+@settings(deadline=None, max_examples=20)
+@given(messages=st.lists(traces_data(), max_size=2))
+def test_rows_alone_give_the_records_back(messages):
+    table = table_of(*messages)
+    back = [read_rows(rows).traces for rows in split_into_rows(table, 4, 2**20)]
+    assert records(back) == records([table])
+
+
+@pytest.mark.parametrize(
+    ("column", "value", "message"),
+    [
+        ("spanproof_layout", 3, "layout '3'"),
+        ("flags", -1, "not in range"),
+        ("span_id", b"short", "widths must match"),
+        ("kind", "2", "kind is of type string"),
+        ("name", None, "name is null"),
+        ("resource", {"request": 0}, "resource lacks present"),
+        ("residue", [{"owner": Message.SPAN, "row": 1, "field": 1, "wire": b""}], "does not have"),
+    ],
+)
+def test_rows_with_values_that_no_table_has(column, value, message):
+    (rows,) = split_into_rows(on_hosts("a"), 100, 2**20)
+    rows = rows.set_column(rows.schema.get_field_index(column), column, pa.array([value] * 3))
+    with pytest.raises(TraceError, match=message):
+        read_rows(rows)
+
+
+def test_the_first_layout_without_its_footer_has_no_resources(path):
+    write_first_layout(coverage(), path)
+    pq.write_table(pq.read_table(path).replace_schema_metadata(None), path)
+    with pytest.raises(TraceError, match="without the columns resource, instrumentation_scope"):
+        read_parquet(path)
+
+
 # -- other files
 
 
@@ -149,24 +317,24 @@ def test_a_strangers_parquet(path):
 
 
 def rewritten(path: Path, **metadata: bytes | None) -> None:
-    """The file of a table, with other metadata."""
-    write_parquet(coverage(), path)
+    """The file of a table in layout 1, which has only its footer, with other metadata."""
+    write_first_layout(coverage(), path)
     rows = pq.ParquetFile(path).read_row_group(0)
     changed = {k: v for k, v in rows.schema.metadata.items() if metadata.get(k.decode(), v)}
-    del changed[parquet.CHECKSUM]
+    del changed[footer.CHECKSUM]
     changed |= {k.encode(): v for k, v in metadata.items() if v}
-    if all(parquet._name(parquet.TRACES, batch) in changed for batch in parquet.AROUND):
-        changed.setdefault(parquet.CHECKSUM, parquet._checksum(changed, [parquet.TRACES]))
+    if all(footer._key(TRACES_SIGNAL, batch) in changed for batch in nesting.AROUND):
+        changed.setdefault(footer.CHECKSUM, footer._checksum(changed, [TRACES_SIGNAL]))
     pq.write_table(rows.replace_schema_metadata(changed), path)
 
 
 def packed(batch: pa.RecordBatch) -> bytes:
-    return parquet._packed(batch)
+    return footer._pack(batch)
 
 
 def test_other_layouts_and_damaged_metadata(path):
-    rewritten(path, **{"spanproof.table": b"2"})
-    with pytest.raises(TraceError, match="layout '2'"):
+    rewritten(path, **{"spanproof.table": b"3"})
+    with pytest.raises(TraceError, match="layout '3'"):
         read_parquet(path)
     rewritten(path, **{"spanproof.table.scopes": None})
     with pytest.raises(TraceError, match="without its scopes"):
@@ -202,21 +370,24 @@ def test_rows_that_point_nowhere(path):
 
 
 def test_columns_that_are_not_a_tables(path):
-    write_parquet(coverage(), path)
-    rows = pq.read_table(path)
-    pq.write_table(rows.drop_columns("kind"), path)
-    with pytest.raises(TraceError, match="columns are not a table's"):
-        read_parquet(path)
+    for write, message in ((write_first_layout, "not a table's"), (write_parquet, "columns kind")):
+        write(coverage(), path)
+        pq.write_table(pq.read_table(path).drop_columns("kind"), path)
+        with pytest.raises(TraceError, match=message):
+            read_parquet(path)
 
 
 def test_a_file_that_unpacks_to_too_much(path):
     write_parquet(coverage(), path)
     with pytest.raises(LimitError, match="--max-bytes"):
         read_parquet(path, max_bytes=1000)
+    pq.write_table(pq.read_table(path).replace_schema_metadata(None), path)
+    with pytest.raises(LimitError, match="--max-bytes"):
+        read_parquet(path, max_bytes=1000)
 
 
 def test_metadata_that_would_not_be_read_is_not_written(path, monkeypatch):
-    monkeypatch.setattr(parquet, "METADATA_MAX", 100)
+    monkeypatch.setattr(footer, "METADATA_MAX", 100)
     with pytest.raises(LimitError, match="JSON lines"):
         write_parquet(coverage(), path)
     assert not path.exists()
@@ -269,7 +440,7 @@ def test_other_signals_have_their_own_columns(path):
     }  # fmt: skip
     names = {"spanproof.table.signals": b"traces,profiles"}
     changed = pq.read_table(path)
-    metadata = changed.schema.metadata | {k.encode(): v for k, v in names.items()}
+    metadata = pq.read_metadata(path).metadata | {k.encode(): v for k, v in names.items()}
     pq.write_table(changed.replace_schema_metadata(metadata), path)
     with pytest.raises(TraceError, match="unknown signals"):
         read_parquet(path)

@@ -1,89 +1,89 @@
 """Tables as one Parquet file: a row a record, for anybody's queries, and the same tables back.
 
-Decides the file's layout. With traces, metrics or logs alone, a row is a span, a metric or a log
-record, with the columns of `nesting`. With several of them, each is a column of structs (`span`,
-`metric`, `log`), and a row has one of these. What has no record to stand in (resources, scopes,
-their attributes and entity references, residue) is an Arrow IPC stream each, base64, in the
-file's key-value metadata under `spanproof.table.<batch>`, with the signal's name before the
-batch's but for traces; `spanproof.table` holds the layout's version, `spanproof.table.signals`
-which signals there are (none: traces), `spanproof.table.crc32` the checksum of these streams.
-Compressed with zstd; pages carry checksums.
+The columns are those of `rows`, and `footer` holds resources and scopes once more, with those that
+have no records. A file as it was written is read by its footer, without the columns that repeat it;
+one that another tool has rewritten is read by its rows. Compressed with zstd, with checksums.
 
 Refuses to know other Parquet files: they are a TraceError.
 """
 
 from __future__ import annotations
 
-import base64
-import zlib
-from collections.abc import Iterator
-from contextlib import contextmanager
-from os import PathLike
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack
+from os import SEEK_END, PathLike
 from pathlib import Path
-from typing import Any, BinaryIO, Final
+from typing import TYPE_CHECKING, Any, BinaryIO, Final, NamedTuple
 
 import numpy as np
 import pyarrow as pa
 
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats.parquet.nesting import AROUND, batches_of, optional, rows_of, schema_of
+from spanproof.formats.parquet import footer, nesting
+from spanproof.formats.parquet.casting import cast_column
+from spanproof.formats.parquet.rows import (
+    COLUMN_OF,
+    HINT,
+    ORIGINS,
+    SIGNALS,
+    VERSION,
+    as_trace_errors,
+    file_schema,
+    find_columns,
+    make_table,
+    own_columns,
+    read_rows,
+    split_into_rows,
+)
 from spanproof.table import views
 from spanproof.table.batches import Batches
-from spanproof.table.logs import LOGS, Logs
-from spanproof.table.metrics import METRICS, Metrics
 from spanproof.table.mixed import Mixed
-from spanproof.table.schema import TRACES, Signal
 from spanproof.table.table import Table
-from spanproof.vocabulary.otlp import ValueType
 
-FORMAT: Final = b"spanproof.table"
-VERSION: Final = b"1"
-CHECKSUM: Final = b"spanproof.table.crc32"
-SIGNALS: Final = b"spanproof.table.signals"
-COLUMN_OF: Final = {"traces": "span", "metrics": "metric", "logs": "log"}  # where there are several
-_SIGNALS: Final = {signal.name: signal for signal in (TRACES, METRICS, LOGS)}
+if TYPE_CHECKING:
+    from pyarrow.parquet import FileMetaData
+
 MAX_BYTES: Final = 2**30
-METADATA_MAX: Final = 2**29
-"""Bytes of the batches in the metadata as they are stored."""
-EMPTY_REQUESTS_MAX: Final = 2**20
+BATCH_BYTES: Final = 2**24
 _ROW_GROUP: Final = 2**17
-_HINT: Final = "only Parquet that `spanproof convert` wrote is read, and ClickHouse's otel_traces"
+_ROW_GROUP_BYTES: Final = 2**26  # in memory, with each row's copy of its resource
+_REPEATS: Final = 8  # times the limit that those copies may be, since few are held at once
 
 
 def write_parquet(tables: Batches | Mixed, path: str | PathLike[str] | BinaryIO) -> None:
     """Write a table, or those of several signals, to a file, by its path or opened.
 
     Raises LimitError where resources, scopes and residue are more than METADATA_MAX. OSError
-    is the caller's. O(rows).
+    is the caller's. O(rows × attributes of their resources).
     """
     import pyarrow.parquet as pq
 
     parts = tables.tables if isinstance(tables, Mixed) else (tables,)
-    beside = {
-        _name(table.signal, batch): _packed(getattr(table, batch))
-        for table in parts
-        for batch in AROUND
-    }
-    size = sum(map(len, beside.values()))
-    if size > METADATA_MAX:
-        raise LimitError(
-            f"resources, scopes and residue take {size} bytes, {METADATA_MAX} at most fit",
-            hint="write protobuf (.pb) or JSON lines (.jsonl)",
+    signals, packed = [table.signal for table in parts], footer.pack_batches(parts)
+    schema = file_schema(signals).with_metadata({footer.FORMAT: b"%d" % VERSION})
+    with ExitStack() as stack:
+        is_path = isinstance(path, (str, PathLike))
+        sink = pa.PythonFile(stack.enter_context(Path(path).open("wb")) if is_path else path, "w")
+        writer = pq.ParquetWriter(
+            sink,
+            schema,
+            compression="zstd",
+            # Always: a long text that recurs is to stay one text, here and for the reader.
+            dictionary_pagesize_limit=2**30,
+            write_page_checksum=True,
         )
-    signals = [table.signal for table in parts]
-    metadata = {FORMAT: VERSION, CHECKSUM: _checksum(beside, signals), **beside}
-    if signals != [TRACES]:
-        metadata[SIGNALS] = ",".join(signal.name for signal in signals).encode()
-    rows = rows_of(parts[0]) if len(parts) == 1 else _side_by_side(parts)
-    pq.write_table(
-        rows.replace_schema_metadata(metadata),
-        path,
-        row_group_size=_ROW_GROUP,
-        compression="zstd",
-        # Always: a long text that recurs is to stay one text, here and for the reader.
-        dictionary_pagesize_limit=2**30,
-        write_page_checksum=True,
-    )
+        stack.enter_context(writer)
+        for i, table in enumerate(parts):
+            for rows in split_into_rows(table, _ROW_GROUP, _ROW_GROUP_BYTES):
+                columns = rows.columns if len(parts) == 1 else _as_column(rows, schema, i)
+                writer.write_table(pa.Table.from_arrays(columns, schema=schema))
+        writer.add_key_value_metadata(footer.complete_footer(packed, signals, sink.tell()))
+
+
+def _as_column(rows: pa.RecordBatch, schema: pa.Schema, place: int) -> list[pa.Array]:
+    """One signal's rows as structs, beside nulls for the other signals."""
+    structs = pa.StructArray.from_arrays(rows.columns, fields=list(schema.field(place).type))
+    return [structs if i == place else pa.nulls(len(rows), f.type) for i, f in enumerate(schema)]
 
 
 def read_parquet(source: str | PathLike[str] | BinaryIO, *, max_bytes: int = MAX_BYTES) -> Table:
@@ -99,180 +99,190 @@ def read_mixed(source: str | PathLike[str] | BinaryIO, *, max_bytes: int = MAX_B
     """Everything in such a file; raises as `read_parquet` does."""
     if isinstance(source, (str, PathLike)):
         with Path(source).open("rb") as file:
-            return _read(file, max_bytes)
-    return _read(source, max_bytes)
+            return _Reader(file).read_whole(max_bytes)
+    return _Reader(source).read_whole(max_bytes)
 
 
-def _read(file: BinaryIO, max_bytes: int) -> Mixed:
-    import pyarrow.parquet as pq
+class RowGroup(NamedTuple):
+    """The sizes are those of the columns that are read; `unpacked_bytes` is an estimate."""
 
-    with as_trace_errors():
-        parquet = pq.ParquetFile(
-            file,
-            page_checksum_verification=True,
-            thrift_string_size_limit=2 * METADATA_MAX,
-            thrift_container_size_limit=2**24,
-        )
-        metadata = parquet.schema_arrow.metadata or {}
-        if FORMAT not in metadata:
-            raise TraceError("Parquet, but not spanproof's", hint=_HINT)
-        if metadata[FORMAT] != VERSION:
-            version = metadata[FORMAT][:20].decode(errors="replace")
-            raise TraceError(
-                f"a table of layout {version!r}", hint="a newer spanproof wrote it; upgrade"
-            )
-        signals = _signals(metadata)
-        schema = schema_of(signals[0]) if len(signals) == 1 else _columns(signals)
-        if not parquet.schema_arrow.equals(schema):
-            raise TraceError("Parquet whose columns are not a table's", hint=_HINT)
-        check_size(parquet.metadata, max_bytes)
-        beside = _beside(metadata, signals)
-        # Arrow reads a nested dictionary only within one row group at a time.
-        groups = [parquet.read_row_group(i) for i in range(parquet.num_row_groups)]
-        rows = pa.concat_tables([schema.empty_table(), *groups])
-        found: dict[str, Any] = {}
-        for signal in signals:
-            own = rows if len(signals) == 1 else _own_rows(signal, rows)
-            batches = beside[signal.name] | batches_of(signal, own)
-            found[signal.name] = table = _TABLES[signal.name](**batches)
-            table.validate()
-            _check_rows(table)
-        return Mixed(**found)
+    n_rows: int
+    stored_bytes: int
+    unpacked_bytes: int
 
 
-_TABLES: Final[dict[str, Any]] = {"traces": Table, "metrics": Metrics, "logs": Logs}
+def list_row_groups(file: BinaryIO | pa.NativeFile) -> list[RowGroup]:
+    """The row groups of a seekable file, from its footer. Raises as `read_parquet` does."""
+    return _Reader(file).groups
 
 
-# -- several signals in one file
+def read_row_groups(
+    file: BinaryIO | pa.NativeFile, groups: Iterable[int], *, batch_bytes: int = BATCH_BYTES
+) -> Iterator[Mixed]:
+    """The records of these row groups in order, in tables of about `batch_bytes`.
 
-
-def _columns(signals: list[Signal]) -> pa.Schema:
-    return pa.schema([pa.field(COLUMN_OF[s.name], optional(schema_of(s))) for s in signals])
-
-
-def _side_by_side(tables: tuple[Batches, ...]) -> pa.Table:
-    """The rows of each table below those of the one before, as structs in a column of its own."""
-    schema = _columns([table.signal for table in tables])
-    parts = []
-    for i, table in enumerate(tables):
-        rows = rows_of(table).combine_chunks()
-        columns = [pa.nulls(len(rows), field.type) for field in schema]
-        arrays = [c.chunk(0) if c.num_chunks else pa.array([], c.type) for c in rows.columns]
-        columns[i] = pa.StructArray.from_arrays(arrays, fields=list(schema.field(i).type))
-        parts.append(pa.Table.from_arrays(columns, schema=schema))
-    return pa.concat_tables(parts)
-
-
-def _own_rows(signal: Signal, rows: pa.Table) -> pa.Table:
-    column = rows.column(COLUMN_OF[signal.name])
-    chunks = []
-    for chunk in column.chunks:
-        (some,) = np.nonzero(views.valid(chunk))
-        own = chunk.take(pa.array(some)) if some.size < len(chunk) else chunk
-        chunks.append(pa.Table.from_arrays(own.flatten(), schema=schema_of(signal)))
-    return pa.concat_tables([schema_of(signal).empty_table(), *chunks])
-
-
-def _signals(metadata: dict[bytes, bytes]) -> list[Signal]:
-    names = metadata.get(SIGNALS, b"traces").decode(errors="replace").split(",")
-    if [name for name in _SIGNALS if name in names] != names:
-        raise TraceError(f"a table of unknown signals: {','.join(names)[:40]!r}", hint=_HINT)
-    return [_SIGNALS[name] for name in names]
-
-
-# -- batches in the metadata
-
-
-def _packed(batch: pa.RecordBatch) -> bytes:
-    sink = pa.BufferOutputStream()
-    with pa.ipc.new_stream(sink, batch.schema) as stream:
-        stream.write_batch(batch)
-    return base64.b64encode(sink.getvalue())
-
-
-def _name(signal: Signal, batch: str) -> bytes:
-    of = "" if signal is TRACES else f"{signal.name}."
-    return f"spanproof.table.{of}{batch}".encode()
-
-
-def _checksum(beside: dict[bytes, bytes], signals: list[Signal]) -> bytes:
-    """CRC 32 of the stored batches in their order: pages have their own, the footer none."""
-    crc = 0
-    for signal in signals:
-        for batch in AROUND:
-            crc = zlib.crc32(beside[_name(signal, batch)], crc)
-    return f"{crc:08x}".encode()
-
-
-def _beside(
-    metadata: dict[bytes, bytes], signals: list[Signal]
-) -> dict[str, dict[str, pa.RecordBatch]]:
-    for signal in signals:
-        for batch in AROUND:
-            if _name(signal, batch) not in metadata:
-                raise TraceError(f"a table without its {batch}", hint=_HINT)
-    if metadata.get(CHECKSUM) != _checksum(metadata, signals):
-        raise TraceError("a table whose resources or scopes were changed", hint=_HINT)
-    return {
-        signal.name: {
-            batch: _unpacked(metadata[_name(signal, batch)], signal.schemas[batch], batch)
-            for batch in AROUND
-        }
-        for signal in signals
-    }
-
-
-def _unpacked(packed: bytes, schema: pa.Schema, name: str) -> pa.RecordBatch:
-    with pa.ipc.open_stream(base64.b64decode(packed, validate=True)) as stream:
-        if not stream.schema.equals(schema):
-            raise TraceError(f"a table with other columns in its {name}", hint=_HINT)
-        return stream.read_next_batch()
-
-
-# -- limits and mistakes
-
-
-def check_size(metadata: Any, max_bytes: int) -> None:
-    """Refuse, before anything is unpacked, what says it would unpack to too much.
-
-    Four bytes a value are counted beside the bytes that the pages say they have: a run of
-    equal values is few bytes in a page and one entry each in a column.
+    Each table has the resources and scopes from its first record's to its last's, and counts its
+    requests from 0. Raises TraceError. Memory: a table, the footer and one group's dictionaries.
     """
-    size = 0
-    for i in range(metadata.num_row_groups):
-        group = metadata.row_group(i)
-        for j in range(group.num_columns):
-            column = group.column(j)
-            if column.num_values < 0 or column.total_uncompressed_size < 0:
-                raise TraceError("Parquet with a column of negative size", hint=_HINT)
-            size += max(4 * column.num_values, column.total_uncompressed_size)
-    if size > max_bytes:
+    return _Reader(file).read_groups(groups, batch_bytes)
+
+
+class _Reader:
+    """An open file: which columns are read, and whether its footer describes its rows."""
+
+    def __init__(self, file: BinaryIO | pa.NativeFile) -> None:
+        import pyarrow.parquet as pq
+
+        options = {
+            "page_checksum_verification": True,
+            "thrift_string_size_limit": 2 * footer.METADATA_MAX,
+            "thrift_container_size_limit": 2**24,
+            "buffer_size": 2**16,  # or whole column chunks are held
+            "pre_buffer": False,
+        }
+        with as_trace_errors():
+            self.parquet = pq.ParquetFile(file, **options)
+            metadata, schema = self.parquet.metadata, self.parquet.schema_arrow
+            offset = file.seek(0, SEEK_END) - 8 - metadata.serialized_size
+            self.footer = footer.read_footer(metadata.metadata or {}, offset)
+            leaves = [metadata.schema.column(i) for i in range(metadata.num_columns)]
+            if self.footer is None:
+                self.columns = [name for names in find_columns(schema).values() for name in names]
+                texts = [i for i, leaf in enumerate(leaves) if leaf.logical_type.type == "STRING"]
+                self.parquet = pq.ParquetFile(
+                    file, metadata=metadata, read_dictionary=texts, **options
+                )
+            else:
+                signals = [SIGNALS[name] for name in self.footer.around]
+                if not schema.equals(file_schema(signals, self.footer.version)):
+                    raise TraceError("Parquet whose columns are not a table's", hint=HINT)
+                self.columns = [
+                    self._path(signal.name, name)
+                    for signal in signals
+                    for name in nesting.schema_of(signal).names
+                    if name != "service_name"
+                ]
+            prefixes = tuple(f"{name}." for name in self.columns)
+            self.leaves = {
+                i: leaf.path
+                for i, leaf in enumerate(leaves)
+                if f"{leaf.path}.".startswith(prefixes)
+            }
+            self.groups = measure_groups(metadata, self.leaves)
+
+    def _path(self, signal: str, column: str) -> str:
+        several = self.footer and len(self.footer.around) > 1
+        return f"{COLUMN_OF[signal]}.{column}" if several else column
+
+    def _unnest(self, rows: pa.RecordBatch, signal: str) -> footer.Named:
+        columns = own_columns(rows, signal if self._path(signal, "") else None)
+        return nesting.batches_of(SIGNALS[signal], columns)
+
+    def _batches(self, group: int, batch_bytes: int) -> Iterator[pa.RecordBatch]:
+        # Arrow reads a nested dictionary only within one row group at a time.
+        size = self.groups[group]
+        n = max(1, min(size.n_rows, size.n_rows * batch_bytes // max(size.unpacked_bytes, 1)))
+        return self.parquet.iter_batches(n, [group], self.columns, use_threads=False)
+
+    def read_whole(self, max_bytes: int) -> Mixed:
+        if self.footer is None:
+            return self._read_rewritten(max_bytes)
+        check_size(self.groups, max_bytes)
+        with as_trace_errors():
+            groups = [self.parquet.read_row_group(i, self.columns) for i in range(len(self.groups))]
+            rows = pa.concat_tables(groups or [self.parquet.read(self.columns)])
+            del groups
+            rows = rows.unify_dictionaries().combine_chunks()
+            whole = pa.RecordBatch.from_arrays(
+                [c.chunk(0) if c.num_chunks else pa.nulls(0, c.type) for c in rows.columns],
+                schema=rows.schema,
+            )
+            tables: dict[str, Any] = {
+                name: make_table(SIGNALS[name], around | self._unnest(whole, name))
+                for name, around in self.footer.around.items()
+            }
+        return Mixed(**tables)
+
+    def _read_rewritten(self, max_bytes: int) -> Mixed:
+        own = [i for i, path in self.leaves.items() if not ORIGINS.keys() & path.split(".")[:2]]
+        check_size(measure_groups(self.parquet.metadata, own), max_bytes)
+        check_size(self.groups, _REPEATS * max_bytes)
+        parts, size = [], 0
+        for part in self.read_groups(range(len(self.groups)), _ROW_GROUP_BYTES):
+            parts.append(part)
+            if (size := size + sum(table.nbytes for table in part.tables)) > max_bytes:
+                raise LimitError(f"unpacks to over {max_bytes} bytes", hint="see --max-bytes")
+        return Mixed.concat(parts)
+
+    def read_groups(self, groups: Iterable[int], batch_bytes: int) -> Iterator[Mixed]:
+        before: dict[str, dict[str, int]] = {}
+        following = -1
+        for group in groups:
+            with as_trace_errors():
+                if self.footer and group != following:
+                    before = {
+                        name: self._count_rows(name, around["residue"], group)
+                        for name, around in self.footer.around.items()
+                    }
+                following = group + 1
+                for rows in self._batches(group, batch_bytes):
+                    yield self._join(rows, self.footer, before) if self.footer else read_rows(rows)
+
+    def _join(
+        self, rows: pa.RecordBatch, stored: footer.Footer, before: dict[str, dict[str, int]]
+    ) -> Mixed:
+        """The tables of these rows and their share of the footer. Advances `before`."""
+        rows.validate(full=True)
+        tables: dict[str, Any] = {}
+        for name, around in stored.around.items():
+            signal, own = SIGNALS[name], self._unnest(rows, name)
+            if len(own[signal.records]):
+                batches = footer.add_around(signal, own, around, before[name])
+                tables[name] = make_table(signal, {k: _compact(v) for k, v in batches.items()})
+                before[name] = {batch: n + len(own[batch]) for batch, n in before[name].items()}
+        return Mixed(**tables)
+
+    def _count_rows(self, name: str, residue: pa.RecordBatch, group: int) -> dict[str, int]:
+        """For each of a signal's own batches that has residue, its rows before this row group."""
+        signal = SIGNALS[name]
+        owners = np.unique(views.values(residue.column("owner"))).tolist()
+        batches = {signal.owners[owner] or "residue" for owner in owners} - set(nesting.AROUND)
+        counts = dict.fromkeys(batches, 0)
+        if batches == {signal.records} and not self._path(name, ""):
+            return {signal.records: sum(size.n_rows for size in self.groups[:group])}
+        for earlier in range(group if batches else 0):
+            for rows in self._batches(earlier, BATCH_BYTES):
+                own = self._unnest(rows, name)
+                counts = {batch: n + len(own[batch]) for batch, n in counts.items()}
+        return counts
+
+
+def _compact(batch: pa.RecordBatch) -> pa.RecordBatch:
+    """Without the texts that only other rows of the row group use."""
+    columns = [*map(cast_column, batch.columns, batch.schema)]
+    return pa.RecordBatch.from_arrays(columns, schema=batch.schema)
+
+
+def measure_groups(metadata: FileMetaData, leaves: Iterable[int]) -> list[RowGroup]:
+    """The size that these columns claim to have in each row group.
+
+    A value counts as four bytes at least: a run of equal values is few bytes in a page, and one
+    entry each in a column.
+    """
+    found, wanted = [], list(leaves)
+    for group in map(metadata.row_group, range(metadata.num_row_groups)):
+        columns = [group.column(i) for i in wanted]
+        if any(c.num_values < 0 or c.total_uncompressed_size < 0 for c in columns):
+            raise TraceError("Parquet with a column of negative size", hint=HINT)
+        stored = sum(c.total_compressed_size for c in columns)
+        unpacked = sum(max(4 * c.num_values, c.total_uncompressed_size) for c in columns)
+        found.append(RowGroup(group.num_rows, stored, unpacked))
+    return found
+
+
+def check_size(groups: list[RowGroup], max_bytes: int) -> None:
+    """Refuse, before anything is unpacked, what says it would unpack to too much."""
+    if (size := sum(group.unpacked_bytes for group in groups)) > max_bytes:
         raise LimitError(
             f"unpacks to about {size} bytes, more than {max_bytes}", hint="see --max-bytes"
         )
-
-
-def _check_rows(table: Batches) -> None:
-    """What `validate` does not ask: no more than decoding gives, for no one to stumble over."""
-    for batch, schema in table.signal.schemas.items():
-        if "ser" in schema.names and table.numbers(batch, "type").max(initial=0) > max(ValueType):
-            raise ValueError(f"{batch}: a type that no value has")
-    if table.numbers("residue", "row").min(initial=0) < 0:
-        raise ValueError("residue: a negative row")
-    requests = table.numbers("resources", "request")
-    if requests.size and (requests[0] < 0 or (np.diff(requests) < 0).any()):
-        raise ValueError("resources.request does not ascend")
-    # They may have gaps, but not so many that writing them out is an attack.
-    rows = table.resources.num_rows + table.residue.num_rows
-    if table.n_requests > rows + EMPTY_REQUESTS_MAX:
-        raise ValueError(f"{table.n_requests} requests of {rows} rows")
-
-
-@contextmanager
-def as_trace_errors(hint: str = _HINT) -> Iterator[None]:
-    """What Arrow and `validate` raise on a file's contents, as the file's mistake."""
-    try:
-        yield
-    except (pa.ArrowException, ValueError, OSError, KeyError, IndexError, OverflowError) as error:
-        reason = str(error).split("\n", 1)[0][:200]
-        raise TraceError(f"not a whole Parquet file: {reason}", hint=hint) from error

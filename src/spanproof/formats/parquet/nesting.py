@@ -7,7 +7,7 @@ of plain values; a log's body is a struct, not a list. Refuses to know files.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Final
 
@@ -37,25 +37,41 @@ def schema_of(signal: Signal) -> pa.Schema:
     return pa.schema([*own, *_below(signal, signal.records)])
 
 
-def rows_of(table: Batches) -> pa.Table:
-    """A row for each record; no column is copied."""
+def columns_of(table: Batches) -> list[pa.Array]:
+    """The columns of `schema_of`, with a row for each record; none is copied."""
     records: pa.RecordBatch = getattr(table, table.signal.records)
     below = _lists(table, table.signal.records)
-    columns = [*records.columns, _service_names(table), *below]
-    return pa.Table.from_arrays(columns, schema=schema_of(table.signal))
+    return [*records.columns, resource_texts(table, SERVICE_NAME), *below]
 
 
-def batches_of(signal: Signal, rows: pa.Table) -> dict[str, pa.RecordBatch]:
-    """The batches whose rows these are; those of AROUND are not among them."""
-    rows = rows.replace_schema_metadata(None).unify_dictionaries().combine_chunks()
-    columns = [
-        column.chunk(0) if column.num_chunks else pa.array([], column.type)
-        for column in rows.columns
-    ]
-    found: dict[str, pa.RecordBatch] = {}
-    n = len(signal.schemas[signal.records])
-    found[signal.records] = _batch(signal, signal.records, columns[:n])
-    _unfold(signal, signal.records, columns[n + 1 :], found)
+def batches_of(signal: Signal, columns: Mapping[str, pa.Array]) -> dict[str, pa.RecordBatch]:
+    """The batches whose rows have these columns; those of AROUND are not among them."""
+    own = [columns[name] for name in signal.schemas[signal.records].names]
+    found = {signal.records: _batch(signal, signal.records, own)}
+    below = [columns[_column(child)] for child in nested_in(signal, signal.records)]
+    _unfold(signal, signal.records, below, found)
+    return found
+
+
+def struct_type(signal: Signal, batch: str) -> pa.DataType:
+    """A resource or a scope as one value, without its scopes or records."""
+    return optional(_fields(signal, batch))
+
+
+def structs_of(table: Batches, batch: str) -> pa.Array:
+    """A value of `struct_type` for each row of the batch."""
+    kind = struct_type(table.signal, batch)
+    return pa.StructArray.from_arrays(_arrays(table, batch), fields=list(kind))
+
+
+def unnest(
+    signal: Signal, batch: str, elements: pa.Array, parents: list[pa.Array]
+) -> dict[str, pa.RecordBatch]:
+    """The batch whose rows are these values, after its column of parents, and those within it."""
+    inner = elements.flatten() if pa.types.is_struct(elements.type) else [elements]
+    n = len(signal.schemas[batch]) - len(parents)
+    found = {batch: _batch(signal, batch, [*parents, *inner[:n]])}
+    _unfold(signal, batch, inner[n:], found)
     return found
 
 
@@ -69,9 +85,10 @@ def _children(name: str, parents: tuple[tuple[str, str], ...]) -> tuple[str, ...
     return tuple(batch for batch, parent in parents if parent == name)
 
 
-def _within(signal: Signal, batch: str) -> tuple[str, ...]:
-    """The batches whose rows belong to those of this one."""
-    return _children(batch, tuple((name, of[1]) for name, of in signal.parents.items()))
+def nested_in(signal: Signal, batch: str) -> tuple[str, ...]:
+    """The batches whose rows stand as lists in the rows of this one."""
+    children = _children(batch, tuple((name, of[1]) for name, of in signal.parents.items()))
+    return tuple(child for child in children if child not in {"scopes", signal.records})
 
 
 def _column(batch: str) -> str:
@@ -85,13 +102,26 @@ def _column(batch: str) -> str:
 def _below(signal: Signal, batch: str) -> list[pa.Field]:
     return [
         pa.field(_column(child), _kind(signal, child), nullable=child == _BODY)
-        for child in _within(signal, batch)
+        for child in nested_in(signal, batch)
     ]
 
 
+def _own_fields(signal: Signal, batch: str) -> list[pa.Field]:
+    """Without the column of parents, which is the first."""
+    return list(signal.schemas[batch])[batch in signal.parents :]
+
+
+def _fields(signal: Signal, batch: str) -> list[pa.Field]:
+    return [*_own_fields(signal, batch), *_below(signal, batch)]
+
+
+def _arrays(table: Batches, batch: str) -> list[pa.Array]:
+    rows: pa.RecordBatch = getattr(table, batch)
+    return [rows[f.name] for f in _own_fields(table.signal, batch)] + _lists(table, batch)
+
+
 def _kind(signal: Signal, batch: str) -> pa.DataType:
-    own = [f for f in signal.schemas[batch] if f.name != signal.parents[batch][0]]
-    fields = [*own, *_below(signal, batch)]
+    fields = _fields(signal, batch)
     if batch == _BODY:
         return optional(fields)
     element = fields[0].type if len(fields) == 1 else pa.struct(fields)
@@ -100,14 +130,13 @@ def _kind(signal: Signal, batch: str) -> pa.DataType:
 
 def _lists(table: Batches, batch: str) -> list[pa.Array]:
     """What belongs to the rows of a batch, a list or struct for each."""
-    return [_list(table, child) for child in _within(table.signal, batch)]
+    return [_list(table, child) for child in nested_in(table.signal, batch)]
 
 
 def _list(table: Batches, batch: str) -> pa.Array:
-    rows: pa.RecordBatch = getattr(table, batch)
     column, parent = table.signal.parents[batch]
     kind = _kind(table.signal, batch)
-    arrays = [rows[f.name] for f in rows.schema if f.name != column] + _lists(table, batch)
+    arrays = _arrays(table, batch)
     edges = offsets(table.numbers(batch, column), getattr(table, parent).num_rows)
     if batch == _BODY:
         structs = pa.StructArray.from_arrays(arrays, fields=list(kind))
@@ -126,7 +155,7 @@ def _unfold(
     signal: Signal, batch: str, columns: list[pa.Array], found: dict[str, pa.RecordBatch]
 ) -> None:
     """Put into `found` what belongs to the rows of a batch."""
-    for child, column in zip(_within(signal, batch), columns, strict=True):
+    for child, column in zip(nested_in(signal, batch), columns, strict=True):
         if child == _BODY:
             some = np.flatnonzero(views.valid(column)).astype(np.int32)
             parents, elements = some, column.take(pa.array(some))
@@ -134,22 +163,16 @@ def _unfold(
             counts = np.diff(column.offsets.to_numpy())
             parents = np.repeat(np.arange(len(column), dtype=np.int32), counts)
             elements = column.flatten()
-        inner = elements.flatten() if pa.types.is_struct(elements.type) else [elements]
-        n = len(signal.schemas[child]) - 1
-        found[child] = _batch(signal, child, [pa.array(parents), *inner[:n]])
-        _unfold(signal, child, inner[n:], found)
+        found |= unnest(signal, child, elements, [views.column(parents)])
 
 
 def _batch(signal: Signal, name: str, columns: list[pa.Array]) -> pa.RecordBatch:
     return pa.RecordBatch.from_arrays(columns, schema=signal.schemas[name])
 
 
-def _service_names(table: Batches) -> pa.Array:
-    """The service of each record; null where its resource names none as a text."""
-    names = [
-        name if isinstance(name, str) else None
-        for name in table.attribute("resources", SERVICE_NAME)
-    ]
+def resource_texts(table: Batches, key: str) -> pa.Array:
+    """For each record, an attribute of its resource; null where that is not a text."""
+    names = [name if isinstance(name, str) else None for name in table.attribute("resources", key)]
     of_resources = pa.array(names, pa.string()).dictionary_encode()
     scopes = table.numbers(table.signal.records, "scope")
     return of_resources.take(pa.array(table.numbers("scopes", "resource")[scopes]))

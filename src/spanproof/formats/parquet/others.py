@@ -13,7 +13,9 @@ import pyarrow.parquet as pq
 
 from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats.parquet.file import FORMAT, as_trace_errors, check_size
+from spanproof.formats.parquet.file import check_size, measure_groups
+from spanproof.formats.parquet.footer import FORMAT
+from spanproof.formats.parquet.rows import as_trace_errors
 from spanproof.table import views
 
 # JSON as an extension type is read without its dictionary; it is the default from Arrow 21 on.
@@ -43,8 +45,8 @@ def batches_in(
     with as_trace_errors("export it again"):
         file = pa.BufferReader(pa.py_buffer(data))
         metadata, total = pq.read_metadata(file), 0
-        check_size(metadata, max_bytes)
         leaves = list(range(metadata.num_columns))
+        check_size(measure_groups(metadata, leaves), max_bytes)
         parquet = pq.ParquetFile(file, read_dictionary=leaves, **_WITHOUT_EXTENSIONS)
         for group in range(metadata.num_row_groups):  # a nested dictionary is of one group
             for batch in parquet.iter_batches(n_rows, [group], columns, use_threads=False):
