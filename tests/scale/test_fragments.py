@@ -2,13 +2,13 @@
 
 import numpy as np
 import pytest
+from tests.support.paths import ROOT
 
 import spanproof
 from spanproof.scale.fragments import cut_rows, cut_table, join_rows, join_tables, types_of
 from spanproof.table import Table, views
 from spanproof.table.contents import span_contents
 from spanproof.table.parts import compacted, concat_parts, merged_by_position, share_scopes, take
-from tests.support.paths import ROOT
 
 SHOP = ROOT / "examples/shop/recorded/healthy.jsonl.gz"
 

@@ -7,21 +7,30 @@ own process. A bare service name is one clock only by assumption. Source: docs/c
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.arrays import Int32, Int64, Integers, Mask, distinct
 from spanproof.errors import UsageError
 from spanproof.order import recorded
-from spanproof.order.devices import on_devices, visitors
+from spanproof.order.devices import (
+    SERVING,
+    find_signs,
+    of_services,
+    on_devices,
+    rank_visitor,
+    visitors,
+)
 from spanproof.table.identity import Identity
+from spanproof.table.part import Survey
 from spanproof.table.resources import same_resource
 from spanproof.vocabulary.attributes import CLOCK_DOMAIN, LOCAL_ADDRESS, PROCESS_PID, SERVICE_NAME
 from spanproof.vocabulary.otlp import FLAG_HAS_IS_REMOTE, FLAG_IS_REMOTE, SpanKind
 
 _NAMELESS: Final = "no service name"
+_NEVER: Final = np.iinfo(np.int64).max
 
 
 class Clocks(NamedTuple):
@@ -49,9 +58,19 @@ def clocks_of(identity: Identity, same_clock: Sequence[Sequence[str]] = ()) -> C
     Domains of a parent and a child of one process (the child's flags say so) are one, named
     as the first of them; so are those that a group of `same_clock` names, named as it stands
     there. Raises UsageError for a name that no domain has. O(resources + spans).
+
+    Every part of an input has all domains of the whole that are no devices, with the same numbers.
+    It accepts any name in `same_clock` that a device of another part could have.
     """
-    clocks = _used(_with_devices(identity, _named(identity)))
-    clocks = _merged(clocks, _of_one_process(identity, clocks.of))
+    if identity.table.part is None:
+        domain, ranks = _named(identity)
+        clocks = _with_devices(identity, _in_order(domain, ranks, ranks))
+        clocks = _keep(clocks, np.bincount(clocks.of, minlength=len(clocks.names)) > 0)
+        child = _find_local_children(identity, clocks.of)
+        ends = np.stack([clocks.of[identity.parent[child]], clocks.of[child]], axis=1)
+        clocks = _merged(clocks, np.unique(ends, axis=0) if child.size else ends)
+    else:
+        clocks = _of_part(identity, [name for group in same_clock for name in group])
     if not same_clock:
         return clocks
     numbers = {name: number for number, name in enumerate(clocks.names)}
@@ -61,6 +80,12 @@ def clocks_of(identity: Identity, same_clock: Sequence[Sequence[str]] = ()) -> C
         pairs += [(members[0], other) for other in members[1:]]
         clocks.assumed[members] = False
     return _merged(clocks, np.array(pairs, np.int64).reshape(-1, 2), first_named=True)
+
+
+def find_occurring(identity: Identity, names: Iterable[str]) -> frozenset[str]:
+    """Those of these names that the clock of one of these spans has."""
+    clocks = clocks_of(identity)
+    return frozenset(names).intersection(clocks.names[at] for at in distinct(clocks.of).tolist())
 
 
 def of_one_process(identity: Identity, child: Integers) -> Mask:
@@ -103,18 +128,29 @@ class _Name(NamedTuple):
     process: str = ""
 
 
-def _named(identity: Identity) -> Clocks:
-    table = identity.table
+_Ranks = dict[_Name, tuple[int, int]]
+"""The order of domains: those of resources first, then by the position of their first span."""
+
+
+def _named(identity: Identity) -> tuple[Int32, _Ranks]:
+    """(int32[n]: the place of each span's domain among them, the domains)."""
+    table, positions = identity.table, identity.table.positions
     columns = [(key, table.attribute("resources", key)) for key in CLOCK_DOMAIN]
     services, addresses, processes = (
         table.attribute("resources", key) for key in (SERVICE_NAME, LOCAL_ADDRESS, PROCESS_PID)
     )
     numbers: dict[_Name, int] = {}
+    ranks: _Ranks = {}
+
+    def number(name: _Name, rank: tuple[int, int]) -> int:
+        ranks[name] = min(rank, ranks.get(name, rank))
+        return numbers.setdefault(name, len(numbers))
+
     alike = same_resource(table)  # exporters repeat a resource with every batch
-    _known, firsts = np.unique(alike, return_index=True)
-    codes = np.zeros(firsts.size, np.int32)
-    guessed = np.zeros(codes.size, np.bool_)
-    for at, row in enumerate(firsts.tolist()):
+    firsts, resource = np.unique(alike, return_index=True)[1].tolist(), alike[identity.resource]
+    codes, guessed = np.zeros(len(firsts), np.int32), np.zeros(len(firsts), np.bool_)
+    for at, first in _find_firsts(resource, positions, len(firsts)):
+        row = firsts[at]
         told = ((key, _told(values[row])) for key, values in columns if _told(values[row]))
         key, value = next(told, ("", ""))
         name = _Name(key, value)
@@ -122,35 +158,62 @@ def _named(identity: Identity) -> Clocks:
             guessed[at] = True
             of_service = (_told(column[row]) for column in (services, addresses, processes))
             name = _Name(SERVICE_NAME, *of_service)
-        codes[at] = numbers.setdefault(name, len(numbers))
-    domain = codes[alike][identity.resource]
-    rows = np.flatnonzero(guessed[alike][identity.resource])
-    for key in reversed(CLOCK_DOMAIN) if rows.size else ():  # the most telling one stays
+        codes[at] = number(name, (0, first))
+    domain, rows = codes[resource], np.flatnonzero(guessed[resource])
+    for nth, key in enumerate(reversed(CLOCK_DOMAIN) if rows.size else (), 1):  # the best one stays
         own, values = recorded.codes(table, key)
-        told_by = np.array([bool(value) for value in values] + [False], np.bool_)[own]
-        mine = rows[told_by[rows]]
-        if mine.size:
-            known = [numbers.setdefault(_Name(key, value), len(numbers)) for value in values]
-            domain[mine] = np.array(known, np.int32)[own[mine]]
-    bare = np.array([name.key == SERVICE_NAME and not name.address for name in numbers], np.bool_)
-    return Clocks(domain, _names_of(list(numbers)), bare, np.zeros_like(bare))
+        mine = rows[np.array([*map(bool, values), False], np.bool_)[own[rows]]]
+        codes = np.zeros(len(values), np.int32)
+        for at, first in _find_firsts(own[mine], positions[mine], len(values)):
+            codes[at] = number(_Name(key, values[at]), (nth, first))
+        domain[mine] = codes[own[mine]]
+    return domain, ranks
+
+
+def _find_firsts(group: Integers, positions: Int64, n: int) -> list[tuple[int, int]]:
+    """Each group that has spans, with the position of its first."""
+    first = np.full(n, _NEVER)
+    np.minimum.at(first, group, positions)
+    return [(at, position) for at, position in enumerate(first.tolist()) if position < _NEVER]
+
+
+def _in_order(domain: Int32, own: Iterable[_Name], ranks: _Ranks) -> Clocks:
+    """The domains of `ranks`, for spans whose `domain` is a place in `own`."""
+    names = sorted(ranks, key=ranks.__getitem__)
+    numbers = {name: number for number, name in enumerate(names)}
+    of = np.array([numbers[name] for name in own], np.int32)[domain]
+    bare = np.array([name.key == SERVICE_NAME and not name.address for name in names], np.bool_)
+    return Clocks(of, _names_of(names), bare, np.zeros_like(bare))
 
 
 def _with_devices(identity: Identity, clocks: Clocks) -> Clocks:
     rows = np.flatnonzero(on_devices(identity)).astype(np.int32)
     if not rows.size:
         return clocks
+    number, names = _name_devices(identity, rows)
+    clocks.of[rows] = number + len(clocks.names)
+    return _add_devices(clocks, names)
+
+
+def _name_devices(identity: Identity, rows: Int32) -> tuple[Integers, list[str]]:
+    """(int[rows]: the device that timed each, the names of their clocks)."""
     who, visitor = visitors(identity, rows)
     key = (identity.service[rows].astype(np.int64) << 32) | who
     _keys, first, number = np.unique(key, return_index=True, return_inverse=True)
     services = identity.table.attribute("resources", SERVICE_NAME)
-    names = [
-        f"{_told(services[resource]) or _NAMELESS} in {visitor[whose]}"
+    return number, [
+        f"{_prefix(services[resource])}{visitor[whose]}"
         for resource, whose in zip(
             identity.resource[rows[first]].tolist(), who[first].tolist(), strict=True
         )
     ]
-    clocks.of[rows] = number + len(clocks.names)
+
+
+def _prefix(service: object) -> str:
+    return f"{_told(service) or _NAMELESS} in "
+
+
+def _add_devices(clocks: Clocks, names: list[str]) -> Clocks:
     new = np.ones(len(names), np.bool_)
     return Clocks(
         clocks.of,
@@ -160,9 +223,7 @@ def _with_devices(identity: Identity, clocks: Clocks) -> Clocks:
     )
 
 
-def _used(clocks: Clocks) -> Clocks:
-    """Without the domains that no span has, in the order in which they were met."""
-    there = np.bincount(clocks.of, minlength=len(clocks.names)) > 0
+def _keep(clocks: Clocks, there: Mask) -> Clocks:
     number = np.cumsum(there, dtype=np.int32) - 1
     names = [name for name, used in zip(clocks.names, there.tolist(), strict=True) if used]
     return Clocks(number[clocks.of], names, clocks.assumed[there], clocks.device[there])
@@ -192,19 +253,17 @@ def _names_of(domains: list[_Name]) -> list[str]:
     return found
 
 
-def _of_one_process(identity: Identity, domain: Int32) -> Int64:
-    """int64[k, 2]: domains of a child and its parent where both are of one process."""
+def _find_local_children(identity: Identity, domain: Integers) -> Int64:
+    """Spans in another domain than their parent, though both are of one process."""
     flags = identity.table.numbers("spans", "flags")
     local = (flags & (FLAG_HAS_IS_REMOTE | FLAG_IS_REMOTE)) == FLAG_HAS_IS_REMOTE
     child = np.flatnonzero(local & (identity.parent >= 0) & ~identity.doubtful)
-    pairs = np.stack([domain[identity.parent[child]], domain[child]], axis=1)
-    pairs = pairs[pairs[:, 0] != pairs[:, 1]].astype(np.int64)
-    return np.unique(pairs, axis=0) if pairs.size else pairs
+    return child[domain[identity.parent[child]] != domain[child]]
 
 
-def _merged(clocks: Clocks, pairs: Int64, *, first_named: bool = False) -> Clocks:
-    """Domains joined by pairs are one: the lowest number of them names it, or (with
-    `first_named`) the first of a pair. Union by number, path halving."""
+def _merged(clocks: Clocks, pairs: Integers, *, first_named: bool = False) -> Clocks:
+    """Domains joined by pairs are one: the lowest number of them names it (of devices, the best
+    name), or with `first_named` the first of a pair. Union by number, path halving."""
     if not pairs.size:
         return clocks
     names = clocks.names
@@ -222,7 +281,10 @@ def _merged(clocks: Clocks, pairs: Int64, *, first_named: bool = False) -> Clock
         if low != high:
             named = title[find(a)]
             root[high] = low
-            title[low] = named if first_named else title[low]
+            if first_named:
+                title[low] = named
+            elif clocks.device[low]:
+                title[low] = min(title[low], title[high], key=rank_visitor)
     roots = [find(number) for number in range(len(names))]
     kept = sorted(set(roots))
     renumber = {old: new for new, old in enumerate(kept)}
@@ -231,3 +293,84 @@ def _merged(clocks: Clocks, pairs: Int64, *, first_named: bool = False) -> Clock
     return Clocks(
         codes[clocks.of], [title[old] for old in kept], named_ones == 0, clocks.device[kept]
     )
+
+
+# -- parts of an input
+
+
+class _Timer(NamedTuple):
+    """What timed a span, as far as its part can tell.
+
+    It is `device` if there is no `name`, or if `service` answers calls in no part.
+    """
+
+    name: _Name | None
+    device: str = ""
+    service: object = None
+
+    def is_device(self, serving: frozenset[object]) -> bool:
+        return bool(self.device) and (self.name is None or self.service not in serving)
+
+
+class _Seen(NamedTuple):
+    """`timers` has only the prefixes of devices' names. `joined` are of one process."""
+
+    ranks: _Ranks
+    timers: frozenset[_Timer]
+    joined: frozenset[tuple[_Timer, _Timer]]
+
+    def plus(self, other: _Seen) -> _Seen:
+        ranks = {name: min(r, self.ranks.get(name, r)) for name, r in other.ranks.items()}
+        return _Seen(self.ranks | ranks, self.timers | other.timers, self.joined | other.joined)
+
+
+def _survey(identity: Identity) -> _Seen:
+    domain, ranks = _named(identity)
+    browser, hinted = find_signs(identity)
+    rows = np.flatnonzero(browser | (hinted & ~of_services(identity, SERVING.take(identity))))
+    device = np.zeros(domain.size, np.int64)
+    number, devices = _name_devices(identity, rows.astype(np.int32))
+    device[rows] = number + 1
+    names, services = list(ranks), identity.table.attribute("resources", SERVICE_NAME)
+    named = np.where(browser, 0, domain.astype(np.int64) + 1)
+
+    def describe(row: int, *, in_full: bool = True) -> _Timer:
+        name = None if browser[row] else names[domain[row]]
+        if not device[row]:
+            return _Timer(name)
+        service = services[identity.resource[row]]
+        return _Timer(name, devices[device[row] - 1] if in_full else _prefix(service), service)
+
+    kind = named << 32 | np.where(device > 0, identity.service + 2, 0)
+    timers = (describe(row, in_full=False) for row in np.unique(kind, return_index=True)[1])
+    timer = named << 32 | device
+    child = _find_local_children(identity, timer)
+    ends = np.stack([timer[identity.parent[child]], timer[child]], axis=1)
+    child = child[np.unique(ends, axis=0, return_index=True)[1]]
+    joined = ((describe(identity.parent[row]), describe(row)) for row in child)
+    return _Seen(ranks, frozenset(timers), frozenset(joined))
+
+
+CLOCK_NAMES: Final = Survey("names of clocks", _survey, _Seen.plus)
+
+
+def _of_part(identity: Identity, wanted: list[str]) -> Clocks:
+    """With the devices that the whole joins to other clocks, and those that `wanted` may name."""
+    seen, serving = CLOCK_NAMES.of(identity), SERVING.of(identity)
+    clocks = _with_devices(identity, _in_order(*_named(identity), seen.ranks))
+    used = {timer.name for timer in seen.timers if not timer.is_device(serving)}
+    names = sorted(seen.ranks, key=seen.ranks.__getitem__)
+    there = clocks.device.copy()
+    there[: len(names)] = [name in used for name in names]
+    clocks = _keep(clocks, there)
+    prefixes = tuple(timer.device for timer in seen.timers if timer.is_device(serving))
+    absent = {timer.device for pair in seen.joined for timer in pair if timer.is_device(serving)}
+    absent.update(name for name in wanted if name.startswith(prefixes))
+    clocks = _add_devices(clocks, sorted(absent.difference(clocks.names)))
+    numbers: dict[object, int] = {name: number for number, name in enumerate(clocks.names)}
+    numbers |= {name: number for number, name in enumerate(n for n in names if n in used)}
+    pairs = [
+        [numbers[timer.device if timer.is_device(serving) else timer.name] for timer in pair]
+        for pair in seen.joined
+    ]
+    return _merged(clocks, np.array(pairs, np.int64).reshape(-1, 2))

@@ -9,6 +9,7 @@ Source: OpenTelemetry semantic conventions for browser, device, app and session.
 
 from __future__ import annotations
 
+from operator import or_
 from typing import Final
 
 import numpy as np
@@ -17,11 +18,13 @@ from spanproof.arrays import Int32, Mask
 from spanproof.order import recorded
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
+from spanproof.table.part import Survey
 from spanproof.vocabulary.attributes import (
     CLOCK_DOMAIN,
     DEVICE,
     SDK_LANGUAGE,
     SERVICE_INSTANCE_ID,
+    SERVICE_NAME,
     VISITOR,
 )
 from spanproof.vocabulary.otlp import SpanKind
@@ -37,6 +40,31 @@ def on_devices(identity: Identity) -> Mask:
 
     Servers copy `session.id` from baggage, so what names a host or answers calls is no device.
     """
+    browser, hinted = find_signs(identity)
+    if not hinted.any():
+        return browser
+    return browser | (hinted & ~of_services(identity, SERVING.of(identity)))
+
+
+def of_services(identity: Identity, services: frozenset[object]) -> Mask:
+    """bool[n]: spans with one of these values for `service.name`."""
+    names = identity.table.attribute("resources", SERVICE_NAME)
+    return np.array([name in services for name in names], np.bool_)[identity.resource]
+
+
+def _find_serving(identity: Identity) -> frozenset[object]:
+    kind = identity.table.numbers("spans", "kind")
+    serves = (kind == SpanKind.SERVER) | (kind == SpanKind.CONSUMER)
+    names = identity.table.attribute("resources", SERVICE_NAME)
+    rows = np.flatnonzero(np.bincount(identity.resource[serves]))
+    return frozenset(names[row] for row in rows.tolist())
+
+
+SERVING: Final = Survey("services that answer calls", _find_serving, or_)
+
+
+def find_signs(identity: Identity) -> tuple[Mask, Mask]:
+    """bool[n]: (spans of browsers; spans that are of devices unless their service answers)."""
     table = identity.table
     languages = table.attribute("resources", SDK_LANGUAGE)
     browser = np.array([language == _BROWSER_SDK for language in languages], np.bool_)
@@ -51,15 +79,23 @@ def on_devices(identity: Identity) -> Mask:
         if values:
             found |= codes >= 0
     if found.any():
-        kind, service = table.numbers("spans", "kind"), identity.service + 1
-        serves = np.zeros(int(service.max()) + 1, np.bool_)
-        serves[service[(kind == SpanKind.SERVER) | (kind == SpanKind.CONSUMER)]] = True
         hosts = zip(*(table.attribute("resources", key) for key in _HOSTS), strict=True)
-        found &= ~serves[service] & ~np.array([*map(any, hosts)], np.bool_)[identity.resource]
+        found &= ~np.array([*map(any, hosts)], np.bool_)[identity.resource]
+    sure = browser[identity.resource] if browser.any() else np.zeros(len(table), np.bool_)
     own, texts = recorded.texts(table, SDK_LANGUAGE)  # Zipkin knows no resources
     if _BROWSER_SDK in texts:
-        found |= own == texts.index(_BROWSER_SDK)
-    return found | browser[identity.resource] if browser.any() else found
+        sure |= own == texts.index(_BROWSER_SDK)
+    return sure, found
+
+
+def rank_visitor(clock: str) -> tuple[int, str]:
+    """Orders the names of devices' clocks: sessions first, and traces last."""
+    kinds = (nth for nth, key in enumerate(VISITOR) if f" in {_word(key)} " in clock)
+    return next(kinds, len(VISITOR)), clock
+
+
+def _word(key: str) -> str:
+    return key.removesuffix(".id").rpartition(".")[2]
 
 
 def visitors(identity: Identity, rows: Int32) -> tuple[Int32, list[str]]:
@@ -68,7 +104,7 @@ def visitors(identity: Identity, rows: Int32) -> tuple[Int32, list[str]]:
     who = np.full(rows.size, -1, np.int32)
     names: dict[str, int] = {}
     for key in VISITOR:
-        word = key.removesuffix(".id").rpartition(".")[2]
+        word = _word(key)
         for codes, values in (recorded.codes(table, key), _of_resources(identity, key)):
             known = [names.setdefault(f"{word} {v}", len(names)) if v else -1 for v in values]
             if known:

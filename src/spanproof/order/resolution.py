@@ -14,12 +14,12 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Integers, Mask, Nanoseconds
+from spanproof.arrays import Int64, Integers, Mask, Nanoseconds
 from spanproof.order import recorded
+from spanproof.order.roundness import count_in_whole, make_survey
 from spanproof.table import Table, views
-from spanproof.table.facts import started
+from spanproof.table.facts import from_zero
 from spanproof.table.identity import Identity
-from spanproof.table.resources import same_resource
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.attributes import SDK_LANGUAGE, SKYWALKING_TRACE_ID
 from spanproof.vocabulary.dialects import Dialect
@@ -40,6 +40,7 @@ _TELLING: Final = 20
 # 10^12, and whoever is wrong about it is wrong by a microsecond.
 _TELLING_MICRO: Final = 2
 _TELLING_SECONDS: Final = 3
+_SUSPECTED_UNITS: Final = (MICROSECOND_NS, MILLISECOND_NS, SECOND_NS)
 _DATED_NS: Final = 1_009_843_200 * SECOND_NS  # 2002; whole seconds before that are made up
 
 
@@ -54,19 +55,16 @@ def resolution_ns(identity: Identity) -> Nanoseconds:
     are exact. O(spans).
     """
     table = identity.table
-    start = table.numbers("spans", "start_time_unix_nano")
-    end = table.numbers("spans", "end_time_unix_nano")
-    begun = started(table) & (start < TIME_MAX)
-    service = identity.service.astype(np.int64) + 1
-    resource = same_resource(table)[identity.resource]
-    found = np.ones(start.size, np.int64)
-
-    micro = (start % MICROSECOND_NS == 0) & ((end % MICROSECOND_NS == 0) | (end >= TIME_MAX))
-    if int(begun.sum()) >= _TELLING_MICRO and micro[begun].all():
-        found[:] = MICROSECOND_NS
-    milli = start % MILLISECOND_NS == 0
-    coarse = _all_of(service, milli, begun, _TELLING) | _all_of(resource, milli, begun, _TELLING)
-    found[coarse | from_script(identity) | _from_skywalking(table)] = MILLISECOND_NS
+    counts = count_in_whole(identity, _count_starts, ROUND_STARTS)
+    zero_counts = from_zero(table)
+    dated, zero, _finer, uneven, uneven_zero = counts.in_all
+    micro = dated + zero * zero_counts >= _TELLING_MICRO and not uneven + uneven_zero * zero_counts
+    found = np.full(len(table), MICROSECOND_NS if micro else 1, np.int64)
+    coarse = np.zeros(table.resources.num_rows, np.bool_)
+    for dated, zero, finer, *_rest in (counts.service, counts.resource):
+        coarse |= (dated + zero * zero_counts >= _TELLING) & (finer == 0)
+    scripted = from_script(identity) | _from_skywalking(table)
+    found[coarse[identity.resource] | scripted] = MILLISECOND_NS
     dialect = table.numbers("spans", "dialect")
     for bit, unit_ns in _UNITS.items():
         found[(dialect & bit) != 0] = np.maximum(found[(dialect & bit) != 0], unit_ns)
@@ -79,55 +77,78 @@ def suspected_ns(identity: Identity, known: Nanoseconds) -> Nanoseconds:
     A millisecond or a second where all starts of a service or a resource are whole ones, though
     not all times of the table are (those are written by hand); a microsecond where their ends
     are too. A second where all times of a trace, or of the table, are whole seconds of a real
-    date, as CI services report them. A time of 0 suggests nothing.
+    date, as CI services report them; so this needs whole traces. A time of 0 suggests nothing.
     """
-    table, found = identity.table, known
-    start = table.numbers("spans", "start_time_unix_nano")
-    end = table.numbers("spans", "end_time_unix_nano")
-    begun = started(table) & (start > 0) & (start < TIME_MAX)
-    rows = np.flatnonzero(begun & (start % MICROSECOND_NS == 0))
-    if (seconds := _in_whole_seconds(identity, begun)).any():
+    counts, found = count_in_whole(identity, _count_times, ROUND_TIMES), known
+    n, n_undated = counts.in_all[:2]
+    if (seconds := _in_whole_seconds(identity, int(n), everywhere=not n_undated)).any():
         found = np.where(seconds, SECOND_NS, found)
-    resource = same_resource(table)[identity.resource]
-    for group in (identity.service + 1, resource):
-        size = np.bincount(group if begun.all() else group[begun], minlength=group.max() + 1)
-        for unit_ns in (MICROSECOND_NS, MILLISECOND_NS, SECOND_NS):
-            telling = _TELLING_SECONDS if unit_ns == SECOND_NS else 1
-            whole = start[rows] % unit_ns == 0
-            if unit_ns == MICROSECOND_NS:
-                whole &= end[rows] % unit_ns == 0
-            coarse = (np.bincount(group[rows[whole]], minlength=size.size) == size) & (
-                size >= telling
-            )
-            if not coarse.any() or not (finer := coarse[group] & (found < unit_ns)).any():
-                continue
-            if (start[begun] % unit_ns).any() or (end[begun & (end < TIME_MAX)] % unit_ns).any():
-                found = np.where(finer, unit_ns, found)
+    for group in (counts.service, counts.resource):
+        for unit_ns, finer, uneven in zip(
+            _SUSPECTED_UNITS, group[2:5], counts.in_all[5:], strict=True
+        ):
+            coarse = (finer == 0) & (group[0] >= (_TELLING_SECONDS if unit_ns == SECOND_NS else 1))
+            if uneven and coarse.any():
+                rows = coarse[identity.resource] & (found < unit_ns)
+                found = np.where(rows, unit_ns, found) if rows.any() else found
     return found
 
 
-def _in_whole_seconds(identity: Identity, begun: Mask) -> Mask:
-    """bool[n]: spans of a trace, or of a table, whose times are all whole seconds after 2001."""
-    start = identity.table.numbers("spans", "start_time_unix_nano")
-    end = identity.table.numbers("spans", "end_time_unix_nano")
-    whole = (start >= _DATED_NS) & (start % SECOND_NS == 0)
+def _in_whole_seconds(identity: Identity, n: int, *, everywhere: bool) -> Mask:
+    """bool[n]: spans of a trace, or of an input of n spans, with only whole seconds after 2001."""
+    start, end = _times(identity)
+    if everywhere:
+        return np.full(start.size, n >= _TELLING_SECONDS)
+    whole = _dated_seconds(start, end)
     if not whole.any():
         return whole
-    whole &= (end % SECOND_NS == 0) | (end >= TIME_MAX)
-    group = np.zeros_like(identity.trace) if whole[begun].all() else identity.trace + 1
-    return _all_of(group, whole, begun, _TELLING_SECONDS)
+    trace, begun = identity.trace + 1, (start > 0) & (start < TIME_MAX)
+    size = np.bincount(trace[begun], minlength=int(trace.max()) + 1)
+    have = np.bincount(trace[begun & whole], minlength=size.size)
+    return ((size >= _TELLING_SECONDS) & (have == size))[trace]
 
 
-def _all_of(
-    group: Integers,
-    trait: Mask,
-    among: Mask,
-    telling: int,
-) -> Mask:
-    """bool[n]: rows of a group of `telling` members and more, all of which have the trait."""
-    size = np.bincount(group[among], minlength=int(group.max(initial=0)) + 1)
-    have = np.bincount(group[among & trait], minlength=size.size)
-    return ((size >= telling) & (have == size))[group]
+def _dated_seconds(start: Nanoseconds, end: Nanoseconds) -> Mask:
+    whole = (start >= _DATED_NS) & (start % SECOND_NS == 0)
+    return whole & ((end % SECOND_NS == 0) | (end >= TIME_MAX)) if whole.any() else whole
+
+
+def _times(identity: Identity) -> tuple[Nanoseconds, Nanoseconds]:
+    numbers = identity.table.numbers
+    return numbers("spans", "start_time_unix_nano"), numbers("spans", "end_time_unix_nano")
+
+
+def _count_starts(identity: Identity) -> Int64:
+    """Spans that start after 0, at 0, and within a millisecond; then, of the first two, those with
+    a time within a microsecond."""
+    start, end = _times(identity)
+    n, resource = identity.table.resources.num_rows, identity.resource
+    zero, dated = start == 0, (start != 0) & (start < TIME_MAX)
+    micro = (start % MICROSECOND_NS == 0) & ((end % MICROSECOND_NS == 0) | (end >= TIME_MAX))
+    traits = (dated, zero, dated & (start % MILLISECOND_NS == 0), dated & micro, zero & ~micro)
+    counts = np.array([np.bincount(resource[trait], minlength=n) for trait in traits])
+    counts[2:4] = counts[0] - counts[2:4]
+    return counts
+
+
+def _count_times(identity: Identity) -> Int64:
+    """Spans that start after 0, and those of them that are not dated in whole seconds; then, for
+    each unit, those that rule it out; then, for each unit, those with a time within it."""
+    start, end = _times(identity)
+    n, resource = identity.table.resources.num_rows, identity.resource
+    begun = (start > 0) & (start < TIME_MAX)
+    size = np.bincount(resource[begun], minlength=n)
+    rows = np.flatnonzero(begun & (start % MICROSECOND_NS == 0))
+    start, end, resource = start[rows], end[rows], resource[rows]
+    starts = [start % unit_ns == 0 for unit_ns in _SUSPECTED_UNITS]
+    ends = [end % unit_ns == 0 for unit_ns in _SUSPECTED_UNITS]
+    both = (one & (other | (end >= TIME_MAX)) for one, other in zip(starts, ends, strict=True))
+    whole = (_dated_seconds(start, end), starts[0] & ends[0], *starts[1:], *both)
+    return np.array([size, *(size - np.bincount(resource[one], minlength=n) for one in whole)])
+
+
+ROUND_STARTS: Final = make_survey("round starts", _count_starts)
+ROUND_TIMES: Final = make_survey("round times", _count_times)
 
 
 def from_script(identity: Identity) -> Mask:

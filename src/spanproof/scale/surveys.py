@@ -1,0 +1,12 @@
+"""The facts about all spans that are surveyed once, before any analysis, and given to each part."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from spanproof.order.clocks import CLOCK_NAMES
+from spanproof.order.devices import SERVING
+from spanproof.order.resolution import ROUND_STARTS, ROUND_TIMES
+from spanproof.table.part import Survey
+
+SURVEYS: Final[tuple[Survey[Any], ...]] = (ROUND_STARTS, ROUND_TIMES, SERVING, CLOCK_NAMES)
