@@ -1,4 +1,4 @@
-"""Type aliases for NumPy arrays, and a way to find their distinct values."""
+"""Type aliases for NumPy arrays, and operations on sets of their values."""
 
 from typing import Any
 
@@ -19,6 +19,19 @@ Nanoseconds = Int64
 def distinct(values: Numbers, axis: int | None = None) -> Numbers:
     """`np.unique`, which imports `numpy.ma` unless it is asked for more than the values."""
     return np.unique(values, return_counts=True, axis=axis)[0]
+
+
+def is_in(values: Numbers, others: Numbers) -> Mask:
+    """`np.isin` for any number of others, without `numpy.ma`."""
+    if not others.size:
+        return np.zeros(values.shape, np.bool_)
+    known = np.sort(others)
+    return np.asarray(known[np.minimum(np.searchsorted(known, values), known.size - 1)] == values)
+
+
+def without(values: Numbers, others: Numbers) -> Numbers:
+    """`np.setdiff1d`, without `numpy.ma`: the distinct values that are not among the others."""
+    return distinct(values[~is_in(values, others)])
 
 
 def is_among(values: Numbers, few: tuple[int, ...]) -> Mask:

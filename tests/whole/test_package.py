@@ -165,3 +165,16 @@ def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     rooms = ("history", "execution", "runtime", "drawing.waterfall", "topics.threads")
     assert not {*others, *(f"spanproof.{room}" for room in rooms)} & set(loaded)
     assert sum(module.startswith("spanproof") for module in loaded) <= 211
+
+
+@pytest.mark.thorough
+def test_checks_of_locks_and_stores_load_no_slow_library(tmp_path):
+    path = ROOT / "examples/shop/recorded/healthy.jsonl.gz"
+    (tmp_path / "pandas.py").write_text("raise SystemExit('Arrow has looked for pandas')")
+    code = (
+        "import sys\nfrom spanproof.cli import main\n"
+        f"main(['check', {str(path)!r}])\nprint(*sys.modules)"
+    )
+    *_text, checked, loaded = python(code, PYTHONPATH=str(tmp_path)).splitlines()
+    assert "deadlock, lock, log, consistency" in checked
+    assert not {"pyarrow.compute", "numpy.ma", "logging", "difflib"} & set(loaded.split())

@@ -49,6 +49,8 @@ RETIRED: Final = {"warmup": "do nothing (kept for old scripts)"}  # released; no
 _COMMON: Final = (
     "check", "show", "critical-path", "record", "consistency", "info", "convert", "explain",
 )  # fmt: skip
+_WITHOUT_MATRICES: Final = ("check", "show", "critical-path", "consistency", "info", "convert")
+"""Commands that need no linear algebra, and start no program of the user's that might."""
 
 _HELP: Final = """\
 usage: spanproof COMMAND [options]
@@ -85,6 +87,9 @@ def command() -> NoReturn:
     from spanproof.cli.interrupts import interruptible
 
     _hold_closed_streams()
+    if "".join(sys.argv[1:2]) in _WITHOUT_MATRICES:
+        # OpenBLAS starts a thread for each core, and each spins for a tenth of a second.
+        os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     try:
         with interruptible():
             status = _main_showing_life()

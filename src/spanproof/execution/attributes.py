@@ -127,12 +127,12 @@ class Attributes:
                 met[part.codes[rows]] = True
                 if key in _IDS:
                     numbers.append(part.numbers(rows))
-        self._written = np.unique(np.concatenate(numbers))
+        self._written = distinct(np.concatenate(numbers))[0]
         lists = [
-            part.texts.take(pa.array(np.flatnonzero(met[:-1])))
+            views.taken(part.texts, np.flatnonzero(met[:-1]))
             for part, met in zip(self._parts, used, strict=True)
         ]
-        written = pa.array([str(number) for number in self._written.tolist()], pa.string())
+        written = views.strings(map(str, self._written.tolist()))
         *codes, self._of_number, _told, self.texts = joined([*lists, written, told])
         self._of_text = []
         for met, code in zip(used, codes, strict=True):
@@ -160,7 +160,7 @@ class Attributes:
             written = np.flatnonzero((number == NONE) & (text >= 0))
             if written.size:
                 different, place = distinct(text[written])
-                texts = self.texts.take(pa.array(different)).to_pylist()
+                texts = views.taken(self.texts, different).to_pylist()
                 number[written] = np.array([_number(text) for text in texts], np.int64)[place]
             found[owner] = np.maximum(number, NONE)
         return found
@@ -184,6 +184,5 @@ def which(texts: pa.StringArray, wanted: Sequence[str]) -> Int32:
     if len(texts) <= _FEW:
         place = {text: i for i, text in enumerate(wanted)}
         return np.array([place.get(text, NONE) for text in texts.to_pylist()], np.int32)
-    import pyarrow.compute as pc
-
-    return views.values(pc.index_in(texts, pa.array(wanted, pa.string())), null=NONE)
+    places = views.computed("index_in_meta_binary", texts, views.strings(wanted))
+    return views.values(places, null=NONE)

@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64, Integers, Mask
+from spanproof.arrays import Int64, Integers, Mask, distinct, is_in
 from spanproof.execution.gaps import Gaps
 from spanproof.execution.records import Records
 from spanproof.execution.steps import Maker
@@ -78,7 +78,8 @@ class Losses:
         self.note(np.flatnonzero(records.named(names.SPANS_DROPPED)), "the recorder dropped spans")
         for what in ("events", "attributes"):
             spans = np.flatnonzero(records.table.numbers("spans", f"dropped_{what}_count"))
-            processes = np.intersect1d(records.process_of(spans), records.process)
+            processes = distinct(records.process_of(spans))
+            processes = processes[is_in(processes, records.process)]
             self._note(processes, f"{what} of spans were dropped")
 
     def _skipped(self) -> None:

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Int64, Mask, distinct, is_in, without
 from spanproof.execution.attributes import NONE
 from spanproof.execution.attributes import which as among
 from spanproof.execution.events import Op
@@ -68,7 +68,7 @@ def _handed_over(records: Records, make: Maker, lock: Int64, had: Mask, release:
     holder[which[acquires]] = make.task[rows[acquires]]
     other = ~acquires & (holder[which] >= 0) & (holder[which] != make.task[rows])
     waits = lock[records.named(names.CONDITION_WAIT)]
-    return np.isin(lock, np.setdiff1d(lock[rows[other]], waits)) & (lock >= 0)
+    return is_in(lock, without(lock[rows[other]], waits)) & (lock >= 0)
 
 
 def _signals(
@@ -167,7 +167,7 @@ def memory(records: Records, make: Maker) -> Iterator[Steps]:
 
 def _or_own_loop(records: Records, make: Maker, loop: Int64) -> Int64:
     """int64[n]: also what a thread does before and after it runs a loop is never beside that."""
-    loops = np.unique(loop[loop >= 0])
+    loops = distinct(loop[loop >= 0])
     if not loops.size:
         return loop
     _space, process, text = make.objects.told(loops)

@@ -12,11 +12,12 @@ from typing import Final
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, is_in
 from spanproof.execution.attributes import NONE
 from spanproof.execution.numbering import dense, distinct
 from spanproof.execution.records import Records
 from spanproof.execution.steps import Objects, Space
+from spanproof.table import views
 from spanproof.vocabulary import concurrency as names
 
 _CALLED: Final = {  # space: (attribute of the id, that of the name)
@@ -37,16 +38,16 @@ def labels(records: Records, objects: Objects, keys: Int64) -> pa.StringArray:
     else the id, else more. O(objects + records)."""
     space, process, id_ = objects.told(keys)
     name = id_.copy()
-    for named in np.intersect1d(space, list(_CALLED)).tolist():
+    for named in sorted(_CALLED.keys() & distinct(space)[0].tolist()):
         key, code = objects.key(named, *_CALLED[named]), records.codes(_CALLED[named][1])
         known, first = np.unique(key[code >= 0], return_index=True)
-        mine = np.flatnonzero((space == named) & np.isin(keys, known))
+        mine = np.flatnonzero((space == named) & is_in(keys, known))
         name[mine] = code[code >= 0][first[np.searchsorted(known, keys[mine])]]
-    called = records.texts.take(pa.array(name))
-    if not np.isin(space, list(_WORDED)).any() and np.unique(name).size == name.size:
+    called = views.taken(records.texts, name)
+    if not np.isin(space, list(_WORDED)).any() and distinct(name)[0].size == name.size:
         return called
-    ids = records.texts.take(pa.array(id_)).to_pylist()
-    return pa.array(_apart(called.to_pylist(), ids, space, process, records.instances), pa.string())
+    ids = views.taken(records.texts, id_).to_pylist()
+    return views.strings(_apart(called.to_pylist(), ids, space, process, records.instances))
 
 
 def _apart(
@@ -77,7 +78,7 @@ def places(records: Records) -> tuple[Int32, Int32, pa.StringArray]:
     path, line = records.codes(names.CODE_PATH), records.numbers(names.CODE_LINE)
     pair = dense(path, line)
     _pairs, first = np.unique(pair, return_index=True)
-    files = records.texts.take(pa.array(path[first], mask=path[first] < 0)).to_pylist()
+    files = [records.texts[code].as_py() if code >= 0 else None for code in path[first].tolist()]
     numbers: dict[str, int] = {"": NONE}
 
     def number(place: str) -> int:
@@ -88,10 +89,10 @@ def places(records: Records) -> tuple[Int32, Int32, pa.StringArray]:
     )[pair]
     asked = records.codes(names.ASKED_AT)
     elsewhere, code = distinct(asked[asked >= 0])
-    texts = records.texts.take(pa.array(elsewhere)).to_pylist()
+    texts = views.taken(records.texts, elsewhere).to_pylist()
     at = had.copy()
     at[asked >= 0] = np.array([number(text) for text in texts], np.int32)[code]
-    return at, had, pa.array(list(numbers)[1:], pa.string())
+    return at, had, views.strings(list(numbers)[1:])
 
 
 def _place(file: str | None, line: int) -> str:

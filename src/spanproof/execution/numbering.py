@@ -59,7 +59,7 @@ def first_met(keys: npt.NDArray[Any]) -> tuple[Int32, npt.NDArray[Any]]:
 def joined(parts: list[pa.StringArray]) -> list[Any]:
     """One numbering for several lists of texts: that of each list's texts, then all texts."""
     if sum(len(part) > 0 for part in parts) > 1:
-        encoded = pa.concat_arrays(parts).dictionary_encode()
+        encoded = views.computed("dictionary_encode", pa.concat_arrays(parts))
         codes, texts = views.values(encoded.indices), encoded.dictionary
     else:
         texts = max(parts, key=len)

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Int64, Mask, distinct, without
 from spanproof.errors import TraceError
 from spanproof.execution import ordering
 from spanproof.execution.actors import letters
@@ -28,6 +28,7 @@ from spanproof.execution.ready import ready
 from spanproof.execution.records import Records
 from spanproof.execution.sections import matched
 from spanproof.execution.steps import UNNUMBERED, Maker, Space, Steps
+from spanproof.table import views
 from spanproof.table.identity import Identity
 from spanproof.vocabulary import concurrency as names
 
@@ -86,7 +87,7 @@ def _lawful(records: Records, make: Maker, losses: Losses, steps: Steps) -> Exec
     """The execution, with its holds mended where they need it."""
     found = _ordered(records, make, losses, current(steps, losses))
     mutexes = make.objects.key(Space.LOCK, names.LOCK_ID, names.LOCK_NAME)
-    mutexes = np.unique(mutexes[records.has(names.LOCK_KIND, "mutex")])
+    mutexes = distinct(mutexes[records.has(names.LOCK_KIND, "mutex")])
     if not losses.lossy.any() and counts_add_up(found.steps, mutexes):
         execution = _execution(records, make, losses, found, mutexes)
         if matched(execution).wrong < 0:
@@ -147,7 +148,7 @@ def _tasks(records: Records, make: Maker, steps: Steps) -> tuple[Int64, Int64, p
     """(who did each step, whom a fork or join is about or −1, names): numbered by name, so that
     the order of rows in the trace decides nothing."""
     about = np.where(_OPERANDS[steps["op"]] == Operand.THREAD, steps["object"], NONE)
-    keys = np.unique(np.concatenate([steps["task"], about]))
+    keys = distinct(np.concatenate([steps["task"], about]))
     keys = keys[keys >= 0]
     names_ = labels(records, make.objects, keys)
     order = np.argsort(np.array(names_.to_pylist(), np.object_), kind="stable")
@@ -155,7 +156,7 @@ def _tasks(records: Records, make: Maker, steps: Steps) -> tuple[Int64, Int64, p
     rank[order], rank[-1] = np.arange(keys.size), NONE
     task = rank[np.searchsorted(keys, steps["task"])]
     other = rank[np.where(about >= 0, np.searchsorted(keys, about), keys.size)]
-    return task, other, names_.take(pa.array(order))
+    return task, other, views.taken(names_, order)
 
 
 def _execution(
@@ -195,11 +196,11 @@ def _execution(
         time_ns=steps["time"].copy(),
         limited=limited if limited.any() else limited[:0],
         unsure=_unsure(records, steps),
-        threads=found.threads.take(pa.array(threads_met)),
+        threads=views.taken(found.threads, threads_met),
         variables=told[Operand.VARIABLE],
         locks=told[Operand.LOCK],
         signals=told[Operand.SIGNAL],
-        places=texts.take(pa.array(places_met)),
+        places=views.taken(texts, places_met),
         n_tokens=int(token.max(initial=NONE)) + 1,
         non_reentrant=frozenset(np.flatnonzero(np.isin(locks_met, mutexes)).tolist()),
         lossy=bool(losses.lossy.any()),
@@ -216,7 +217,7 @@ def _partial(records: Records, make: Maker, losses: Losses, steps: Steps) -> Mas
     partial = losses.lossy.copy()
     partial[records.process[steps["record"][steps["unsure"] & (steps["op"] != Op.FORK)]]] = True
     gaps, parents = losses.gaps, steps["task"][steps["op"] == Op.FORK]
-    partial[make.objects.told(np.setdiff1d(gaps.task[gaps.missing > 0], parents))[1]] = True
+    partial[make.objects.told(without(gaps.task[gaps.missing > 0], parents))[1]] = True
     partial[records.process[ready(records, make)]] = True
     return partial
 

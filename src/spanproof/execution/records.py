@@ -86,7 +86,7 @@ class Records:
         )
         hung = self.named(names.CHANNEL_SELECT) & (self.end == 0)
         self.offers = _offers(table, self.span, np.flatnonzero(hung))
-        told = pa.array([offer.channel for offer in self.offers], pa.string())
+        told = views.strings(offer.channel for offer in self.offers)
         self._attributes = Attributes(table, spans, events, told)
         self._codes: dict[str, Int32] = {}
         self._numbers: dict[str, Int64] = {}

@@ -6,6 +6,7 @@ imports `numpy.ma`, and pandas where that is installed. What every check runs us
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 import numpy as np
@@ -55,6 +56,16 @@ def column(numbers: Numbers, present: Mask | None = None) -> pa.Array:
     data = np.packbits(numbers, bitorder="little") if numbers.dtype == np.bool_ else numbers
     buffers = [bitmap(present), pa.py_buffer(np.ascontiguousarray(data))]
     return pa.Array.from_buffers(pa.from_numpy_dtype(numbers.dtype), numbers.size, buffers)
+
+
+def strings(texts: Iterable[str]) -> pa.StringArray:
+    """Texts as an array."""
+    encoded = [text.encode() for text in texts]
+    ends = np.cumsum([0, *map(len, encoded)])
+    if ends[-1] >= 2**31:
+        raise pa.ArrowCapacityError("an array of texts holds less than 2 GiB")
+    offsets, data = pa.py_buffer(ends.astype(np.int32)), pa.py_buffer(b"".join(encoded))
+    return pa.StringArray.from_buffers(len(encoded), offsets, data)
 
 
 def bitmap(present: Mask | None) -> pa.Buffer | None:

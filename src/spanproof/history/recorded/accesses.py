@@ -18,6 +18,7 @@ from spanproof.execution.records import Records
 from spanproof.history.operations import NIL, NOTHING, Assumed, History, Outcome
 from spanproof.history.recorded.answer import Recorded, left
 from spanproof.history.recorded.cells import Pool
+from spanproof.table import views
 from spanproof.table.identity import Identity
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.attributes import THREAD_ID
@@ -77,7 +78,7 @@ class _Names:
             text = next((self.records.texts[code].as_py() for code in codes if code >= 0), "")
             process = self.records.instances[int(self.records.process[record])]
             names_.append(f"{text} of {process}" if several else text)
-        return place.astype(np.int32), pa.array(names_, pa.string())
+        return place.astype(np.int32), views.strings(names_)
 
 
 def _history(
@@ -108,7 +109,7 @@ def _history(
     m = held.size
     wrote = np.r_[~reads, np.ones(m, np.bool_)]
     value = np.r_[value, value[held]]
-    made = [f"{name} at first" for name in key_names.take(pa.array(keys[held])).to_pylist()]
+    made = [f"{name} at first" for name in views.taken(key_names, keys[held]).to_pylist()]
     return History(
         object="register",
         process=np.r_[process, len(task_names) + np.arange(m)].astype(np.int32),
@@ -123,7 +124,7 @@ def _history(
         values=values,
         functions=("read", "write"),
         initial=NIL,
-        processes=pa.concat_arrays([task_names, pa.array(made, pa.string())]),
+        processes=pa.concat_arrays([task_names, views.strings(made)]),
         keys=key_names,
         row=np.r_[records.span[texts.rows[order]], records.span[texts.rows[order[held]]]].astype(
             np.int64

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 import numpy as np
-import pyarrow as pa
 
+from spanproof import arrays
 from spanproof.arrays import Int64
 from spanproof.execution.numbering import distinct
 from spanproof.history.building import EMPTY_WORD, assumed_first
@@ -81,7 +81,7 @@ def _history(places: Places, mapping: Mapping, found: Gathered, who: Sessions) -
         initial=NOTHING if container else int(initial[0]),
         assumed=mapping.assumed | assumed_first(mapping.initial) | _assume_recorded(places),
         processes=who.names,
-        keys=pa.array([found.keys[code] for code in used.tolist()], pa.string()),
+        keys=views.strings(found.keys[code] for code in used.tolist()),
         row=asked.row.astype(np.int64),
         complete=mapping.complete and not found.lacking,
         settling=mapping.settling_ns,
@@ -105,4 +105,4 @@ def _heard(places: Places, rows: Int64) -> Int64:
     place = np.full(len(places), -1, np.int64)
     place[rows] = np.arange(rows.size)
     pairs = place[np.stack([owner[kept], target[kept]], axis=1)]
-    return np.unique(pairs[(pairs >= 0).all(axis=1)], axis=0)
+    return arrays.distinct(pairs[(pairs >= 0).all(axis=1)], axis=0)

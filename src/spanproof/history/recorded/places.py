@@ -226,13 +226,13 @@ class _Attributes:
         """The values of these attributes."""
         found, types = Cells.nothing(rows.size), self._type[rows]
         codes, texts = self._text
-        for kind in np.unique(types).tolist():
+        for kind in distinct(types)[0].tolist():
             mine = np.flatnonzero(types == kind)
             if kind == ValueType.INT:
                 found.put(mine, pool.integers(self._int[rows[mine]]))
             elif kind == ValueType.STR:
                 known, place = distinct(codes[rows[mine]])
-                told = texts.take(pa.array(known)).to_pylist()
+                told = views.taken(texts, known).to_pylist()
                 found.put(mine, pool.cells(told).at(place))
             elif kind != ValueType.MISSING:
                 column = {

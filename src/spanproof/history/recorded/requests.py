@@ -12,7 +12,7 @@ from typing import Final, NamedTuple, Self
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Bytes, Int32, Int64, Mask
+from spanproof.arrays import Bytes, Int32, Int64, Mask, distinct
 from spanproof.history.operations import Outcome
 from spanproof.history.recorded.answer import Left, left
 from spanproof.history.recorded.calls import Calls, calls, named_by_another
@@ -85,7 +85,7 @@ def gathered(places: Places, mapping: Mapping) -> Gathered:
     left_out[NO_ANSWER] = asked.row[mute]
     blind = ~bare[asked.f] & ~asked.values.arg.there & (asked.outcome != Outcome.FAIL)
     blind &= ~mute & (mapping.object in OBJECTS)  # a user's functions may need no argument
-    strange = np.unique(keys[found.strange])
+    strange = distinct(keys[found.strange])
     unknown = np.isin(asked.key, np.concatenate([asked.key[blind], strange]))
     nameless = left_out[NO_KEY]
     if (strange.size and (mapping.strict == "all" or strange[0] < 0)) or (

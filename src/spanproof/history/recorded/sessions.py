@@ -12,9 +12,10 @@ from typing import Final, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, distinct
 from spanproof.history.recorded.mapping import Mapping, source
 from spanproof.history.recorded.places import Places
+from spanproof.table import views
 from spanproof.vocabulary import operations as names
 
 USUAL: Final = (
@@ -53,16 +54,16 @@ def sessions(places: Places, mapping: Mapping, rows: Int64, begin: Int64, end: I
                 break
             codes, texts = places.names(option)
             codes = codes[rows[missing]]
-            used = np.unique(codes[codes >= 0])
+            used = distinct(codes[codes >= 0])
             number = np.full(len(texts) + 1, -1, np.int32)
             number[used] = [known.setdefault(texts[code], len(known)) for code in used.tolist()]
             process[missing] = number[codes]
         at_once = overlaps(process, begin, end, places.coarse_ns[rows])
-        found = Sessions(untied(process, begin), pa.array(list(known), pa.string()), at_once)
+        found = Sessions(untied(process, begin), views.strings(known), at_once)
         if not found.overlaps.size:
             return found
         first = first or found
-    return first or Sessions(np.full(rows.size, -1, np.int32), pa.array([], pa.string()), rows[:0])
+    return first or Sessions(np.full(rows.size, -1, np.int32), views.strings(()), rows[:0])
 
 
 def overlaps(process: Int32, begin: Int64, end: Int64, coarse_ns: Int64) -> Int64:
@@ -112,4 +113,4 @@ def left_alone(process: Int32, unknown: Int64, begin: Int64, known: pa.StringArr
         name = texts[process[row]]
         process[row] = len(texts)
         texts.append(f"{name}, given up {len(texts) - len(known) + 1}")
-    return Sessions(process, pa.array(texts, pa.string()), alone[:0])
+    return Sessions(process, views.strings(texts), alone[:0])

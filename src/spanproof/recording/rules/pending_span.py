@@ -14,7 +14,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, is_in
 from spanproof.recording.rules.change import Change
 from spanproof.recording.rules.rewriting import with_ids, with_times
 from spanproof.table import Table, views
@@ -38,7 +38,7 @@ def settle(identity: Identity) -> Change | None:
         return None
     rows = np.flatnonzero(pending).astype(np.int32)
     real = (identity.trace[rows].astype(np.int64) << 32) | identity.named[rows]
-    there = np.isin(real, identity.key[~pending])
+    there = is_in(real, identity.key[~pending])
     parents = _real_parents(table, rows)
     readable = np.array([parent is not None for parent in parents], np.bool_)
     opened = rows[_first_of_each(real, ~there & readable)]

@@ -13,7 +13,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, distinct
 from spanproof.table import views
 from spanproof.table.metrics import POINTS, Metrics
 from spanproof.table.series import interned, numbered, series_of
@@ -53,7 +53,7 @@ def streams(metrics: Metrics) -> Iterator[Stream]:
         start, time = (metrics.numbers(batch, f"{t}_unix_nano") for t in ("start_time", "time"))
         contents = contents_of(metrics, batch)
         of_point = of_metric[parent]
-        for number in np.unique(of_point).tolist():
+        for number in distinct(of_point).tolist():
             rows = np.flatnonzero(speaks & (of_point == number))
             kind = kinds[number]
             data, temporality, is_monotonic = Data(int(kind[0])), int(kind[1]), bool(kind[2])

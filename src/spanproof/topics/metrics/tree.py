@@ -20,7 +20,6 @@ joined by the formula of Chan, Golub & LeVeque (1979).
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from math import copysign
 from typing import Any, Final, NamedTuple, TypeAlias
 
@@ -38,6 +37,8 @@ def folded(values: Float64, bounds: Int64, *, squared: bool, workers: int = 1) -
     """What `kernels.metric_lanes.fold` says of each segment, computed by that many threads."""
     if workers <= 1 or values.size <= CHUNK:
         return _fold(values, bounds, squared)
+    from concurrent.futures import ThreadPoolExecutor
+
     pieces = -(-np.diff(bounds) // CHUNK)
     first = np.concatenate([[0], np.cumsum(np.maximum(pieces, 1))])
     cuts = np.repeat(bounds[:-1], np.maximum(pieces, 1))

@@ -28,7 +28,6 @@ from spanproof.topics.stores.lattice import strongest
 from spanproof.topics.stores.levels import are_adjectives, levels_of, no_level
 from spanproof.topics.stores.missing import NO_REPEATS, rests_on_no_repeats
 from spanproof.topics.stores.recorded import Timing, decide_recorded
-from spanproof.topics.stores.report.model import Judged, apart
 from spanproof.topics.stores.runs import split_by_run
 from spanproof.topics.stores.together import AND
 from spanproof.topics.stores.untested import untested
@@ -133,6 +132,8 @@ def _apart(recorded: Recorded, answers: dict[str, Answer]) -> list[str]:
     """That promised levels were not judged by one order."""
     if len(_promised(recorded)) < 2:
         return []
+    from spanproof.topics.stores.report.model import Judged, apart
+
     return apart(
         Judged(id="", path="", history=recorded.history, answers=answers, asked=tuple(answers))
     )

@@ -6,7 +6,6 @@ Decides who is asked, and that the answers agree with the lattice. Refuses to kn
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
-from difflib import get_close_matches
 from importlib import import_module
 from typing import Final, NamedTuple
 
@@ -92,6 +91,8 @@ def decide(
     """
     known = levels_of(history.object)
     if strange := [level for level in levels if level not in known]:
+        from difflib import get_close_matches
+
         near = get_close_matches(strange[0], known, 1, _MISSPELT)
         hint = f"did you mean {near[0]}?" if near else f"levels: {', '.join(known)}"
         raise UsageError(no_level(strange[0], history.object), hint)

@@ -16,7 +16,7 @@ from typing import Final, TypeVar
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, distinct
 from spanproof.findings import Verdict
 from spanproof.findings.durations import duration
 from spanproof.history import NEVER, History, Transactions
@@ -76,7 +76,7 @@ def decide_timed(
     known = levels_of(history.object)
     wanted = list(levels) or list(known)
     timed = [level for level in wanted if level in TIMED or known.get(level) == WORKLOADS]
-    several = np.unique(clocks.of).size > 1
+    several = distinct(clocks.of).size > 1
     if not timed or not (several or clocks.widen_ns or np.any(clocks.late_ns)):
         return decide(history, wanted, budget)
     likely = aligned(history, clocks)

@@ -15,7 +15,7 @@ from typing import NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, distinct
 from spanproof.errors import LimitError, UsageError
 from spanproof.findings import Verdict
 from spanproof.history import History, Outcome, Transactions
@@ -55,7 +55,7 @@ class Timing:
         of = domain[history.row] if history.row.size else np.zeros(len(history), np.int32)
         if recorded.clock != "trust" and (shared := self._shared(of)).any():
             return self._by_session(recorded, of, shared, late_ns)
-        if recorded.clock == "trust" or np.unique(of).size < 2:
+        if recorded.clock == "trust" or distinct(of).size < 2:
             return Clocks(of=np.zeros_like(of), widen_ns=recorded.widen_ns, late_ns=late_ns)
         skew = self._reconciled.skew if self._reconciled and recorded.clock == "order" else None
         if skew is not None and (near := self._find_near(history.row)):

@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-import pyarrow as pa
 
 from spanproof.arrays import Int32, Mask
 from spanproof.execution import Execution, Op
+from spanproof.table import views
 
 __all__ = ["Holdings", "Holds", "holdings_of", "holds_of"]
 
@@ -78,10 +78,10 @@ def holdings_of(execution: Execution) -> Holdings:
     n_locks = max(len(execution.locks), 1)
     target = np.where(_ON_CONDITION[op], execution.lock, execution.object)
     key = (execution.thread[at].astype(np.int64) * n_locks + target[at]) * 2 + _SHARED[op[at]]
-    coded = pa.array(key).dictionary_encode()
+    coded = views.computed("dictionary_encode", views.column(key))
     of_event = np.full(op.size, -1, np.int32)
-    of_event[at] = coded.indices.to_numpy()
-    keys = coded.dictionary.to_numpy()
+    of_event[at] = views.values(coded.indices)
+    keys = views.values(coded.dictionary)
     return Holdings(
         of_event=of_event,
         target=target,

@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Int64, Mask, distinct
 from spanproof.history import FALSE, NOTHING, TRUE, History, Outcome
 
 _READS: Final = ("read", "get", "deq", "pop", "poll", "pop_front", "pop_back")
@@ -76,7 +76,7 @@ def without_unseen(history: History) -> History | None:
     writing stays. The same history if there is none; None where a missing operation may explain
     anything, as of a counter. O(n log n).
     """
-    used = {history.functions[f] for f in np.unique(history.f).tolist()}
+    used = {history.functions[f] for f in distinct(history.f).tolist()}
     if history.object == "set":
         if "read" in used:
             return None

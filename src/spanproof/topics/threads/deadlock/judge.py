@@ -17,6 +17,7 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import distinct
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
@@ -220,7 +221,7 @@ class _Ahead:
 def _covered(execution: Execution) -> dict[str, object]:
     row = execution.row
     return {
-        "spans": int(np.unique(row[row >= 0]).size),
+        "spans": int(distinct(row[row >= 0]).size),
         "events": len(execution),
         "threads": len(execution.threads),
         "locks": len(execution.locks),

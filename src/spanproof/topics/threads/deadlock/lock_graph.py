@@ -13,10 +13,9 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 import numpy as np
-import pyarrow as pa
-from pyarrow import compute as pc
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.table import views
 from spanproof.topics.threads.holds import Holds
 
 LENGTH_MOST: Final = 8  # members of a circle
@@ -185,7 +184,7 @@ def _components(source: Int32, target: Int32, n: int) -> Int32:
 
 def _distinct(keys: Int64) -> Int64:
     """Each once, ascending. Hashing first: there are far fewer than were given."""
-    return np.sort(pc.unique(pa.array(keys)).to_numpy())
+    return np.sort(views.values(views.computed("unique", views.column(keys))))
 
 
 def _offsets(sorted_rows: Integers, n: int) -> Int32:

@@ -16,7 +16,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, distinct, without
 from spanproof.execution import Execution, Op
 from spanproof.topics.threads.holds import Holds
 
@@ -77,7 +77,7 @@ class Waits:
         seen = np.flatnonzero(self._last >= 0)
         last_op = execution.op[self._last[seen]]
         self._blocked = seen[np.isin(last_op, [int(op) for op in _KINDS])]
-        idle = np.setdiff1d(np.arange(n_threads), self._blocked)
+        idle = without(np.arange(n_threads), self._blocked)
         self.ended = frozenset((idle if execution.complete else seen[last_op == Op.END]).tolist())
         wanted = self._wanted_locks()
         self._in_hand = _current_holds(holds, wanted)
@@ -258,7 +258,7 @@ def _by_signal(execution: Execution, blocked: Int64, ops: tuple[Op, ...]) -> dic
     asked[signal[awaits]] = True
     at = np.flatnonzero(np.isin(op, [int(o) for o in ops]))
     at = at[asked[signal[at]]]
-    pairs = np.unique(np.stack([signal[at], thread[at]]), axis=1)
+    pairs = distinct(np.stack([signal[at], thread[at]]), axis=1)
     found: dict[int, list[int]] = {}
     for given, by in pairs.T.tolist():
         found.setdefault(given, []).append(by)

@@ -14,7 +14,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, distinct
 from spanproof.topics.threads.lock.times import Times
 
 THREADS_LEAST: Final = 3
@@ -48,7 +48,7 @@ def convoys_of(times: Times) -> list[Convoy]:
     queued[0] = False
     run = np.cumsum(~queued) - 1
     size = np.bincount(run)
-    pairs = np.unique(run * len(times.execution.threads) + holds.thread[rows])
+    pairs = distinct(run * len(times.execution.threads) + holds.thread[rows])
     n_threads = np.bincount(pairs // len(times.execution.threads), minlength=size.size)
     long_ = (n_threads >= THREADS_LEAST) & (size >= PASSES_LEAST * n_threads)
     first = np.cumsum(size) - size

@@ -12,6 +12,7 @@ from itertools import islice
 
 import numpy as np
 
+from spanproof.arrays import distinct
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
@@ -34,7 +35,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgement:
     """Every code of `lock`, a finding a lock, that with the longest waits first."""
     covered = {
-        "spans": int(np.unique(execution.row[execution.row >= 0]).size),
+        "spans": int(distinct(execution.row[execution.row >= 0]).size),
         "events": len(execution),
         "locks": len(execution.locks),
     }

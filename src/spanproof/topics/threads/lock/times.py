@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, distinct
 from spanproof.execution import Execution
 from spanproof.topics.threads.holds import Holds
 
@@ -118,7 +118,7 @@ def _lived_ns(times: Times, asked_for: Mask) -> Int64:
     ended = np.zeros(n_threads, np.int64)
     np.minimum.at(begun, execution.thread, execution.time_ns)
     np.maximum.at(ended, execution.thread, execution.time_ns)
-    users = np.unique(holds.lock[asked_for].astype(np.int64) * n_threads + holds.thread[asked_for])
+    users = distinct(holds.lock[asked_for].astype(np.int64) * n_threads + holds.thread[asked_for])
     lived = np.zeros(len(execution.locks), np.int64)
     np.add.at(lived, users // n_threads, (ended - begun)[users % n_threads])
     return lived
