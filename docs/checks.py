@@ -50,18 +50,14 @@ def page() -> str:
 
 - **Sound** states whether every finding is true of the data, and under which conditions.
 - **Complete** states which problems the check is guaranteed to find.
-- **Checked together** lists what connects records. If you split the input, keep all records that
-  share one of these in the same part.
+- **In parts** states how the check works on [input that is cut into parts](../scale.md).
 """
     for check in CHECKS.values():
         rows = [
             ("sound", check.sound),
             ("complete", check.complete),
             ("cost", check.cost),
-            (
-                "checked together",
-                ", ".join(key.value for key in check.partition) or "all input",
-            ),
+            ("in parts", check.parts),
             ("source", check.source),
             (
                 "findings",

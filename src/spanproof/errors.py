@@ -59,6 +59,17 @@ class LimitError(TraceError):
     """An input exceeds a limit. `hint` names the option that sets the limit."""
 
 
+def locate(error: BaseException) -> str:
+    """The file and line that raised it, which it then remembers when it is pickled."""
+    if "raised_at" not in vars(error):
+        from pathlib import PurePath
+        from traceback import extract_tb
+
+        frame = extract_tb(error.__traceback__)[-1]
+        vars(error)["raised_at"] = f"{PurePath(frame.filename).name}:{frame.lineno}"
+    return str(vars(error)["raised_at"])
+
+
 def suggestion(name: str, known: Iterable[str], otherwise: str, *, quoted: bool = False) -> str:
     """The hint for a name that is not known: "did you mean …?" where one is close."""
     from difflib import get_close_matches

@@ -2,16 +2,9 @@
 
 from __future__ import annotations
 
-import re
-from collections import Counter
 from dataclasses import replace
-from functools import reduce
 
-import networkx as nx
-import numpy as np
 import pytest
-from hypothesis import given
-from tests.support.few_ids import tables
 from tests.support.paths import ROOT
 from tests.support.traces import LATE_CLOCK
 
@@ -19,8 +12,7 @@ import spanproof
 from spanproof import Mixed, Recording, UsageError
 from spanproof.findings import Judgement
 from spanproof.report.results import verdict_of
-from spanproof.runtime import Recorder
-from spanproof.topics.registry import CHECKS, Key
+from spanproof.topics.registry import CHECKS
 
 EXAMPLES, DATA = ROOT / "examples", ROOT / "tests/data"
 RACE = DATA / "concurrency/races/told/schedulable.std"
@@ -106,92 +98,7 @@ def test_several_executions_share_one_limit_and_add_up():
     assert two.figures["race.windows"]["events"] == 8
 
 
-# -- parts
-
-
-def parts_of(recording, partition):
-    """Rows of spans, cut as finely as the keys allow."""
-    table, identity, graph = recording.spans, recording.identity, nx.Graph()
-    process = table.attribute("resources", "service.name")
-    for row, node in enumerate(table.attribute("spans", "spanproof.node")):
-        if Key.NODE in partition and node:
-            graph.add_edge(row, ("node", node))
-        if Key.TRACE in partition:
-            graph.add_edge(row, ("trace", identity.trace[row]))
-        if Key.PROCESS in partition:
-            graph.add_edge(row, ("process", process[identity.resource[row]]))
-    if Key.LINK in partition:
-        links = zip(table.links["parent_id"].to_pylist(), identity.target.tolist(), strict=True)
-        graph.add_edges_from(link for link in links if link[1] >= 0)
-    return [sorted(r for r in part if type(r) is int) for part in nx.connected_components(graph)]
-
-
-def assert_parts_agree(name, whole):
-    """Returns how many parts had findings."""
-    check, parts = CHECKS[name], []
-    for rows in parts_of(whole, check.partition):
-        spans = whole.spans.keep(np.isin(np.arange(len(whole.spans)), rows))
-        parts.append(check.judge(Recording(spanproof.build(spans))).within(rows))
-    merged, wanted = Judgement.merged(name, parts), check.judge(whole)
-    assert (merged.counts, merged.covered["spans"]) == (wanted.counts, wanted.covered["spans"])
-    accused = [Counter((f.code, f.rows[0]) for f in j.findings) for j in (merged, wanted)]
-    assert accused[0] == accused[1]
-    assert reduce(lambda a, b: Judgement.merged(name, [a, b]), parts).counts == merged.counts
-    return sum(bool(part.counts) for part in parts)
-
-
-@pytest.mark.parametrize("name", ["causality", "structure"])
-@given(tables(modern=True).filter(len))
-@pytest.mark.thorough(every=2)
-def test_random_traces_may_be_judged_apart(name, table):
-    # A part without any time would be taken to count from 0.
-    table = table.keep(table.numbers("spans", "start_time_unix_nano") > 0)
-    if len(table):
-        assert_parts_agree(name, Recording(spanproof.build(Recording(table).spans)))
-
-
-NAMED = '"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"std"}}]}'
-RECORDED = {
-    "causality": ["otel/synthetic/clocks/*.json*", "otel/synthetic/skew/impossible*.jsonl"],
-    "race": ["concurrency/races/told/*.std"],
-    "deadlock": ["concurrency/deadlocks/cases/abba*.std", "concurrency/deadlocks/timeouts.jsonl"],
-    "lock": ["concurrency/deadlocks/adders.jsonl.gz"] * 2,
-    "channel": ["concurrency/channels/*.json"],
-    "actor": ["concurrency/actors/*.json"],
-    "parallelism": ["../../examples/parallel/importing.jsonl.gz"] * 2,
-    "pram": ["machines/pram/late-write.json"] * 2,
-}
-
-
-@pytest.mark.parametrize("name", RECORDED)
-@pytest.mark.thorough(every=3)
-def test_recorded_runs_may_be_judged_apart(name, tmp_path):
-    paths = [path for pattern in RECORDED[name] for path in sorted(DATA.glob(pattern))]
-    for i, path in enumerate(paths):  # each with services and traces of its own
-        spanproof.convert(path, str(copy := tmp_path / f"{i}.json"))
-        text = re.sub(r'("traceId":")..', rf"\g<1>{i + 1:02x}", copy.read_text("utf-8"))
-        text = text.replace('"resource":{}', NAMED)
-        copy.write_text(re.sub(r'"service.name","value":{"stringValue":"', rf"\g<0>{i}", text))
-    assert assert_parts_agree(name, Recording(tmp_path)) > 1
-
-
-def test_a_live_vector_clock_counts_across_traces():
-    recorder = Recorder()
-    for node in ("a", "a", "b", "b"):  # each begins anew under its old name
-        tracker = spanproof.CausalConsistencyTracker(node, tracer=recorder.get_tracer("test"))
-        with tracker.trace_operation("work"):
-            pass
-    assert assert_parts_agree("causality", Recording(recorder.table())) == 2
-
-
-def test_series_may_be_judged_apart():
-    whole = Recording(str(DATA / "metrics/*.json"))
-    names = whole.metrics.codes("metrics", "name")[0]
-    parts = [Recording(whole.metrics.keep(names == name)) for name in np.unique(names)]
-    merged = Judgement.merged("metric", [CHECKS["metric"].judge(part) for part in parts])
-    wanted = CHECKS["metric"].judge(whole)
-    assert len(parts) > 1
-    assert (merged.counts, merged.covered) == (wanted.counts, wanted.covered)
+# -- windows and merging
 
 
 def test_a_window_in_memory_is_judged_as_its_files_are():
@@ -207,5 +114,5 @@ def test_what_one_part_lacks_the_whole_lacks():
         check="a", covered={"n": 2, "by": {"y": 1}}, figures={"exact": False}, lacking="cut"
     )
     merged = Judgement.merged("a", [sure, cut, cut])
-    assert merged == replace(cut, covered={"n": 5, "by": {"x": 1, "y": 2}}, figures={})
+    assert merged == replace(cut, covered={"n": 5, "by": {"x": 1, "y": 2}})
     assert Judgement.merged("a", []).lacking

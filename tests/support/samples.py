@@ -4,9 +4,9 @@ that try to escape from every form of the report."""
 
 from __future__ import annotations
 
-from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.findings import Verdict
+from spanproof.findings.spans import SpanLine
 from spanproof.recording.inputs import Input
 from spanproof.report.model import CheckResult, NamedFinding, Report
 from spanproof.topics.registry import CODES

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from functools import cached_property
 from typing import Any
 
 from spanproof.arrays import Int32
-from spanproof.drawing.span_line import SpanLine
-from spanproof.order import Order
+from spanproof.findings.spans import SpanLine
 from spanproof.order.names import Names
+from spanproof.table import Table
+from spanproof.table.facts import has_start
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.concurrency import STACK
 from spanproof.vocabulary.otlp import SpanKind
@@ -18,41 +18,41 @@ from spanproof.vocabulary.otlp import SpanKind
 class SpanLines:
     """Spans as a reader wants to see them, by row."""
 
-    def __init__(self, order: Order) -> None:
-        self._order, self._names = order, Names(order.table)
-        self._end = order.table.numbers("spans", "end_time_unix_nano")
-        self._kind = order.table.numbers("spans", "kind")
+    def __init__(self, table: Table) -> None:
+        self._table, self._names, self._timed = table, Names(table), has_start(table)
+        self._start = table.numbers("spans", "start_time_unix_nano")
+        self._end = table.numbers("spans", "end_time_unix_nano")
+        self._kind = table.numbers("spans", "kind")
 
     def trace_id(self, row: int) -> str:
         return self._names.id_of(row, "trace_id")
 
-    def stacks(self, rows: Sequence[int]) -> dict[str, list[str]]:
-        """By span id, who had called where the span stood, innermost first; as far as recorded."""
-        recorded = {row: self._stacks[row] for row in rows}
-        return {self._names.id_of(r): str(s).splitlines() for r, s in recorded.items() if s}
+    def stack(self, row: int) -> tuple[str, ...]:
+        """Who had called where the span stood, innermost first; as far as recorded."""
+        return tuple(str(self._stacks[row] or "").splitlines())
 
     @cached_property
     def _stacks(self) -> list[Any]:
-        return self._order.table.attribute("spans", STACK)
+        return self._table.attribute("spans", STACK)
 
     def extent(self, rows: Int32) -> tuple[int, int]:
         """(when the first of the spans starts, how long it is to the last end or start), in ns."""
-        rows = rows[self._order.timed[rows]]
+        rows = rows[self._timed[rows]]
         if not rows.size:
             return 0, 0
-        start, end = self._order.start[rows], self._end[rows]
+        start, end = self._start[rows], self._end[rows]
         last = max(int(start.max()), int(end[end < TIME_MAX].max(initial=0)))
         return int(start.min()), last - int(start.min())
 
     def __call__(self, row: int) -> SpanLine:
-        start = int(self._order.start[row]) if self._order.timed[row] else None
+        start = int(self._start[row]) if self._timed[row] else None
         end = int(self._end[row])
         ended = start is not None and start <= end < TIME_MAX and end != 0
         kind = int(self._kind[row])
         return SpanLine(
             span_id=self._names.id_of(row),
             service=self._names.service(row),
-            name=self._order.table.spans.column("name")[row].as_py(),
+            name=self._table.spans.column("name")[row].as_py(),
             kind=SpanKind(kind).name.lower() if 0 <= kind <= 5 else f"kind {kind}",
             start_ns=start,
             duration_ns=end - start if ended and start is not None else None,

@@ -12,6 +12,8 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
 from typing import Any, Final, NamedTuple
 
+from spanproof.findings.spans import NamedSpan
+
 FINDINGS_MAX: Final = 100  # listed of one code, unless all are asked for
 ROWS_MAX: Final = 40  # spans that a finding about a group of requests names
 
@@ -87,6 +89,11 @@ class Finding:
         """The name of the check that found it."""
         return self.code.partition(".")[0]
 
+    def within(self, positions: Any, *rank: Any) -> Finding:
+        """Internal: with the positions of its rows in place of those, and this rank, if any."""
+        rows = tuple(int(positions[row]) for row in self.rows)
+        return replace(self, rows=rows, rank=rank or self.rank)
+
     @staticmethod
     def of(
         codes: Mapping[str, Code],
@@ -137,6 +144,7 @@ class Judgement:
     A check with `properties` has a verdict on each; `missing` names the fields that one lacks.
     `explains` counts, for codes of other checks, the findings that each of its codes accounts
     for, listed or not; `causes` gives that code for the listed ones, by their `CauseKey`.
+    `spans` names the spans that findings refer to, by position, once a run has filled it.
     """
 
     check: str
@@ -151,6 +159,7 @@ class Judgement:
     explains: dict[str, dict[str, int]] = field(default_factory=dict)
     cause_of: Callable[[Finding], str] | None = field(default=None, compare=False, repr=False)
     causes: dict[CauseKey, str] = field(default_factory=dict, repr=False)
+    spans: dict[int, NamedSpan] = field(default_factory=dict, repr=False)
 
     @staticmethod
     def of(check: str, findings: Iterable[Finding], limit: int | None, **more: Any) -> Judgement:
@@ -165,11 +174,10 @@ class Judgement:
 
     @staticmethod
     def merged(check: str, parts: Sequence[Judgement], limit: int | None = None) -> Judgement:
-        """One check's answers about the parts that concern it, as one. Associative.
+        """One check's answers about parts that do not depend on each other, as one. Associative.
 
-        Its counts are those of the whole if the parts keep to the check's `partition`.
-        What they covered adds up, and what one lacks the whole lacks. Figures stay with their
-        parts: most do not add up.
+        Findings are ordered by their `rank`, and else keep the order of the parts. Counts, coverage
+        and figures add up, and what one part lacks the whole lacks.
         """
         if not parts:
             return Judgement(check=check, lacking="the input has no data for this check")
@@ -177,29 +185,44 @@ class Judgement:
         properties: dict[str, list[Judgement]] = {}
         for one in (one for part in parts for one in part.properties):
             properties.setdefault(one.check, []).append(one)
+        findings = sorted((f for part in parts for f in part.findings), key=lambda f: f.rank)
+        counts = total(part.counts for part in parts)
+        if any(finding.rank for finding in findings):  # in an order that no split changes
+            counts = {f.code: counts[f.code] for f in findings if f.code in counts} | counts
         return replace(
-            Judgement.of(check, (finding for part in parts for finding in part.findings), limit),
-            counts=total(part.counts for part in parts),
+            Judgement.of(check, findings, limit),
+            counts=counts,
             covered=total(part.covered for part in parts),
+            figures=total(part.figures for part in parts),
+            explains=total(part.explains for part in parts),
+            causes={key: code for part in parts for key, code in part.causes.items()},
+            spans={row: span for part in parts for row, span in part.spans.items()},
             lacking="; ".join(dict.fromkeys(reasons)),
             missing=tuple(dict.fromkeys(name for part in parts for name in part.missing)),
-            assumed=tuple(dict.fromkeys(told for part in parts for told in part.assumed)),
+            assumed=tuple(dict.fromkeys(text for part in parts for text in part.assumed)),
             properties=tuple(Judgement.merged(*each, limit) for each in properties.items()),
         )
 
-    def within(self, rows: Sequence[int]) -> Judgement:
-        """The answer about a part, for the whole: the part's span i is `rows[i]` there."""
-        moved = (replace(f, rows=tuple(int(rows[row]) for row in f.rows)) for f in self.findings)
+    def plus(self, other: Judgement, limit: int | None = None) -> Judgement:
+        """`merged` of two."""
+        return Judgement.merged(self.check, [self, other], limit)
+
+    def within(self, rows: Any) -> Judgement:
+        """The answer about a part, for the whole: the part's span i is at `rows[i]` there."""
+        moved = (finding.within(rows) for finding in self.findings)
         properties = tuple(one.within(rows) for one in self.properties)
         return replace(self, findings=tuple(moved), properties=properties)
 
 
 def total(tables: Iterable[dict[str, Any]]) -> dict[str, Any]:
-    """Counts added up by key, in nested tables too."""
+    """Counts added up by key, in nested tables too. A truth value is true if it is in all."""
     found: dict[str, Any] = {}
     for table in tables:
         for key, n in table.items():
-            found[key] = (
-                total([found.get(key, {}), n]) if type(n) is dict else found.get(key, 0) + n
-            )
+            if key not in found:
+                found[key] = n
+            elif type(n) is dict:
+                found[key] = total([found[key], n])
+            else:
+                found[key] = found[key] and n if type(n) is bool else found[key] + n
     return found

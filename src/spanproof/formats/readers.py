@@ -88,6 +88,14 @@ class Reading:
         """Traces, metrics and logs, their requests counted together."""
         return Mixed(traces=self.table, metrics=self.metrics, logs=self.logs)
 
+    @property
+    def has_events(self) -> bool:
+        """Whether it holds events of threads or nodes, or lines, that are not spans."""
+        return self.execution is not None or bool(self.journals or self.lines)
+
+    def without_events(self) -> Self:
+        return replace(self, execution=None, journals=(), lines=None)
+
     def describe_skipped(self) -> list[str]:
         """What was skipped or guessed without an error, a sentence each."""
         from spanproof.findings.skipped import describe_skipped

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 
-from spanproof.order import Order
 from spanproof.table.identity import raw_ids
 from spanproof.table.table import Table
 from spanproof.vocabulary.attributes import SERVICE_NAME
@@ -51,22 +50,3 @@ def spelt(raw: bytes) -> str:
 def base(place: str) -> str:
     """A place in a program, `jobs.py:12`, without the folders of its file."""
     return re.split(r"[/\\]", place)[-1] or place
-
-
-def covered(order: Order) -> dict[str, object]:
-    """What a judge saw, and what was missing from it."""
-    table, parent = order.table, order.identity.parent
-    dropped = {
-        what: int(table.numbers("spans", f"dropped_{what}_count").sum(dtype="uint64"))
-        for what in ("attributes", "events", "links")
-    }
-    return {
-        "spans": len(table),
-        "traces": order.identity.n_traces,
-        "edges": order.counts(),
-        "missing_parents": int((parent == -2).sum()),
-        "doubtful_parents": int(order.identity.doubtful.sum()),
-        "absent_link_targets": int((order.identity.target < 0).sum()),
-        "without_start": int((~order.timed).sum()),
-        "dropped": {what: n for what, n in dropped.items() if n},
-    }

@@ -17,9 +17,8 @@ from spanproof.order.relations import Relation
 from spanproof.order.tracing import traced
 from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.table import Table
-from spanproof.table.facts import parent_cycles, started
+from spanproof.table.facts import has_start, parent_cycles
 from spanproof.table.identity import Identity, identify
-from spanproof.table.schema import TIME_MAX
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Tracer
@@ -111,14 +110,18 @@ class Order:
         result is empty if and only if there is no cycle. Minimal means that no proper subset of the
         cycle's spans forms a cycle. O(spans + edges) for any number of components.
         """
-        component = self.components
-        knotted = np.flatnonzero(np.bincount(component, minlength=1)[component] > 1)
-        _numbers, first = np.unique(component[knotted], return_index=True)
         after = self.successors(CAUSAL)
         return tuple(
-            _without_chords(_shortest(row, after, component), after)
-            for row in np.sort(knotted[first]).tolist()
+            _without_chords(_shortest(row, after, self.components), after)
+            for row in self.knots.tolist()
         )
+
+    @cached_property
+    def knots(self) -> Int64:
+        """Internal: the first row of each component of `cycles`."""
+        component = self.components
+        knotted = np.flatnonzero(np.bincount(component, minlength=1)[component] > 1)
+        return np.sort(knotted[np.unique(component[knotted], return_index=True)[1]])
 
     @cached_property
     def components(self) -> Int32:
@@ -207,9 +210,7 @@ class Order:
 
         If all start and end times in the table are 0, no row counts as timed.
         """
-        end = self.table.numbers("spans", "end_time_unix_nano")
-        some = bool(self.start.any() or end.any())
-        return started(self.table) & (self.start < TIME_MAX) & some
+        return has_start(self.table)
 
 
 def _shortest(row: int, after: Successors, component: Int32) -> tuple[Step, ...]:

@@ -12,17 +12,24 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.order.order import Order
 from spanproof.order.relations import Relation
 
 BUDGET: Final = 4 * 10**9  # steps; a step costs about a nanosecond
 
 
-def reversed_pairs(order: Order, *, budget: int = BUDGET) -> tuple[int, bool]:
-    """(pairs, whether that is exact; else there are at least so many)."""
+def reversed_pairs(
+    order: Order, *, budget: int = BUDGET, circle: Int64 | None = None
+) -> tuple[int, bool]:
+    """(pairs, whether that is exact; else there are at least so many).
+
+    `circle` numbers the cycles that pass through spans outside the order; it is −1 for the others.
+    """
     n = len(order.table)
     component = order.components
+    if circle is not None:
+        component = np.where(circle >= 0, ~circle, component)
     parts = {}
     for edges in order.edges:
         keep = (component[edges.cause] != component[edges.effect]) & ~edges.doubtful

@@ -16,7 +16,7 @@ import numpy as np
 
 from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.table import Table, views
-from spanproof.table.facts import started
+from spanproof.table.facts import latest_ns, started
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.attributes import INSTANT
 
@@ -75,7 +75,7 @@ class Points:
         """
         start = self.table.numbers("spans", "start_time_unix_nano")
         end = self.table.numbers("spans", "end_time_unix_nano")
-        some = bool(start.any() or end.any())
+        some = latest_ns(self.table) > 0
         begun = started(self.table) & (start < TIME_MAX) & some
         timed = (self.time > 0) & (self.time < TIME_MAX)
         timed[self.end] &= begun & (end >= start)

@@ -5,7 +5,6 @@ Recordings that differ in their assumptions alone share one `Contents`.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -19,7 +18,7 @@ from spanproof.formats.readers import Reading, read_bytes
 from spanproof.order import Order
 from spanproof.recording.files import Paths, read_files
 from spanproof.recording.inputs import Input, described
-from spanproof.recording.names import doubts, read_names, renamed
+from spanproof.recording.names import doubts, find_used, read_names, rename_reading
 from spanproof.recording.rules import Touched, normalised
 from spanproof.table import Table
 from spanproof.table.identity import Identity, identify
@@ -80,6 +79,7 @@ class Circles(NamedTuple):
     positions: Int64 = np.zeros(0, np.int64)
     by_links: Int64 = np.zeros(0, np.int64)
     by_order: Int64 = np.zeros(0, np.int64)
+    lacking: str = ""  # why cycles across parts were not searched for
 
     def number(self, positions: Int64, *, in_order: bool = False) -> Int64:
         """The component of the span at each of these positions, or −1."""
@@ -88,23 +88,31 @@ class Circles(NamedTuple):
         return np.append(self.by_order if in_order else self.by_links, -1)[at]
 
 
-class Neighbours(NamedTuple):
-    """What a part knows of the others. `read_targets` gives the spans that its links name there."""
-
-    part_number: int = 0
-    circles: Circles = Circles()
-    read_targets: Callable[[], Table] = Table.empty
-
-
 class Contents:
     """`read` gives the inputs; `given` are spans that their caller has repaired as it saw fit."""
 
-    def __init__(self, read: Callable[[], list[Reading]], given: Identity | None = None) -> None:
-        self._read, self._given, self.neighbours = read, given, Neighbours()
+    part_number = 0
+    circles = Circles()
+    has_real_time = True  # whether it has all spans that real time could order
 
-    @property
+    def __init__(self, read: Callable[[], list[Reading]], given: Identity | None = None) -> None:
+        self._read, self._given = read, given
+
     def with_targets(self) -> Contents:
+        """With the spans of other parts that its links and log records name."""
         return self
+
+    def input_of(self, row: int) -> str:
+        ends, resource = self.repaired.resources, self.repaired.identity.resource[row]
+        return self.readings[int(np.searchsorted(ends, resource, side="right"))].path
+
+    @cached_property
+    def metrics(self) -> Metrics:
+        return Metrics.concat(read.metrics for read in self.readings)
+
+    @cached_property
+    def logs(self) -> Logs:
+        return Logs.concat(read.logs for read in self.readings)
 
     @cached_property
     def readings(self) -> list[Reading]:
@@ -162,11 +170,6 @@ def readings_of(
     if not ours:
         return readings
     if traced := [k for k, reading in enumerate(readings) if len(reading.table)]:
-        found = doubts([readings[k].table for k in traced], ours)
+        found = doubts(find_used([readings[k].table for k in traced], ours), ours)
         readings[traced[0]] = replace(readings[traced[0]], remarks=found)
-    return [_renamed(reading, ours) for reading in readings]
-
-
-def _renamed(reading: Reading, names: dict[str, str]) -> Reading:
-    table, n = renamed(reading.table, names)
-    return replace(reading, table=table, notes=reading.notes + Counter(renamed=n))
+    return [rename_reading(reading, ours) for reading in readings]

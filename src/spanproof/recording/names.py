@@ -10,7 +10,9 @@ the names mean, and where a table came from.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from importlib import import_module
 from typing import Any, Final
 
@@ -18,6 +20,7 @@ import numpy as np
 import pyarrow as pa
 
 from spanproof.errors import UsageError, suggestion
+from spanproof.formats.readers import Reading
 from spanproof.recording.settings import settings
 from spanproof.table import Table, views
 from spanproof.table.schema import ATTRIBUTES_OF
@@ -52,17 +55,24 @@ def read_names(path: str | None = None) -> dict[str, str]:
     return names
 
 
-def doubts(tables: Sequence[Table], names: Mapping[str, str]) -> tuple[str, ...]:
-    """The entries that rename nothing in these tables, or lead to no name of the conventions."""
+def find_used(tables: Sequence[Table], names: Mapping[str, str]) -> set[str]:
+    """The entries that rename something in these tables."""
     named = [table.codes(batch, "name")[1] for table in tables for batch in ("spans", "events")]
     keys = [table.codes(batch, "key")[1] for table in tables for batch in ATTRIBUTES_OF.values()]
-    known, found, idle = _conventional(), [], []
-    for old, new in names.items():
+    return {
+        old
+        for old, new in names.items()
+        if any(views.code_of(texts, old) >= 0 for texts in (named if new in _NAMED else keys))
+    }
+
+
+def doubts(used: set[str], names: Mapping[str, str]) -> tuple[str, ...]:
+    """Remarks on the entries that are not `used`, or lead to no name of the conventions."""
+    known, found, idle = _conventional(), [], [old for old in names if old not in used]
+    for new in names.values():
         if new not in known:
             hint = suggestion(new, sorted(known), "it is treated as an attribute")
             found.append(f"[{_TABLE}] maps to {new}, which is not a conventional name; {hint}")
-        if all(views.code_of(texts, old) < 0 for texts in (named if new in _NAMED else keys)):
-            idle.append(old)
     if idle:
         found.append(f"[{_TABLE}] renames nothing for these names: {', '.join(idle)}")
     return tuple(found)
@@ -103,3 +113,11 @@ def renamed(table: Table, names: Mapping[str, str]) -> tuple[Table, int]:
         array = pa.DictionaryArray.from_arrays(views.values(once.indices)[codes], once.dictionary)
         table = table.with_columns(batch, {column: array})
     return table, n_changed
+
+
+def rename_reading(reading: Reading, names: Mapping[str, str]) -> Reading:
+    """With its spans renamed, and a note of how many rows changed."""
+    if not names:
+        return reading
+    table, n = renamed(reading.table, names)
+    return replace(reading, table=table, notes=reading.notes + Counter(renamed=n))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Final, Literal, TypeVar, Unpack
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeVar, Unpack
 
 import numpy as np
 
@@ -30,6 +30,7 @@ from spanproof.table.calls import CallAttributes
 from spanproof.table.identity import Identity
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
+from spanproof.table.mixed import Mixed
 from spanproof.vocabulary.attributes import SEQ
 from spanproof.vocabulary.thresholds import DEFAULT_THRESHOLDS, Thresholds
 
@@ -128,6 +129,8 @@ class Recording:
         other = Recording(self.source, names=self.names, trace=self.trace)
         other.how, other._contents = self.how, contents
         other.vouched, other.threads, other.thresholds = vouched, threads, self.thresholds
+        if "mappings" in vars(self):
+            other.mappings = self.mappings
         return other
 
     # -- the recording as a part of a larger input
@@ -144,7 +147,7 @@ class Recording:
     @property
     def part_number(self) -> int:
         """Internal: the key with which rows are sent to this part."""
-        return self._contents.neighbours.part_number
+        return self._contents.part_number
 
     @cached_property
     def positions(self) -> Int64:
@@ -157,21 +160,29 @@ class Recording:
         rows = np.searchsorted(own, positions)
         return np.where(np.append(own, -1)[rows] == positions, rows, -1)
 
-    @cached_property
+    @property
     def linked(self) -> Recording:
         """Internal: the same, followed by the spans of other parts that links or logs here name.
 
         Those copies have neither parents nor links, and their positions do not ascend.
         """
-        contents = self._contents.with_targets
-        if contents is self._contents:
-            return self
-        return self._with(contents, self.vouched, self.threads)
+        return self._linked or self
+
+    @cached_property
+    def _linked(self) -> Recording | None:
+        contents = self._contents.with_targets()
+        same = contents is self._contents
+        return None if same else self._with(contents, self.vouched, self.threads)
+
+    @property
+    def context(self) -> Context:
+        """Internal: all but its contents."""
+        return Context(self.how, self.vouched, self.threads, self.thresholds, self.mappings)
 
     @property
     def circles(self) -> Circles:
         """Internal: the cycles of causes that were searched for across the parts."""
-        return self._contents.neighbours.circles
+        return self._contents.circles
 
     # -- what was read
 
@@ -190,15 +201,20 @@ class Recording:
         """The errors that `keep_going` skipped, and the gaps that an input declares or reveals."""
         return tuple(error for read in self._contents.readings for error in read.left_out)
 
-    @cached_property
+    @property
     def metrics(self) -> Metrics:
         """The metrics of all inputs."""
-        return Metrics.concat(read.metrics for read in self._contents.readings)
+        return self._contents.metrics
 
-    @cached_property
+    @property
     def logs(self) -> Logs:
         """The log records of all inputs."""
-        return Logs.concat(read.logs for read in self._contents.readings)
+        return self._contents.logs
+
+    @property
+    def has_metrics(self) -> bool:
+        """Internal: whether any input has metric points, be they in this part or in another."""
+        return any(read.signals["data_points"] for read in self._contents.readings)
 
     # -- spans and their order
 
@@ -228,7 +244,7 @@ class Recording:
         if isinstance(given := self.source, Order):
             return given if given.vouched == self.vouched else replace(given, vouched=self.vouched)
         self.how.progress(f"ordering {len(self.spans):,} spans")
-        return build(self.identity, vouched=self.vouched)
+        return build(self.identity, temporal=self._contents.has_real_time, vouched=self.vouched)
 
     @cached_property
     def resolution_ns(self) -> Int64:
@@ -256,8 +272,7 @@ class Recording:
 
     def input_of(self, row: int) -> str:
         """Return the path of the input that this row of `spans` came from."""
-        ends, resource = self._contents.repaired.resources, self.identity.resource[row]
-        return self._contents.readings[int(np.searchsorted(ends, resource, side="right"))].path
+        return self._contents.input_of(row)
 
     def mentions(self, *names: str) -> bool:
         """Return whether any span, event, or attribute of either has one of these names."""
@@ -368,6 +383,29 @@ class Recording:
         found = histories(self.identity, self.mappings, coarse_ns=self.resolution_ns)
         shared = accesses(self.identity)
         return tuple(found) if shared is None else (*found, shared)
+
+
+class Context(NamedTuple):
+    """How a recording is read, and what is assumed of it."""
+
+    how: How
+    vouched: Vouched
+    threads: Threads
+    thresholds: Thresholds
+    mappings: list[Mapping]
+
+    def for_workers(self) -> Context:
+        """Without the caller's functions, which other processes cannot call."""
+        monitor = self.how.monitor and "a monitor"
+        return self._replace(how=replace(self.how, told=None, warn=None, monitor=monitor))
+
+    def open(self, contents: Contents) -> Recording:
+        """A recording of these contents. No settings file is read for it."""
+        recording = Recording(Mixed(), names=False)
+        recording.how, recording.vouched, recording.threads = self.how, self.vouched, self.threads
+        recording.thresholds, recording.mappings = self.thresholds, self.mappings
+        recording._contents = contents  # noqa: SLF001 - it is being made
+        return recording
 
 
 Source = Held | Recording

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import warnings
-from pathlib import PurePath
 
-from spanproof.errors import TraceError, UsageError
+from spanproof.errors import TraceError, UsageError, locate
 from spanproof.findings import Judgement
 from spanproof.kernels import KernelsError
 from spanproof.recording import Recording
+from spanproof.recording.steps import Steps
 from spanproof.topics.registry import Check
 
 
@@ -22,13 +22,13 @@ def concerns(check: Check, recording: Recording) -> bool:
         return True
 
 
-def judge_or_give_up(check: Check, recording: Recording, limit: int | None) -> Judgement:
+def judge_or_give_up(check: Check, limit: int | None, n_left_out: int) -> Steps[Judgement]:
     """Its answer, or why there is none. A bug of ours is a RuntimeWarning too.
 
     Raises what is the caller's mistake: UsageError, and whatever the caller's monitor raises.
     """
     try:
-        return check.judge(recording, limit=limit)
+        return (yield from check.analyse(limit, n_left_out))
     except (UsageError, KernelsError):
         raise
     except Exception as error:
@@ -43,12 +43,6 @@ def _describe(check: Check, error: Exception) -> str:
         return f"{place}: " * bool(place) + error.found + f" ({error.hint})" * bool(error.hint)
     if isinstance(error, MemoryError):
         return "out of memory"
-    from traceback import extract_tb
-
-    frame = extract_tb(error.__traceback__)[-1]
-    reason = (
-        f"stopped by {type(error).__name__} at {PurePath(frame.filename).name}:{frame.lineno}: "
-        f"{error!s:.200}"
-    )
+    reason = f"stopped by {type(error).__name__} at {locate(error)}: {error!s:.200}"
     warnings.warn(f"the check {check.name} was {reason}", RuntimeWarning, stacklevel=1)
     return f"{reason} (a bug in spanproof, not in your traces)"

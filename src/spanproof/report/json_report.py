@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.drawing.json_text import written
-from spanproof.drawing.span_line import SpanLine
+from spanproof.findings.spans import SpanLine
 from spanproof.report.model import SCHEMA, CheckResult, NamedFinding, Report
 
 if TYPE_CHECKING:  # a report is rendered without NumPy

@@ -6,9 +6,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from spanproof.drawing.span_line import SpanLine
 from spanproof.findings import Severity, Verdict
 from spanproof.findings.printable import escaped
+from spanproof.findings.spans import SpanLine
 
 if TYPE_CHECKING:  # they know the order's relations, and with them NumPy
     from spanproof.drawing.waterfall.model import Drawing

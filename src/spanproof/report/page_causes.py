@@ -9,13 +9,13 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from spanproof.drawing.json_text import written
-from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall import sketch
 from spanproof.drawing.waterfall.figure import MISSING_PARENT, Numbers, service_name
 from spanproof.drawing.waterfall.sketch import Sketch
 from spanproof.findings import ROWS_MAX, Severity
 from spanproof.findings.durations import duration, moment
 from spanproof.findings.printable import label, printable, words
+from spanproof.findings.spans import SpanLine
 from spanproof.report.groups import Group, advice, alike, heading
 from spanproof.report.model import NamedFinding
 from spanproof.report.page_spans import Drawn

@@ -9,11 +9,11 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.figure import lasted, service_name, span_name
 from spanproof.drawing.waterfall.model import Attributes, Bar, Contents, Drawing
 from spanproof.findings.durations import duration, moment
 from spanproof.findings.printable import printable
+from spanproof.findings.spans import SpanLine
 
 _KINDS_MAX: Final = 100  # of errors in the list
 _EXAMPLES_MAX: Final = 8  # spans of each

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Unpack
 
+from spanproof.diagnosis.causes import fold_causes
 from spanproof.drawing.spacetime.diagram import SPANS_MAX, SpaceTimes
 from spanproof.drawing.spacetime.picture import Picture
 from spanproof.drawing.spacetime.svg import WIDTH_PX
@@ -14,9 +15,8 @@ from spanproof.drawing.waterfall.model import Drawing
 from spanproof.findings import Finding
 from spanproof.findings.durations import unread
 from spanproof.recording import Options, Recording, Source
-from spanproof.report.causes import folded
+from spanproof.report.judging import run_checks
 from spanproof.report.page import along
-from spanproof.report.run import judged
 from spanproof.topics.registry import CHECKS, CODES
 from spanproof.topics.speed.critical import Until, calls_of, critical_rows
 from spanproof.topics.speed.critical.waits import waits_of
@@ -91,7 +91,8 @@ def _judged(recording: Recording) -> tuple[Drawer, list[Finding]]:
     recording = recording.in_spans
     checks = [n for n, row in CHECKS.items() if row.signal == "traces" and row.concerns(recording)]
     checks = [name for name in checks if name != "status"]  # pictures mark errors themselves
-    findings = [f for f in folded([*judged(recording, checks, None)]).findings if f.rows]
+    judgements = recording.run(run_checks(recording, checks, None))
+    findings = [f for f in fold_causes(judgements).findings if f.rows]
     return Drawer(recording.order, CODES, len(recording.left_out)), findings
 
 

@@ -14,9 +14,9 @@ from typing import Any, Final
 from urllib.parse import quote
 
 from spanproof.drawing.json_text import plain, written
-from spanproof.drawing.span_line import SpanLine
 from spanproof.findings import Severity, Verdict
 from spanproof.findings.printable import printable
+from spanproof.findings.spans import SpanLine
 from spanproof.report.groups import groups
 from spanproof.report.known import fingerprint
 from spanproof.report.model import NamedFinding, Report

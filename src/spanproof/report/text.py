@@ -11,11 +11,11 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.styles import SEVERITY_STYLE, VERDICT_STYLE
 from spanproof.findings import Severity, Verdict
 from spanproof.findings.durations import count, duration, plural
 from spanproof.findings.printable import label, printable, words
+from spanproof.findings.spans import SpanLine
 from spanproof.report.groups import (
     Group,
     advice,

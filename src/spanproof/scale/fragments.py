@@ -17,6 +17,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.recording.steps import Columns
+from spanproof.scale.engine import Task
 from spanproof.table import views
 from spanproof.table.batches import Batches
 from spanproof.table.part import Part
@@ -83,6 +84,15 @@ def join_rows(types: Mapping[str, str], messages: Iterable[pa.Buffer]) -> Column
         return {name: np.zeros(0, dtype) for name, dtype in types.items()}
     joined = _concat(batches, schema)
     return {name: views.values(joined.column(name)) for name in types}
+
+
+def send_rows(task: Task, channel: str, columns: Columns, to: Integers) -> None:
+    for receiver, message in cut_rows(columns, to):
+        task.send(channel, receiver, message)
+
+
+def receive_rows(task: Task, channel: str, types: Mapping[str, str]) -> Columns:
+    return join_rows(types, task.receive(channel))
 
 
 def types_of(columns: Columns) -> dict[str, str]:

@@ -260,6 +260,16 @@ def offsets(parents: npt.NDArray[Any], n: int) -> Int64:
     return np.searchsorted(parents, np.arange(n + 1), side="left").astype(np.int64)
 
 
+def children_of(parent: Integers, n_parents: int, chosen: Integers) -> tuple[Int64, Int64]:
+    """(the rows whose ascending `parent` is chosen, in that order; each one's place in it)."""
+    if not parent.size:
+        return np.zeros(0, np.int64), np.zeros(0, np.int64)
+    counts = np.bincount(parent, minlength=n_parents)
+    sizes, ends = counts[chosen], np.cumsum(counts)[chosen]
+    place = np.repeat(np.arange(chosen.size), sizes)
+    return (ends - np.cumsum(sizes))[place] + np.arange(place.size), place
+
+
 def no_rows(signal: Signal, name: str) -> pa.RecordBatch:
     """The empty batch of that name, made once: most of a small file's batches are."""
     if (signal.name, name) not in _EMPTY:

@@ -28,14 +28,21 @@ _Columns = dict[str, Int64]
 ORIGIN_NS: Final = 1_767_225_600 * 10**9
 """2026: what is added to times that are no Unix times, so that they can be read as such."""
 MODERN_NS: Final = 10**17  # 1973: no clock of a traced host shows less, in nanoseconds
+LATEST: Final = "latest time"  # among the surveys of a part
 _MOST_EARLY: Final = "max_early_us"  # the one fact that is a maximum; in nanoseconds until the end
+
+
+def latest_ns(table: Table) -> int:
+    """The latest start or end; of a part, it is 0, near 0 or modern as that of the whole is."""
+    start = table.numbers("spans", "start_time_unix_nano")
+    end = table.numbers("spans", "end_time_unix_nano")
+    surveyed = table.part.surveys.get(LATEST, 0) if table.part else 0
+    return int(surveyed or max(start.max(initial=0), end.max(initial=0)))
 
 
 def from_zero(table: Table) -> bool:
     """Whether all times lie near 0, so that 0 is a time and not the lack of one."""
-    start = table.numbers("spans", "start_time_unix_nano")
-    end = table.numbers("spans", "end_time_unix_nano")
-    return bool(max(start.max(initial=0), end.max(initial=0)) < MODERN_NS)
+    return latest_ns(table) < MODERN_NS
 
 
 def started(table: Table) -> Mask:
@@ -46,8 +53,7 @@ def started(table: Table) -> Mask:
 def has_start(table: Table) -> Mask:
     """bool[n]: spans with a usable start; where no time but 0 occurs, there is none."""
     start = table.numbers("spans", "start_time_unix_nano")
-    end = table.numbers("spans", "end_time_unix_nano")
-    return started(table) & (start < TIME_MAX) & bool(start.any() or end.any())
+    return started(table) & (start < TIME_MAX) & (latest_ns(table) > 0)
 
 
 def has_end(table: Table) -> Mask:

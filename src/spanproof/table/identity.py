@@ -94,6 +94,12 @@ class Identity:
         return self._of_resource(SERVICE_NAME)
 
     @cached_property
+    def service_names(self) -> list[object]:
+        """The value of `service.name` for each number of `service`; the last, for −1, is None."""
+        values = dict.fromkeys(self.table.attribute("resources", SERVICE_NAME))
+        return [*(value for value in values if value is not None), None]
+
+    @cached_property
     def unnamed_program(self) -> Int32:
         """int32[n]: under an SDK's default service name, a number for equal resources; else −1."""
         names = self.table.attribute("resources", SERVICE_NAME)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, TypeVar
 
 from spanproof.arrays import Int64
 
@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from spanproof.table.identity import Identity
 
 T = TypeVar("T")
+TASK_BITS: Final = 40
+"""A position is the number of the task that read the record, shifted so far, plus its row."""
 
 
 class Part(NamedTuple):

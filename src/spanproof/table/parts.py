@@ -15,7 +15,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64, Integers
 from spanproof.table import views
-from spanproof.table.batches import Batches, with_column
+from spanproof.table.batches import Batches, children_of, with_column
 from spanproof.table.contents import scope_contents
 from spanproof.table.part import Part
 from spanproof.table.table import Table
@@ -42,7 +42,7 @@ def take_groups(table: B, records: Integers, group: Integers) -> tuple[B, dict[s
     for name, (column, parent) in signal.parents.items():
         if name not in rows:
             n = getattr(table, parent).num_rows
-            rows[name], parents[name] = _children(table.numbers(name, column), n, rows[parent])
+            rows[name], parents[name] = children_of(table.numbers(name, column), n, rows[parent])
             groups[name] = groups[parent][parents[name]]
     batches = {name: _take(getattr(table, name), chosen) for name, chosen in rows.items()}
     for name, new in parents.items():
@@ -121,16 +121,6 @@ def _number(keys: Integers) -> tuple[Int64, Int32]:
     return np.flatnonzero(used), (np.cumsum(used, dtype=np.int32) - 1)[keys]
 
 
-def _children(parent: Integers, n_parents: int, chosen: Integers) -> tuple[Int64, Int64]:
-    """(the rows whose ascending `parent` is chosen, in that order; each one's place in it)."""
-    if not parent.size:
-        return np.zeros(0, np.int64), np.zeros(0, np.int64)
-    counts = np.bincount(parent, minlength=n_parents)
-    sizes, ends = counts[chosen], np.cumsum(counts)[chosen]
-    place = np.repeat(np.arange(chosen.size), sizes)
-    return (ends - np.cumsum(sizes))[place] + np.arange(place.size), place
-
-
 def _take_residue(
     table: Batches, rows: dict[str, Integers], groups: dict[str, Integers]
 ) -> tuple[pa.RecordBatch, Integers]:
@@ -143,7 +133,7 @@ def _take_residue(
         own = np.flatnonzero(owner == kind)
         if name is not None and own.size:
             own = own[np.argsort(row[own], kind="stable")]
-            at, place = _children(row[own], getattr(table, name).num_rows, rows[name])
+            at, place = children_of(row[own], getattr(table, name).num_rows, rows[name])
             found.append(np.stack([own[at], place, groups[name][place]]))
     old, new, group = np.concatenate(found, axis=1)
     order = np.lexsort((old, group))

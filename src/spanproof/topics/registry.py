@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from enum import Enum
-from functools import cache
+from functools import cache, partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from spanproof.errors import UsageError, suggestion
 from spanproof.findings import Code, Judgement, Severity
@@ -16,23 +15,20 @@ from spanproof.vocabulary import consensus, operations, parallel, pram, turing
 from spanproof.vocabulary.standstill import STANDSTILL
 
 if TYPE_CHECKING:  # listing checks loads neither NumPy nor a judge
+    from types import ModuleType
+
+    from spanproof.arrays import Int64
     from spanproof.recording import Recording
+    from spanproof.recording.steps import Merge, Steps
 
-
-class Key(Enum):
-    """What records may have in common; the value is its name in the manual."""
-
-    TRACE = "trace id"
-    LINK = "link"
-    NODE = "node of a live vector clock"
-    PROCESS = "process instance"
-    SERIES = "series"
+T = TypeVar("T")
+_WHOLE: Final = "its spans are gathered in one process; unknown if they do not fit"
 
 
 def _of_traces(recording: Recording) -> bool:
     """Even without spans, so that an empty file is no pass; unless it holds something else."""
     others = (recording.event_files, recording.journal_files, recording.texts)
-    return bool(len(recording.spans)) or not (recording.metrics.n_points or any(others))
+    return bool(len(recording.spans)) or not (recording.has_metrics or any(others))
 
 
 def _of_errors(recording: Recording) -> bool:
@@ -90,12 +86,21 @@ def _mentions(*wanted: str) -> Callable[[Recording], bool]:
     return lambda recording: recording.mentions(*wanted)
 
 
+def _select_all(recording: Recording) -> Int64:
+    return recording.positions * 0
+
+
+def _judge_whole(name: str, limit: int | None, recording: Recording) -> Judgement:
+    judgement: Judgement = CHECKS[name].module.judge(recording, limit=limit)
+    return judgement.within(recording.positions) if recording.is_part else judgement
+
+
 class Check(NamedTuple):
     """A row of the registry.
 
     home       its folder below `topics`, with `judge.py`, `codes.py` and `pages/`
-    partition  records that share any of these keys must be judged together; then the parts'
-               judgements merge into that of the whole. Empty: the data cannot be split
+    parts      how it works on input in parts, for the manual
+    select     for a judge without `analyse`: the spans that it is given whole, as `gather` has it
     concerns   whether a recording holds anything for it; if not, it runs only when it is named
     signal     whose records it accuses: "traces", "logs" or "metrics"
     stacks     whether its findings show the stacks that were recorded with their spans
@@ -108,12 +113,13 @@ class Check(NamedTuple):
     sound: str
     complete: str
     cost: str
-    partition: tuple[Key, ...]
+    parts: str
     source: str
     concerns: Callable[[Recording], bool] = _of_traces
     signal: str = "traces"
     stacks: bool = True
     families: tuple[str, ...] = ()
+    select: Callable[[Recording], Int64] = _select_all
 
     @property
     def package(self) -> str:
@@ -123,18 +129,33 @@ class Check(NamedTuple):
     def codes(self) -> dict[str, Code]:
         return import_module(f"{self.package}.codes").CODES
 
-    def judge(self, recording: Recording, *, limit: int | None = None) -> Judgement:
+    @property
+    def module(self) -> ModuleType:
+        """It has `analyse(limit)` if the check works in parts, and else `judge(recording)`."""
+        return import_module(f"{self.package}.judge")
+
+    def analyse(self, limit: int | None, n_left_out: int = 0) -> Steps[Judgement]:
         """Its answer, with how many parts of the input were not read. Imports the judge."""
-        module = import_module(f"{self.package}.judge")
-        if hasattr(module, "analyse"):
-            answer = recording.run(module.analyse(limit))
+        if hasattr(self.module, "analyse"):
+            answer: Judgement = yield from self.module.analyse(limit)
         else:
-            answer = module.judge(recording, limit=limit)
-        left_out = {"left_out": len(recording.left_out)}
+            judge = partial(_judge_whole, self.name, limit)
+            answer = yield from self.gather(judge, partial(Judgement.plus, limit=limit))
+        left_out = {"left_out": n_left_out}
         properties = tuple(
             replace(one, covered=one.covered | left_out) for one in answer.properties
         )
         return replace(answer, covered=answer.covered | left_out, properties=properties)
+
+    def gather(self, work: Callable[[Recording], T], merge: Merge[T]) -> Steps[T]:
+        """Merge the work on each group of the spans that it is given whole."""
+        from spanproof.recording.steps import gather
+
+        return gather(self.select, work, merge)
+
+    def judge(self, recording: Recording, *, limit: int | None = None) -> Judgement:
+        """Its answer about a recording in memory."""
+        return recording.run(self.analyse(limit, len(recording.left_out)))
 
 
 CHECKS: Final = {
@@ -149,7 +170,8 @@ CHECKS: Final = {
             "looks for the cause",
             complete="for parents and links of spans that are in the data, and for cycles",
             cost="O(spans log spans + links), plus a transitive closure if links connect traces",
-            partition=(Key.TRACE, Key.LINK, Key.NODE),
+            parts="each part is checked with copies of the spans that it links to; cycles across "
+            "parts and traces with vector clocks are gathered",
             source="Lamport 1978, Time, clocks, and the ordering of events",
             stacks=False,
         ),
@@ -160,7 +182,7 @@ CHECKS: Final = {
             sound="yes",
             complete="yes",
             cost="O(spans log spans)",
-            partition=(Key.TRACE,),
+            parts="each part is checked alone; a second pass looks for the ids of missing parents",
             source="OpenTelemetry specification, Traces; opentelemetry-proto, trace.proto",
             stacks=False,
         ),
@@ -172,7 +194,7 @@ CHECKS: Final = {
             "check",
             complete="for errors whose spans are in the data",
             cost="O(spans + attributes), plus sorting the failed spans",
-            partition=(),  # one callee may fail in any traces
+            parts="errors are tallied in each part; further passes name addresses and follow links",
             source="OpenTelemetry specification, Trace API, Set Status; semantic conventions",
             concerns=_of_errors,
             stacks=False,
@@ -186,7 +208,8 @@ CHECKS: Final = {
             "nor ruled out, the verdict is unknown",
             cost="O(spans + links) and a sort, plus O(d · e) for d clocks and e communicating "
             "pairs",
-            partition=(),  # spans of any two traces may share a clock
+            parts="each part gives its tightest constraints with their counts, which are decided "
+            "together",
             source="Cormen et al., Introduction to Algorithms, 3rd ed., 24.4",
             stacks=False,
         ),
@@ -200,7 +223,7 @@ CHECKS: Final = {
             complete="for the schedules that each code describes; `lockset` is complete for "
             "locations",
             cost="O(events) if a lock protects each location; otherwise O(events · live threads)",
-            partition=(Key.PROCESS,),
+            parts=_WHOLE,
             source="Flanagan & Freund 2009, FastTrack; Mathur et al. 2018 (schedulable) and 2021 "
             "(sync-preserving)",
             concerns=_of_memory,
@@ -214,7 +237,7 @@ CHECKS: Final = {
             complete="for deadlocks at the end of a complete recording. Predictions cover cycles "
             "of at most 8 locks, in schedules that keep the order of each lock's critical sections",
             cost="O(events), plus at most O(events) for each cycle of the lock graph",
-            partition=(Key.PROCESS,),
+            parts=_WHOLE,
             source="Knapp 1987 (knots); Havelund 2000 (Goodlock); Tunç et al. 2023 (SPDOffline)",
             concerns=_of_waits,
         ),
@@ -226,7 +249,7 @@ CHECKS: Final = {
             complete="above the thresholds that each finding code documents, and only if the "
             "recording has times",
             cost="O(events log events)",
-            partition=(Key.PROCESS,),
+            parts=_WHOLE,
             source="Blasgen et al. 1979, The Convoy Phenomenon",
             concerns=_mentions(names.LOCK_ACQUIRE),
         ),
@@ -240,7 +263,7 @@ CHECKS: Final = {
             complete="for numbered messages and for tasks whose end was recorded; for growth and "
             "starvation, above the documented thresholds",
             cost="O(operations log operations)",
-            partition=(Key.PROCESS,),
+            parts=_WHOLE,
             source="Hoare 1978, Communicating Sequential Processes; Holt 1972 (knots); Sen 1968",
             concerns=_mentions(names.CHANNEL_SEND, names.CHANNEL_RECV),
         ),
@@ -253,7 +276,7 @@ CHECKS: Final = {
             complete="for decisions recorded with their inputs, and for cycles that were broken; "
             "for growth, starvation and restart storms, above the documented thresholds",
             cost="O(spans log spans)",
-            partition=(Key.PROCESS,),
+            parts=_WHOLE,
             source="Erlang/OTP, supervisor; Agha 1986; Knapp 1987 (wait-for graph); Sen 1968",
             concerns=_mentions(names.ACTOR_HANDLE, names.ACTOR_SUPERVISION, names.ACTOR_ASK),
         ),
@@ -266,7 +289,7 @@ CHECKS: Final = {
             "same clock",
             complete="for records whose span is in the data, and for the order within a batch",
             cost="O(spans + records log records)",
-            partition=(),  # a batch holds records of any traces
+            parts="each batch is checked with copies of the spans that its records name",
             source="opentelemetry-proto, logs.proto; OpenTelemetry specification, Logs Data Model",
             concerns=lambda recording: len(recording.logs) > 0,
             signal="logs",
@@ -283,7 +306,7 @@ CHECKS: Final = {
             ),
             complete="for the promised level, within the search budget",
             cost="O(operations log operations) if written values are unique; otherwise a search",
-            partition=(),  # a key's operations may be in any trace
+            parts=_WHOLE,
             source="Herlihy & Wing 1990 (linearizable); Bouajjani et al. 2017 (causal); Adya 1999 "
             "and Cerone et al. 2015 (isolation)",
             concerns=_of_stores,
@@ -296,7 +319,7 @@ CHECKS: Final = {
             sound="yes, for the recorded times",
             complete="above the thresholds that each finding code documents",
             cost="O(spans log spans)",
-            partition=(Key.TRACE,),
+            parts=_WHOLE,
             source="Amdahl 1967; Graham 1969, Bounds on multiprocessing timing anomalies",
             concerns=_mentions(parallel.PARALLEL_EXECUTION),
         ),
@@ -308,7 +331,7 @@ CHECKS: Final = {
             "table",
             complete="for steps between recorded configurations, as far as the tape was recorded",
             cost="O(spans log spans + cells recorded)",
-            partition=(),  # configurations without a parent are one run, whatever their traces
+            parts=_WHOLE,
             source="Turing 1936; Sipser, Introduction to the Theory of Computation, 3rd ed., 3.1",
             concerns=_mentions(turing.STATE),
         ),
@@ -319,7 +342,7 @@ CHECKS: Final = {
             sound="yes: each conflict is reported with its step, cell and processors",
             complete="for the steps that were recorded",
             cost="O(accesses)",
-            partition=(Key.TRACE,),
+            parts=_WHOLE,
             source="Fortune & Wyllie 1978; JáJá 1992, An introduction to parallel algorithms, 1.4",
             concerns=_mentions(pram.MODEL),
         ),
@@ -331,7 +354,7 @@ CHECKS: Final = {
             "that does not know when a counter restarted",
             complete="for points that have a start time",
             cost="O(points log points + buckets)",
-            partition=(Key.SERIES,),
+            parts="a part holds all points of a metric name",
             source="OpenTelemetry, Metrics Data Model: Single-Writer, Temporality, Overlap",
             concerns=lambda recording: recording.metrics.n_points > 0,
             signal="metrics",
@@ -343,7 +366,7 @@ CHECKS: Final = {
             sound="yes",
             complete="for what was recorded",
             cost="O(events)",
-            partition=(),  # a cluster's events may be in any trace
+            parts=_WHOLE,
             source="Ongaro & Ousterhout 2014 (Raft); Lamport 2001 (Paxos); Cachin et al. 2011",
             concerns=_of_consensus,
             stacks=False,
@@ -356,7 +379,7 @@ CHECKS: Final = {
             sound="if the log has all lines of each key, in order",
             complete="for the lines that the monitor's pattern matches",
             cost="O(lines)",
-            partition=(),
+            parts=_WHOLE,
             source="Chen & Roşu 2009, Parametric Trace Slicing and Monitoring",
             concerns=lambda recording: recording.how.monitor is not None,
             stacks=False,
@@ -369,7 +392,8 @@ CHECKS: Final = {
             "which do not fail the check",
             complete="for spans with kinds and attributes, above the thresholds",
             cost="O(spans log spans + attributes)",
-            partition=(),  # the two halves of a request are two traces
+            parts="tallied in each part; times and ids are compared by process, endpoint and "
+            "message",
             source="W3C Trace Context; OpenTelemetry, semantic conventions for HTTP and messaging",
             concerns=_of_services,
             stacks=False,
@@ -381,7 +405,7 @@ CHECKS: Final = {
             sound="yes, for the recorded times; the data cannot show whether a pattern is intended",
             complete="for spans with kinds and attributes, above the thresholds",
             cost="O(spans log spans + attributes); for queues, O(spans · servers)",
-            partition=(),  # spans of any traces wait in one queue
+            parts="tallied in each part; times of queues are compared by process and operation",
             source="Sentry, Performance Issues; Beyer et al. 2016, Site Reliability Engineering, "
             "chapter 22",
             concerns=_of_services,
@@ -395,7 +419,7 @@ CHECKS: Final = {
             "fail the check",
             complete="for ids that are UUIDs, long hex words or numbers",
             cost="O(spans + attributes + bytes of the distinct names)",
-            partition=(),  # names are counted over all traces
+            parts="tallied in each part; distinct names are counted by their hashes",
             source="OpenTelemetry, Trace API (span name, SpanKind); resource conventions",
             concerns=_of_services,
             stacks=False,

@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Final
 
-from spanproof.drawing.span_line import SpanLine
 from spanproof.findings import Code
+from spanproof.findings.spans import SpanLine
 from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
 
 TIME: Final = "time"

@@ -45,7 +45,7 @@ class Drawer:
     """Draws the traces of one order; `n_unread` parts of the input are not in it."""
 
     def __init__(self, order: Order, legend: Mapping[str, Code], n_unread: int = 0) -> None:
-        self.order, self.lines, self.n_unread = order, SpanLines(order), n_unread
+        self.order, self.lines, self.n_unread = order, SpanLines(order.table), n_unread
         self.legend = legend
 
     @cached_property

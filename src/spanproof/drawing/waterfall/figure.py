@@ -10,11 +10,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.findings import Code
 from spanproof.findings.durations import duration, moment, ticks
 from spanproof.findings.printable import label, printable
+from spanproof.findings.spans import SpanLine
 from spanproof.findings.verdicts import UNLISTED
 
 DEPTH_MAX: Final = 24  # indented this far; deeper rows stand below each other

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from spanproof.drawing.span_line import SpanLine
 from spanproof.findings import Code
+from spanproof.findings.spans import SpanLine
 
 if TYPE_CHECKING:  # it knows the order's relations, and with them NumPy
     from spanproof.drawing.spacetime.model import SpaceTime

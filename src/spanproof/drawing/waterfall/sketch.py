@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from spanproof.drawing.span_line import SpanLine
 from spanproof.drawing.waterfall.figure import (
     Place,
     lasted,
@@ -21,6 +20,7 @@ from spanproof.drawing.waterfall.figure import (
 from spanproof.drawing.waterfall.model import Bar
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import printable
+from spanproof.findings.spans import SpanLine
 
 LINES_MAX: Final = 5
 _LANES_MAX: Final = 8

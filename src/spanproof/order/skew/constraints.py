@@ -21,7 +21,7 @@ from spanproof.order.edges import dated_back, link_edges, linked_early
 from spanproof.order.recorded import followers
 from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
 from spanproof.table import Table
-from spanproof.table.facts import parent_cycles, started
+from spanproof.table.facts import latest_ns, parent_cycles, started
 from spanproof.table.identity import MISSING, Identity
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.table import offsets
@@ -128,7 +128,7 @@ def clocked(table: Table, domain: Int32, resolution: Nanoseconds | None) -> Cloc
     """
     start = table.numbers("spans", "start_time_unix_nano")
     end = table.numbers("spans", "end_time_unix_nano")
-    some = bool(start.any() or end.any())
+    some = latest_ns(table) > 0
     begun = started(table) & (start >= 0) & (start < _TIME_LIMIT) & some
     ended = begun & (end > 0) & (end >= start) & (end < _TIME_LIMIT)
     if resolution is None:

@@ -15,12 +15,15 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int32, Mask, Nanoseconds
+from spanproof.arrays import Int32, Int64, Mask, Nanoseconds
 from spanproof.recording.rules.change import Change
 from spanproof.recording.rules.pending_span import labelled
 from spanproof.recording.rules.rewriting import with_times
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
+from spanproof.table.part import Survey
+from spanproof.table.schema import TIME_MAX
+from spanproof.vocabulary.attributes import SERVICE_NAME
 from spanproof.vocabulary.dialects import Dialect
 
 UNITS: Final = {"s": 10**9, "ms": 10**6, "us": 10**3}  # nanoseconds
@@ -32,6 +35,9 @@ _SAYS: Final = {  # factor: what is noted on the span
 _LOW_S: Final = 946_684_800  # 2000-01-01T00:00:00Z
 _HIGH_S: Final = 4_102_444_800  # 2100-01-01T00:00:00Z
 _YEAR_S: Final = 366 * 86_400
+_ODD, _HAS_START, _MODERN, _N_MARKS = range(6, 10)
+TimeRanges = dict[object, Int64]
+"""By service name, the marks of `_measure`."""
 _TIMES: Final = (
     ("spans", "start_time_unix_nano"),
     ("spans", "end_time_unix_nano"),
@@ -92,44 +98,78 @@ def _within(times: Nanoseconds, ns: int) -> Mask:
 
 def _near_zero(identity: Identity) -> Mask:
     """bool[n]: spans whose times count from 0, or may do so: by file, trace, or service."""
-    n = len(identity.table)
-    near_zero = np.zeros(n, np.bool_)
-    for group in (np.zeros(n, np.int64), identity.trace + 1, identity.service + 1):
-        near_zero |= _groups_near_zero(identity.table, group)[group]
-    return near_zero
+    by_service = TIME_RANGES.of(identity)
+    names = identity.table.attribute("resources", SERVICE_NAME)
+    none = np.zeros(_N_MARKS, np.int64)
+    of_resource = _count_from_zero(np.array([by_service.get(name, none) for name in names]))
+    of_trace = _count_from_zero(_measure(identity.table, identity.trace + 1))
+    return (
+        of_resource[identity.resource] | of_trace[identity.trace + 1] | _all_from_zero(by_service)
+    )
 
 
-def _groups_near_zero(table: Table, group: npt.NDArray[Any]) -> Mask:
+def _measure(table: Table, group: npt.NDArray[Any]) -> Int64:
+    """int64[groups, marks]: what the times of each group show. Groups join by the maximum.
+
+    The first six are each unit's latest time, and how long before TIME_MAX its earliest is.
+    """
+    marks = np.zeros((int(group.max(initial=0)) + 1, _N_MARKS), np.int64)
+    # Spans that pend are no witnesses: their rule, which comes later, may take them away.
+    asked = ~labelled(table)
+    start, end = (table.numbers(batch, column) for batch, column in _TIMES[:2])
+    marks[group[asked & (_within(start, 1) | _within(end, 1))], _MODERN] = 1
+    asked &= marks[group, _MODERN] == 0  # nothing else matters there
+    start, end, group = start[asked], end[asked], group[asked]
+    marks[group[start != 0], _HAS_START] = 1
+    times, of = np.concatenate([start, end]), np.concatenate([group, group])
+    odd = times != 0
+    for nth, ns in enumerate(UNITS.values()):
+        within = _within(times, ns)
+        odd &= ~within
+        np.maximum.at(marks[:, 2 * nth], of[within], times[within])
+        np.maximum.at(marks[:, 2 * nth + 1], of[within], TIME_MAX - times[within])
+    marks[of[odd], _ODD] = 1
+    return marks
+
+
+def _count_from_zero(marks: Int64) -> Mask:
     """Whether the times of each group of spans may count from 0.
 
     They do not if any start or end is a modern time in nanoseconds. Else every one must fit
     a unit (a 0 is no time then), there must be a start, and what is of one unit must lie
     within a year: simulated seconds, taken for seconds, would span decades.
     """
-    n_groups = int(group.max(initial=0)) + 1
-    # Spans that pend are no witnesses: their rule, which comes later, may take them away.
-    asked = ~labelled(table)
-    start, end = (table.numbers(batch, column)[asked] for batch, column in _TIMES[:2])
-    group = group[asked]
-    times, of = np.concatenate([start, end]), np.concatenate([group, group])
-    is_time = times != 0
-    times, of = times[is_time], of[is_time]
-    odd = np.ones(times.size, np.bool_)
-    near_zero = np.zeros(n_groups, np.bool_)
-    for ns in UNITS.values():
-        within = _within(times, ns)
-        odd &= ~within
-        first = np.full(n_groups, np.iinfo(np.int64).max)
-        last = np.zeros(n_groups, np.int64)
-        np.minimum.at(first, of[within], times[within])
-        np.maximum.at(last, of[within], times[within])
+    near_zero = (marks[:, _ODD] > 0) | (marks[:, _HAS_START] == 0)
+    for nth, ns in enumerate(UNITS.values()):
+        last, first = marks[:, 2 * nth], TIME_MAX - marks[:, 2 * nth + 1]
         near_zero |= last - first > _YEAR_S * (10**9 // ns)
-    near_zero[of[odd]] = True
-    has_start = np.zeros(n_groups, np.bool_)
-    has_start[group[start != 0]] = True
-    near_zero |= ~has_start
-    near_zero[of[_within(times, 1)]] = False
-    return near_zero
+    return np.asarray(near_zero & (marks[:, _MODERN] == 0))
+
+
+def _all_from_zero(by_service: TimeRanges) -> bool:
+    marks = np.array([np.zeros(_N_MARKS, np.int64), *by_service.values()])
+    return bool(_count_from_zero(marks.max(axis=0, keepdims=True))[0])
+
+
+def _measure_services(identity: Identity) -> TimeRanges:
+    names = identity.table.attribute("resources", SERVICE_NAME)
+    marks = _measure(identity.table, identity.service + 1)
+    resource = np.full(len(marks), -1)
+    resource[identity.service + 1] = identity.resource
+    return {names[row]: marks[k] for k, row in enumerate(resource.tolist()) if row >= 0}
+
+
+def _join_ranges(first: TimeRanges, second: TimeRanges) -> TimeRanges:
+    both = first.keys() & second.keys()
+    return first | second | {name: np.maximum(first[name], second[name]) for name in both}
+
+
+TIME_RANGES: Final = Survey("time ranges", _measure_services, _join_ranges)
+
+
+def predict_latest_ns(latest_ns: int, by_service: TimeRanges) -> int:
+    """From the latest time as recorded, one that is modern if the rule will make any so."""
+    return latest_ns if _all_from_zero(by_service) else max(latest_ns, _LOW_S * 10**9)
 
 
 def _told(used: dict[int, Mask]) -> dict[str, int]:

@@ -28,7 +28,7 @@ from spanproof.vocabulary.attributes import (
 _SPELLINGS: Final = (DELIVERY_VIOLATED, DELIVERY_VIOLATED.removeprefix("spanproof."))
 _SHOWN_MAX: Final = 10
 
-_Said = tuple[Any, Any]
+_Missing = tuple[Any, Any]
 """(which messages were missing, how many), as they were recorded."""
 
 
@@ -36,13 +36,15 @@ def delivery_findings(
     table: Table, names: Names, limit: int | None
 ) -> tuple[Sequence[Finding], int]:
     """(a finding a span, in row order; how many there are). O(events + attributes)."""
-    said = _by_attributes(table) | _by_events(table)
-    nodes = table.attribute("spans", NODE) if said else []
-    rows = sorted(said)[:limit]
-    return [_finding(names, row, nodes[row], *said[row]) for row in rows], len(said)
+    missing = _by_attributes(table) | _by_events(table)
+    nodes = table.attribute("spans", NODE) if missing else []
+    rows = sorted(missing)[:limit]
+    findings = (_finding(names, row, nodes[row], *missing[row]) for row in rows)
+    positions = table.positions if rows else []
+    return [f.within(positions, 2, int(positions[f.rows[0]])) for f in findings], len(missing)
 
 
-def _by_events(table: Table) -> dict[int, _Said]:
+def _by_events(table: Table) -> dict[int, _Missing]:
     codes, texts = table.codes("events", "name")
     wanted = [code for name in _SPELLINGS if (code := views.code_of(texts, name)) >= 0]
     if not wanted:
@@ -53,7 +55,7 @@ def _by_events(table: Table) -> dict[int, _Said]:
     return {int(spans[event]): (missing[event], count[event]) for event in events}
 
 
-def _by_attributes(table: Table) -> dict[int, _Said]:
+def _by_attributes(table: Table) -> dict[int, _Missing]:
     """Where events are not exported, a span may say it as an attribute that is true."""
     keys = table.codes("span_attributes", "key")[1]
     columns = [table.attribute("spans", key) for key in _SPELLINGS if views.code_of(keys, key) >= 0]

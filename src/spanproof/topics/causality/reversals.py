@@ -14,6 +14,7 @@ from spanproof.order import EDGE_KINDS, Order, Relation
 from spanproof.order.edges import dated_back
 from spanproof.order.names import Names
 from spanproof.order.resolution import SECOND_NS, start_units_ns
+from spanproof.recording import Recording
 from spanproof.topics.causality.codes import CODES
 
 CODE = "causality.reversed_edge"
@@ -21,13 +22,14 @@ _WHAT = {Relation.PARENT: "its parent", Relation.LINK: "the span it links to,"}
 
 
 def reversal_findings(
-    order: Order, names: Names, limit: int | None
+    recording: Recording, names: Names, limit: int | None
 ) -> tuple[Sequence[Finding], int]:
     """(findings, the worst first, and how many there are in all).
 
     An edge whose cause could as well be another span counts only if that one started later
     too. Spans without a start are skipped. Links repeated count once.
     """
+    order, positions = recording.order, recording.positions
     start, timed = order.start, order.timed
     causes, effects, kinds = [], [], []
     for edges in order.edges:
@@ -52,15 +54,22 @@ def reversal_findings(
     if limit is not None and 0 < limit < n:
         among = early >= np.partition(early, n - limit)[n - limit]
         found, early = found[among], early[among]
-    worst = np.lexsort((found[:, 0], found[:, 1], found[:, 2], -early))[:limit]
+    worst = np.lexsort((found[:, 0], positions[found[:, 1]], found[:, 2], -early))[:limit]
     listed = found[worst, 2]
     units = dict(zip(listed.tolist(), start_units_ns(order.identity, listed).tolist(), strict=True))
     clocks = Clocks(order.clocks.of, order.clocks.names, units)
-    component = order.components
-    return [
-        _finding(order, names, Relation(kind), cause, effect, clocks, component)
-        for kind, cause, effect in found[worst].tolist()
-    ], n
+    findings = []
+    for kind, cause, effect in found[worst].tolist():
+        ends = positions[[effect, cause]]
+        inner, outer = (
+            order.components[[cause, effect]],
+            recording.circles.number(ends, in_order=True),
+        )
+        on_cycle = bool(inner[0] == inner[1] or outer[0] == outer[1] >= 0)
+        finding = _finding(order, names, Relation(kind), cause, effect, clocks, on_cycle=on_cycle)
+        rank = (0, -finding.evidence["early_ns"], *ends.tolist(), kind)
+        findings.append(finding.within(positions, *rank))
+    return findings, n
 
 
 def _allowed(order: Order, relation: Relation, cause: Int32, effect: Int32) -> Mask:
@@ -88,7 +97,8 @@ def _finding(
     cause: int,
     effect: int,
     clocks: Clocks,
-    component: Int32,
+    *,
+    on_cycle: bool,
 ) -> Finding:
     early_ns = int(order.start[cause] - order.start[effect])
     one_clock = bool(clocks.domain[cause] == clocks.domain[effect])
@@ -124,6 +134,6 @@ def _finding(
             "one_clock": one_clock,
             "clocks": {"cause": clocks.of(cause), "effect": clocks.of(effect)},
             "within_resolution": truncated,
-            "on_cycle": bool(component[cause] == component[effect]),
+            "on_cycle": on_cycle,
         },
     )

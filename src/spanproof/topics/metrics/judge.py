@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 import numpy as np
@@ -18,41 +19,71 @@ import numpy as np
 from spanproof.findings import Finding, Judgement, Severity
 from spanproof.findings.durations import count, duration, plural
 from spanproof.recording import Recording
-from spanproof.table.metrics import Metrics
+from spanproof.recording.steps import Steps, collect
+from spanproof.table.metrics import POINTS, Metrics
 from spanproof.topics.metrics.codes import CODES
 from spanproof.topics.metrics.distributions import Histograms
 from spanproof.topics.metrics.labels import Labels
-from spanproof.topics.metrics.streams import Stream, streams
+from spanproof.topics.metrics.streams import Stream, kinds_of, streams
 from spanproof.vocabulary.metrics import Temporality
 
 _COUNTED_TWICE: Final = "metric.counted_twice"
 _TWO_WRITERS: Final = "metric.two_writers"
 _SILENT_RESET: Final = "metric.silent_reset"
 _MISCOUNTED: Final = "metric.miscounted"
+_ORDER: Final = (_COUNTED_TWICE, _TWO_WRITERS, _SILENT_RESET, _MISCOUNTED)
+_Kinds = dict[tuple[int, ...], int]
+"""For each kind of metric, the position of the first."""
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """A finding for each series and code, with the first two points; at most `limit` a code."""
+    return recording.run(analyse(limit))
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    """A part has all points of a metric. The survey only settles the order of the findings."""
+    kinds = yield from collect(_find_kinds, _merge_kinds)
+    digest = partial(_digest, limit, kinds)
+    judgement = yield from collect(digest, partial(Judgement.plus, limit=limit))
+    lacking = "" if judgement.covered["points"] else "there are no metric points"
+    return replace(judgement, lacking=lacking)
+
+
+def _find_kinds(recording: Recording) -> _Kinds:
+    kinds, of_metric = kinds_of(recording.metrics)
+    first = recording.metrics.positions[np.unique(of_metric, return_index=True)[1]]
+    return dict(zip(map(tuple, kinds.tolist()), first.tolist(), strict=True))
+
+
+def _merge_kinds(first: _Kinds, second: _Kinds) -> _Kinds:
+    return first | second | {kind: min(first[kind], second[kind]) for kind in first.keys() & second}
+
+
+def _digest(limit: int | None, kinds: _Kinds, recording: Recording) -> Judgement:
     metrics = recording.metrics
     labels = Labels(metrics)
     findings: list[Finding] = []
     counts: Counter[str] = Counter()
     covered: Counter[str] = Counter(points=metrics.n_points, series=0)
-    for stream in streams(metrics):
+    for stream in sorted(streams(metrics), key=lambda s: (POINTS.index(s.batch), kinds[s.kind])):
         covered["series"] += int(stream.points.first.sum())
         covered["repeated"] += int(stream.points.repeated.size)
         covered["gaps"] += int(stream.points.gap.sum())
         covered["resets"] += int(stream.points.reset.sum())
+        owner = metrics.positions[metrics.numbers(stream.batch, "parent_id")]
         for code, rows, n in _faults(metrics, stream):
             counts[code] += 1
             if limit is None or counts[code] <= limit:
-                findings.append(_finding(labels, stream, code, rows, n))
+                first = int(stream.first_rows[stream.points.series[rows[0]]])
+                rank = POINTS.index(stream.batch), kinds[stream.kind], _ORDER.index(code)
+                finding = _finding(labels, stream, code, rows, n)
+                findings.append(replace(finding, rank=(*rank, int(owner[first]), first)))
     return Judgement(
         check="metric",
         findings=tuple(findings),
         counts=dict(counts),
         covered=dict(covered),
-        lacking="" if metrics.n_points else "there are no metric points",
     )
 
 

@@ -31,6 +31,8 @@ class Stream:
     monotonic: bool
     rows: Int64  # of the batch
     points: Timeline
+    kind: tuple[int, ...]  # its row of `kinds_of`
+    first_rows: Int64  # of the batch, by series
 
     @property
     def ordered(self) -> Int64:
@@ -40,7 +42,7 @@ class Stream:
 
 def streams(metrics: Metrics) -> Iterator[Stream]:
     """Every series of the table, together with those of its kind. O(points log points)."""
-    kinds, of_metric = _kinds(metrics)
+    kinds, of_metric = kinds_of(metrics)
     for batch in POINTS:
         parent = metrics.numbers(batch, "parent_id")
         if not parent.size:
@@ -50,6 +52,7 @@ def streams(metrics: Metrics) -> Iterator[Stream]:
         if values.dtype == np.float64:
             speaks &= ~np.isnan(values)
         series = series_of(metrics, batch)
+        first_rows = np.flatnonzero(np.diff(np.maximum.accumulate(series), prepend=-1))
         start, time = (metrics.numbers(batch, f"{t}_unix_nano") for t in ("start_time", "time"))
         contents = contents_of(metrics, batch)
         of_point = of_metric[parent]
@@ -75,6 +78,8 @@ def streams(metrics: Metrics) -> Iterator[Stream]:
                 monotonic=monotonic,
                 rows=rows,
                 points=points,
+                kind=tuple(kind.tolist()),
+                first_rows=first_rows,
             )
 
 
@@ -86,7 +91,7 @@ def _values(metrics: Metrics, batch: str) -> npt.NDArray[Any]:
     return metrics.values()
 
 
-def _kinds(metrics: Metrics) -> tuple[Int64, Int32]:
+def kinds_of(metrics: Metrics) -> tuple[Int64, Int32]:
     """Rows of (data, temporality, monotonic, whole), and the row of each metric.
 
     Whole: every number that a metric of that name has is an integer, and is kept as one.

@@ -8,17 +8,31 @@ O(spans + attributes), and a sort of the spans in error.
 from __future__ import annotations
 
 import re
-from typing import Any, Final
+from collections import Counter
+from functools import partial
+from operator import or_
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import moment, plural
-from spanproof.order import Order
+from spanproof.order.tallies import Tally, merge_tallies
 from spanproof.recording import Recording
+from spanproof.recording.steps import Steps, collect
+from spanproof.table.grouping import rows_where
 from spanproof.topics.status.codes import CODES
 from spanproof.topics.status.mismatches import MISMATCH, describe_mismatch, tally_mismatches
-from spanproof.topics.status.origins import Origin, deepest, failures, origins
+from spanproof.topics.status.origins import (
+    Origin,
+    Origins,
+    add_origins,
+    failures,
+    find_above,
+    find_services_at,
+    origins,
+)
 from spanproof.topics.status.reasons import alike, is_address, without_numbers, without_particulars
 
 CODE: Final = "status.origin"
@@ -29,24 +43,75 @@ _METHOD: Final = re.compile(r"^[\w.]+/")
 _GROUPS_MAX: Final = 20  # in the evidence
 
 
-def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+class _Digest(NamedTuple):
+    """`reached` has the positions of spans of other parts with a failure below them here."""
+
+    origins: Origins
+    mismatches: Tally
+    reached: set[int]
+    n_spans: int
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
     """Mismatches, then a finding for each origin of errors, the most frequent first."""
-    order = recording.order
-    rows = deepest(order.identity, failures(recording.requests))
+    seeds: set[int] = set()
+    while True:  # more than once only if a failing request was called through a link
+        digest = yield from collect(partial(_digest, np.array(sorted(seeds), np.int64)), _merge)
+        if digest.reached <= seeds:
+            break
+        seeds |= digest.reached
     causes: dict[tuple[str, ...], list[Origin]] = {}
-    for one in origins(order.identity, rows):
+    named = yield from _name_addresses(digest.origins)
+    for one in sorted(named.values(), key=lambda one: one.earliest):
         causes.setdefault(_key(one), []).append(one)
-    ranked = sorted(causes.values(), key=lambda cause: -sum(one.rows.size for one in cause))
-    mismatches = list(tally_mismatches(recording.requests).values())
+    ranked = sorted(causes.values(), key=lambda cause: -sum(one.n_spans for one in cause))
+    mismatches = list(digest.mismatches.values())
     return Judgement(
         check="status",
-        findings=(
-            *map(describe_mismatch, mismatches[:limit]),
-            *(_finding(order, cause) for cause in ranked[:limit]),
-        ),
+        findings=(*map(describe_mismatch, mismatches[:limit]), *map(_finding, ranked[:limit])),
         counts={code: len(of) for code, of in ((MISMATCH, mismatches), (CODE, ranked)) if of},
-        covered={"spans": len(order.table), "origins": int(rows.size)},
+        covered={"spans": digest.n_spans, "origins": sum(one.n_spans for one in named.values())},
     )
+
+
+def _digest(seeds: Int64, recording: Recording) -> _Digest:
+    linked, n = recording.linked, len(recording.spans)
+    failed = np.append(failures(recording.requests), np.zeros(len(linked.spans) - n, np.bool_))
+    rows = recording.find_rows(seeds)
+    above = find_above(linked.identity, failed, rows[rows >= 0])
+    return _Digest(
+        add_origins({}, origins(recording.identity, rows_where(failed & ~above))),
+        tally_mismatches(recording.requests),
+        set(linked.positions[n:][above[n:]].tolist()),
+        n,
+    )
+
+
+def _merge(first: _Digest, second: _Digest) -> _Digest:
+    first.reached.update(second.reached)
+    return _Digest(
+        add_origins(first.origins, second.origins.values()),
+        merge_tallies(first.mismatches, second.mismatches),
+        first.reached,
+        first.n_spans + second.n_spans,
+    )
+
+
+def _name_addresses(found: Origins) -> Steps[Origins]:
+    """With the service in place of an address at which it, and no other, answered calls."""
+    addresses = frozenset(one.callee for one in found.values() if is_address(one.callee))
+    if not addresses:
+        return found
+    answered = yield from collect(partial(_find_services, addresses), or_)
+    n_services = Counter(address for address, _service in answered)
+    names = {address: service for address, service in answered if n_services[address] == 1}
+    return add_origins(
+        {}, (o._replace(callee=names.get(o.callee, o.callee)) for o in found.values())
+    )
+
+
+def _find_services(addresses: frozenset[str], recording: Recording) -> set[tuple[str, str]]:
+    return find_services_at(addresses, recording.identity)
 
 
 def _key(origin: Origin) -> tuple[str, ...]:
@@ -61,11 +126,9 @@ def _key(origin: Origin) -> tuple[str, ...]:
     )
 
 
-def _finding(order: Order, cause: list[Origin]) -> Finding:
-    start = order.start
-    cause = sorted(cause, key=lambda one: start[one.rows].min())
-    rows = np.concatenate([one.rows for one in cause])
-    first, n = int(rows[start[rows].argmin()]), int(rows.size)
+def _finding(cause: list[Origin]) -> Finding:
+    """Of origins in the order in which they began."""
+    (first_ns, first), n = cause[0].earliest, sum(one.n_spans for one in cause)
     callers = [*dict.fromkeys(one.service for one in cause)]
     operations = [*dict.fromkeys(one.operation for one in cause)]
     # A host's name says more than an interface's.
@@ -77,23 +140,23 @@ def _finding(order: Order, cause: list[Origin]) -> Finding:
     several = several and bool(callee)
     which = f"to {callee}" if several else f"{who} → {callee}" if callee else f"of {who}"
     message = f"{plural(n, 'call' if callee or unreached else 'span')} {which} fail{'s' * (n == 1)}"
-    if order.timed[first]:
-        time = _time(int(start[first]))
+    if cause[0].is_timed:
+        time = _time(first_ns)
         message += f" at {time}" if n == 1 else f", the first at {time}"
-    said = _said(cause)
+    summary = _summarise(cause)
     evidence: dict[str, Any] = {
         "spans": n,
         "callee": callee,
         "callers": callers,
         "unreachable": unreached,
-        "first_unix_ns": int(start[first]),
-        "last_unix_ns": int(start[rows].max()),
+        "first_unix_ns": first_ns,
+        "last_unix_ns": max(one.last_ns for one in cause),
         "groups": [
             {
                 "caller": one.service,
                 "operation": one.operation,
                 "message": one.message[:1000],
-                "spans": int(one.rows.size),
+                "spans": one.n_spans,
             }
             for one in cause[:_GROUPS_MAX]
         ],
@@ -108,7 +171,7 @@ def _finding(order: Order, cause: list[Origin]) -> Finding:
     return Finding.of(
         CODES,
         CODE,
-        f"{message}: {said}" if said else message,
+        f"{message}: {summary}" if summary else message,
         (first,),
         evidence,
         details=tuple(details),
@@ -140,7 +203,7 @@ def _subject(origin: Origin) -> str:
     return " ".join(_key(origin._replace(callee="", message=origin.reason or origin.message)))
 
 
-def _said(cause: list[Origin]) -> str:
+def _summarise(cause: list[Origin]) -> str:
     """The message, if there is one and it is short; else the reasons in the order they came."""
     message = cause[0].message
     reasons = [*dict.fromkeys(one.reason for one in cause)]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -14,7 +14,8 @@ from spanproof.order import recorded
 from spanproof.order.names import Names
 from spanproof.order.requests import Requests
 from spanproof.table import Table, views
-from spanproof.table.grouping import rows_where
+from spanproof.table.facts import has_start
+from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.identity import Identity
 from spanproof.table.texts import Texts
 from spanproof.topics.status.reasons import callee_in, is_address, reason_of, without_particulars
@@ -25,19 +26,53 @@ from spanproof.vocabulary.otlp import SpanKind, StatusCode
 _CANCEL: Final = re.compile("cancel", re.IGNORECASE)
 _RESPONSE_START: Final = "http.response.start"
 _FEW: Final = 64  # spans that are followed upwards one by one
-_SAMPLE: Final = 20_000  # answered calls that say which service is at which address
 
 
 class Origin(NamedTuple):
-    """Errors of one operation that are alike. `reason`: why the callee was not reached, or ""."""
+    """Errors of one operation that are alike, as plain data that adds up over parts.
+
+    `message` is that of the first span of the input; `reason` says why its callee was not reached,
+    or is "". `earliest` is (start, position) of the span that starts first, whose `stack_trace` it
+    has, and `is_timed` says whether that start is a time.
+    """
 
     service: str
     operation: str
     callee: str
     message: str
     reason: str
-    rows: Integers
-    stack_trace: str  # of the span that starts first, or ""
+    position: int
+    n_spans: int
+    earliest: tuple[int, int]
+    last_ns: int
+    is_timed: bool
+    stack_trace: str
+
+    @property
+    def key(self) -> tuple[str, ...]:
+        shape, reason = without_particulars(self.message), reason_of(self.message)
+        return self.service, self.operation, self.callee, shape, reason
+
+    def plus(self, other: Origin) -> Origin:
+        early = min(self, other, key=lambda origin: origin.earliest)
+        return min(self, other, key=lambda origin: origin.position)._replace(
+            n_spans=self.n_spans + other.n_spans,
+            earliest=early.earliest,
+            last_ns=max(self.last_ns, other.last_ns),
+            is_timed=early.is_timed,
+            stack_trace=early.stack_trace,
+        )
+
+
+Origins = dict[tuple[str, ...], Origin]
+
+
+def add_origins(known: Origins, origins: Iterable[Origin]) -> Origins:
+    """Add these to the known ones, which are changed and returned."""
+    for origin in origins:
+        key = origin.key
+        known[key] = known[key].plus(origin) if key in known else origin
+    return known
 
 
 def failures(requests: Requests) -> Mask:
@@ -74,10 +109,12 @@ def _sends_response(table: Table) -> Mask:
     return found
 
 
-def deepest(identity: Identity, failed: Mask) -> Int32:
-    """The failed rows without a failed one below them. O(spans)."""
+def find_above(identity: Identity, failed: Mask, seeds: Integers | None = None) -> Mask:
+    """The rows with a failed one below them; `seeds` are known to have one. O(spans)."""
     parent, above = _callers(identity), np.zeros(failed.size, np.bool_)
-    front = np.flatnonzero(failed & (parent != np.arange(parent.size)))
+    if seeds is not None:
+        above[seeds] = True
+    front = np.flatnonzero((failed | above) & (parent != np.arange(parent.size)))
     while front.size > _FEW:
         up = parent[front]
         front = np.unique(up[(up >= 0) & ~above[up.clip(0)]])
@@ -86,7 +123,7 @@ def deepest(identity: Identity, failed: Mask) -> Int32:
         row = start
         while (row := int(parent[row])) >= 0 and not above[row]:
             above[row] = True
-    return np.flatnonzero(failed & ~above).astype(np.int32)
+    return above
 
 
 def _callers(identity: Identity) -> Int32:
@@ -109,14 +146,17 @@ def _callers(identity: Identity) -> Int32:
 
 def origins(identity: Identity, rows: Int32) -> Iterator[Origin]:
     """Those rows by service, operation, callee and message; messages lose their numbers and ids."""
+    if not rows.size:
+        return
     chosen = np.zeros(len(identity.table), np.bool_)
     chosen[rows] = True
-    table = identity.table.keep(chosen)
+    table, timed = identity.table.keep(chosen), has_start(identity.table)[rows]
+    positions = identity.table.positions[rows]
     kind = table.numbers("spans", "kind")
     calls: Mask = (kind == SpanKind.CLIENT) | (kind == SpanKind.PRODUCER)
     columns = [
         _Texts(*table.codes("spans", "name")),
-        _named(identity, _callees(table, calls)),
+        _callees(table, calls),
         _message(table),
     ]
     shapes = columns[2].mapped(without_particulars)
@@ -131,12 +171,24 @@ def origins(identity: Identity, rows: Int32) -> Iterator[Origin]:
     )
     order, names = np.lexsort(key[::-1]), Names(identity.table)
     heads = np.flatnonzero(np.diff(key[:, order], prepend=-2).any(axis=0))
-    for part in np.split(order, heads[1:]) if rows.size else ():
+    for part in np.split(order, heads[1:]):
         at = int(part[0])
         operation, callee, message = (column.at(at) for column in columns)
         reason = reasons.at(at) if calls[at] else ""
-        service, stack = names.service(int(rows[at])), stacks.at(int(part[start[part].argmin()]))
-        yield Origin(service, operation, callee, message, reason, rows[part], stack)
+        first = int(part[start[part].argmin()])
+        yield Origin(
+            service=names.service(int(rows[at])),
+            operation=operation,
+            callee=callee,
+            message=message,
+            reason=reason,
+            position=int(positions[at]),
+            n_spans=int(part.size),
+            earliest=(int(start[first]), int(positions[first])),
+            last_ns=int(start[part].max()),
+            is_timed=bool(timed[first]),
+            stack_trace=stacks.at(first),
+        )
 
 
 class _Texts:
@@ -188,23 +240,16 @@ def _callees(table: Table, calls: Mask) -> _Texts:
     return found
 
 
-def _named(identity: Identity, callees: _Texts) -> _Texts:
-    """With the service in place of an address at which it, and no other, answered calls."""
-    if not any(map(is_address, callees.texts)):
-        return callees
+def find_services_at(addresses: frozenset[str], identity: Identity) -> set[tuple[str, str]]:
+    """(address, service) wherever a service answered a call to one of these addresses."""
     table, parent = identity.table, identity.parent
     servers = np.flatnonzero((table.numbers("spans", "kind") == SpanKind.SERVER) & (parent >= 0))
-    servers = servers[:: servers.size // _SAMPLE + 1]
-    asked = np.zeros(parent.size, np.bool_)
-    asked[parent[servers]] = True
-    addresses = _callees(table.keep(asked), np.ones(int(asked.sum()), np.bool_))
-    address = addresses.codes[(np.cumsum(asked) - 1)[parent[servers]]]
-    _pairs, first = np.unique([address, identity.service[servers]], axis=1, return_index=True)
-    names, at = Names(table), dict[str, set[str]]()
-    for code, server in zip(address[first].tolist(), servers[first].tolist(), strict=True):
-        if code >= 0 and is_address(addresses.texts[code]):
-            at.setdefault(addresses.texts[code], set()).add(names.service(server))
-    return callees.mapped(lambda name: min(at[name]) if len(at.get(name, ())) == 1 else name)
+    callees = _callees(table, mask_of(parent[servers], parent.size))
+    wanted = np.array([*(text in addresses for text in callees.texts), False])
+    servers = servers[wanted[callees.codes[parent[servers]]]]
+    pairs = Groups.by(servers, callees.codes[parent[servers]], identity.service[servers])
+    names = Names(table)
+    return {(callees.at(int(parent[row])), names.service(row)) for row in pairs.first.tolist()}
 
 
 def _in_events(table: Table, key: str) -> _Texts:

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from spanproof.findings import Judgement
-from spanproof.findings.verdicts import total
 from spanproof.recording import Recording
 
 
@@ -16,8 +15,7 @@ def of_each(recording: Recording, judge: Callable[..., Judgement], limit: int | 
     if len(parts) == 1:
         return parts[0][1]
     named = [_from(path, part) if path else part for path, part in parts]
-    figures = total(part.figures for part in named)  # those of threads are counts
-    return replace(Judgement.merged(named[0].check, named, limit), figures=figures)
+    return Judgement.merged(named[0].check, named, limit)
 
 
 def _from(path: str, part: Judgement) -> Judgement:

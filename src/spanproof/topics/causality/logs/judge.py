@@ -10,10 +10,14 @@ Source: opentelemetry-proto, logs.proto; OpenTelemetry specification, Logs Data 
 
 from __future__ import annotations
 
+from dataclasses import replace
+from functools import partial
+
 import numpy as np
 
 from spanproof.findings import Judgement
 from spanproof.recording import Recording
+from spanproof.recording.steps import Steps, collect
 from spanproof.topics.causality.logs.records import Records, records_of
 from spanproof.topics.causality.logs.sentences import LogFindings
 
@@ -25,16 +29,30 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     `out_of_order` or `same_time` finding covers one batch of log records, and names the first
     records affected. O(spans + records · log records).
     """
-    order, logs = recording.order, recording.logs
+    return recording.run(analyse(limit))
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    """A part has whole batches, and copies of the spans that they name."""
+    judgement = yield from collect(partial(_digest, limit), partial(Judgement.plus, limit=limit))
+    lacking = "" if judgement.covered["log_records"] else "there are no log records"
+    return replace(judgement, lacking=lacking)
+
+
+def _digest(limit: int | None, recording: Recording) -> Judgement:
+    order, logs = recording.linked.order, recording.logs
     records = records_of(order, logs)
     wording = LogFindings(order, logs, records)
     early = np.flatnonzero(records.early_ns > 0)
     back, same = records.out_of_order(), records.same_time()
-    findings = [
-        *(wording.before_span(int(row)) for row in early[:limit]),
-        *(wording.out_of_order(rows) for rows in _by_batch(records, back)[:limit]),
-        *(wording.same_time(rows) for rows in _by_batch(records, same.unordered)[:limit]),
-    ]
+    spans, at = recording.linked.positions, logs.positions
+    findings = [wording.before_span(int(r)).within(spans, 0, int(at[r])) for r in early[:limit]]
+    for nth, describe, chosen in (
+        (1, wording.out_of_order, back),
+        (2, wording.same_time, same.unordered),
+    ):
+        batches = _by_batch(records, chosen)[:limit]
+        findings += (describe(rows).within(spans, nth, int(at[rows[0]])) for rows in batches)
     counts = {
         "log.before_span": early.size,
         "log.out_of_order": len(_by_batch(records, back)),
@@ -45,7 +63,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         findings=tuple(findings),
         counts={code: n for code, n in counts.items() if n},
         covered={
-            "spans": len(order.table),
+            "spans": len(recording.spans),
             "log_records": len(logs),
             "in_spans": int((records.span >= 0).sum()),
             "in_absent_spans": records.n_absent,
@@ -56,7 +74,6 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             "log.same_time": int(same.pairs),
             "log.ordered_by_spans": int(same.pairs - same.unordered.size),
         },
-        lacking="" if len(logs) else "there are no log records",
     )
 
 

@@ -6,51 +6,84 @@ or doubtful is a warning. Source: OpenTelemetry specification, Traces.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from typing import NamedTuple
 
-from spanproof.arrays import Integers
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural, unread
-from spanproof.order import Order
-from spanproof.order.names import Names, covered
+from spanproof.order.names import Names
 from spanproof.recording import Recording
-from spanproof.topics.causality.structure import shapes
+from spanproof.recording.steps import Steps, collect
+from spanproof.recording.totals import count_covered
+from spanproof.topics.causality.structure import orphans, shapes
 from spanproof.topics.causality.structure.codes import CODES
-from spanproof.topics.causality.structure.repairs import repair_findings
+from spanproof.topics.causality.structure.repairs import Repairs, count_repairs, repair_findings
 
 
-def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+class _Digest(NamedTuple):
+    shapes: Judgement
+    orphans: dict[int, orphans.Orphan]  # of the listed findings, by their first span's position
+    repairs: Repairs
+    n_left_out: int
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
     """Every code of `structure`; at most `limit` findings each, all of them counted.
 
     Where input was left out, no span is called an orphan. O(spans · log spans).
     """
-    order = recording.order
-    names = Names(order.table)
-    repairs = Judgement.of("structure", repair_findings(recording, names), limit)
-    findings, counts = list(repairs.findings), repairs.counts
-    lacking = "" if len(order.table) else "there are no spans"
-    for code, rows, tell in _every(order, names):
-        if code == "structure.missing_parent" and rows.size and recording.left_out:
-            lacking = (
-                f"{unread(len(recording.left_out))}, and {plural(rows.size, 'parent')} may be in "
-                "what was left out"
-            )
-            continue
-        if rows.size:
-            counts[code] = int(rows.size)
-        for row in rows[:limit].tolist():
-            message, involved, evidence = tell(row)
-            findings.append(Finding.of(CODES, code, message, involved, evidence))
-    return Judgement(
-        check="structure",
-        findings=tuple(findings),
-        counts=counts,
-        covered=covered(order),
+    digest = yield from collect(partial(_digest, limit), partial(_merge, limit))
+    findings, counts, covered = (
+        digest.shapes.findings,
+        dict(digest.shapes.counts),
+        digest.shapes.covered,
+    )
+    lacking = "" if covered["spans"] else "there are no spans"
+    if digest.n_left_out and (n := counts.pop(orphans.CODE, 0)):
+        lacking = (
+            f"{unread(digest.n_left_out)}, and {plural(n, 'parent')} may be in what was left out"
+        )
+        findings = tuple(finding for finding in findings if finding.code != orphans.CODE)
+    elif digest.orphans:
+        findings = yield from orphans.explain(findings, digest.orphans)
+    repairs = Judgement.of("structure", repair_findings(digest.repairs), limit)
+    return replace(
+        repairs,
+        findings=repairs.findings + findings,
+        counts=repairs.counts | counts,
+        covered=covered,
         lacking=lacking,
     )
 
 
-def _every(order: Order, names: Names) -> Iterator[tuple[str, Integers, shapes.Tell]]:
-    for code, shape in shapes.SHAPES.items():
-        rows, tell = shape(order, names)
-        yield f"structure.{code}", rows, tell
+def _digest(limit: int | None, recording: Recording) -> _Digest:
+    order, positions, names = recording.order, recording.positions, Names(recording.spans)
+    findings, counts, first_children = [], {}, []
+    for nth, (name, shape) in enumerate(shapes.SHAPES.items()):
+        code, (rows, describe) = f"structure.{name}", shape(order, names)
+        if rows.size:
+            counts[code] = int(rows.size)
+        for row in rows[:limit].tolist():
+            message, involved, evidence, size = describe(row)
+            finding = Finding.of(CODES, code, message, involved, evidence)
+            findings.append(finding.within(positions, nth, -size, int(positions[row])))
+            first_children += involved[:1] if code == orphans.CODE else ()
+    return _Digest(
+        Judgement(
+            check="structure",
+            findings=tuple(findings),
+            counts=counts,
+            covered=count_covered(recording),
+        ),
+        orphans.describe_orphans(recording, first_children),
+        count_repairs(recording),
+        len(recording.left_out),
+    )
+
+
+def _merge(limit: int | None, first: _Digest, second: _Digest) -> _Digest:
+    merged, known = first.shapes.plus(second.shapes, limit), first.orphans | second.orphans
+    listed = (f.rows[0] for f in merged.findings if f.code == orphans.CODE)
+    repairs = first.repairs.plus(second.repairs)
+    return _Digest(merged, {row: known[row] for row in listed}, repairs, first.n_left_out)

@@ -3,76 +3,114 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int32
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural
-from spanproof.order.names import Names
+from spanproof.findings.verdicts import total
 from spanproof.recording import Recording
-from spanproof.recording.rules import Touched
 from spanproof.topics.causality.structure.codes import CODES
 
 _NAMED_MAX: Final = 4
 _UNITS: Final = {1: "nanoseconds", 10**3: "microseconds", 10**6: "milliseconds", 10**9: "seconds"}
+_FIRST_CUT: Final = "first cut"  # spans with a cut id whose parent has the whole one
+
+ByService = dict[object, tuple[int, int]]
+"""For each service name: (how many spans, the position of the first)."""
 
 
-def repair_findings(recording: Recording, names: Names) -> Iterator[Finding]:
-    """O(touched spans · log services)."""
-    for rule, tell in _RULES.items():
-        if (touched := recording.touched.get(rule)) and touched.rows.size:
-            yield tell(_Spans(recording, names), touched)
+class Repairs(NamedTuple):
+    """By rule: the spans that it left, and its count with its details. They add up over parts."""
 
+    spans: dict[str, ByService]
+    details: dict[str, dict[str, Any]]
+    n_spans: dict[Any, int]  # of each service
+    in_microseconds: bool
 
-class _Spans:
-    """Makes a finding of many spans: the first of each service stands for it."""
-
-    def __init__(self, recording: Recording, names: Names) -> None:
-        self.identity, self._names = recording.identity, names
-        self.in_microseconds = all(
-            form.startswith(("jaeger", "zipkin")) and "domain" not in form
-            for form in recording.formats
+    def plus(self, other: Repairs) -> Repairs:
+        spans = {rule: dict(by_service) for rule, by_service in self.spans.items()}
+        for rule, by_service in other.spans.items():
+            for service, (n, first) in by_service.items():
+                n_own, own_first = spans.setdefault(rule, {}).get(service, (0, first))
+                spans[rule][service] = (n + n_own, min(first, own_first))
+        details, n_spans = (
+            total([self.details, other.details]),
+            total([self.n_spans, other.n_spans]),
         )
+        return Repairs(spans, details, n_spans, self.in_microseconds)
 
-    def finding(
-        self, code: str, rows: Int32, message: str, evidence: dict[str, Any], *details: str
-    ) -> Finding:
-        """`message` has `{}` for the services."""
-        _services, first, n = np.unique(
-            self.identity.service[rows], return_index=True, return_counts=True
-        )
-        examples = tuple(rows[first[np.argsort(-n, kind="stable")]].tolist())
-        services = [self._names.service(row) or "a service without a name" for row in examples]
-        shown = (
-            services
-            if len(services) <= _NAMED_MAX
-            else [
-                *services[: _NAMED_MAX - 1],
-                plural(len(services) - _NAMED_MAX + 1, "other service"),
-            ]
-        )
-        who = " and ".join(filter(None, [", ".join(shown[:-1]), shown[-1]]))
-        return Finding.of(
-            CODES,
-            f"structure.{code}",
-            message.format(who),
-            examples[:_NAMED_MAX],
-            {"spans": int(rows.size), "services": services, **evidence},
-            details=details,
-            subject=" ".join(sorted(services)),
-        )
+    def count(self, rule: str) -> int:
+        return sum(n for n, _first in self.spans[rule].values())
 
 
-def _twice(spans: _Spans, touched: Touched) -> Finding:
-    n, copies = int(touched.rows.size), touched.count
+def count_repairs(recording: Recording) -> Repairs:
+    """O(touched spans · log services), and O(spans) where any were touched or it is a part."""
+    identity = recording.identity
+    touched = {rule: each for rule, each in recording.touched.items() if rule in _RULES}
+    rows = {rule: each.rows for rule, each in touched.items() if each.rows.size}
+    if "cut_trace_id" in rows:
+        cut = rows["cut_trace_id"]
+        rows[_FIRST_CUT] = cut[(identity.parent[cut] >= 0) & ~np.isin(identity.parent[cut], cut)]
+    n_spans = np.bincount(identity.service + 1).tolist() if rows or recording.is_part else []
+    return Repairs(
+        {
+            rule: _count_by_service(recording, chosen)
+            for rule, chosen in rows.items()
+            if chosen.size
+        },
+        {rule: {"count": each.count, **each.detail} for rule, each in touched.items()},
+        {identity.service_names[k - 1]: n for k, n in enumerate(n_spans) if n},
+        all(f.startswith(("jaeger", "zipkin")) and "domain" not in f for f in recording.formats),
+    )
+
+
+def _count_by_service(recording: Recording, rows: Int32) -> ByService:
+    identity = recording.identity
+    services, first, n = np.unique(identity.service[rows], return_index=True, return_counts=True)
+    names = [identity.service_names[number] for number in services.tolist()]
+    counts = zip(n.tolist(), recording.positions[rows[first]].tolist(), strict=True)
+    return dict(zip(names, counts, strict=True))
+
+
+def repair_findings(repairs: Repairs) -> Iterator[Finding]:
+    for rule, describe in _RULES.items():
+        if rule in repairs.spans:
+            yield describe(repairs, rule)
+
+
+def _finding(
+    code: str, spans: ByService, message: str, evidence: dict[str, Any], *details: str
+) -> Finding:
+    """The first span of each service stands for it. `message` has `{}` for the services."""
+    ranked = sorted(spans, key=lambda name: (-spans[name][0], spans[name][1]))
+    services = ["" if name is None else str(name) for name in ranked]
+    services = [name or "a service without a name" for name in services]
+    shown = services
+    if len(services) > _NAMED_MAX:
+        others = plural(len(services) - _NAMED_MAX + 1, "other service")
+        shown = [*services[: _NAMED_MAX - 1], others]
+    who = " and ".join(filter(None, [", ".join(shown[:-1]), shown[-1]]))
+    return Finding.of(
+        CODES,
+        f"structure.{code}",
+        message.format(who),
+        tuple(spans[name][1] for name in ranked[:_NAMED_MAX]),
+        {"spans": sum(n for n, _first in spans.values()), "services": services, **evidence},
+        details=details,
+        subject=" ".join(sorted(services)),
+    )
+
+
+def _twice(repairs: Repairs, rule: str) -> Finding:
+    n, copies = repairs.count(rule), repairs.details[rule]["count"]
     often = "twice" if copies == n else "twice or more"
-    service = spans.identity.service
-    every = n == int(np.isin(service, service[touched.rows]).sum())
-    return spans.finding(
+    every = n == sum(repairs.n_spans[service] for service in repairs.spans[rule])
+    return _finding(
         "exported_twice",
-        touched.rows,
+        repairs.spans[rule],
         f"{plural(n, 'span')} of {{}} {'was' if n == 1 else 'were'} exported {often}",
         {"copies": copies},
         "Every span is affected, which suggests two exporters or pipelines, or files that "
@@ -83,47 +121,42 @@ def _twice(spans: _Spans, touched: Touched) -> Finding:
     )
 
 
-def _unit(spans: _Spans, touched: Touched) -> Finding:
-    field = 1000 if spans.in_microseconds else 1
-    units = [
-        _UNITS.get(int(factor) * field, "too large a unit") for factor in touched.detail["factors"]
-    ]
-    return spans.finding(
+def _unit(repairs: Repairs, rule: str) -> Finding:
+    field, n = 1000 if repairs.in_microseconds else 1, repairs.details[rule]["count"]
+    factors = sorted(map(int, repairs.details[rule]["factors"]))
+    units = [_UNITS.get(factor * field, "too large a unit") for factor in factors]
+    return _finding(
         "time_unit",
-        touched.rows,
-        f"{plural(touched.count, 'span')} of {{}} {'has' if touched.count == 1 else 'have'} "
+        repairs.spans[rule],
+        f"{plural(n, 'span')} of {{}} {'has' if n == 1 else 'have'} "
         f"{' or '.join(units)} in fields of {_UNITS[field]}",
         {"units": units},
         "spanproof converts them; other tools will show January 1970.",
     )
 
 
-def _cut(spans: _Spans, touched: Touched) -> Finding:
+def _cut(repairs: Repairs, rule: str) -> Finding:
     """The first cut spans below whole ones are to blame, else all that are cut."""
-    parent, cut = spans.identity.parent[touched.rows], np.zeros(len(spans.identity.table), np.bool_)
-    cut[touched.rows] = True
-    first = touched.rows[(parent >= 0) & ~cut[np.maximum(parent, 0)]]
-    n = touched.detail["traces"]
-    return spans.finding(
+    n = repairs.details[rule]["traces"]
+    return _finding(
         "cut_trace_id",
-        first if first.size else touched.rows,
+        repairs.spans.get(_FIRST_CUT) or repairs.spans[rule],
         f"trace ids are cut to 64 bits at {{}}, which splits {plural(n, 'trace')}",
-        {"spans": touched.count, "traces": n},
+        {"spans": repairs.details[rule]["count"], "traces": n},
         "spanproof joins the halves; other tools will show two traces.",
     )
 
 
-def _counted(code: str, one: str, many: str) -> Callable[[_Spans, Touched], Finding]:
-    def tell(spans: _Spans, touched: Touched) -> Finding:
-        n = int(touched.rows.size)
-        return spans.finding(
-            code, touched.rows, f"{plural(n, 'span')} of {{}} {one if n == 1 else many}", {}
-        )
+def _counted(code: str, one: str, many: str) -> Callable[[Repairs, str], Finding]:
+    def describe(repairs: Repairs, rule: str) -> Finding:
+        n = repairs.count(rule)
+        message = f"{plural(n, 'span')} of {{}} {one if n == 1 else many}"
+        return _finding(code, repairs.spans[rule], message, {})
 
-    return tell
+    return describe
 
 
-_RULES: Final[dict[str, Callable[[_Spans, Touched], Finding]]] = {
+_RULES: Final[dict[str, Callable[[Repairs, str], Finding]]] = {
     "duplicate_exact": _twice,
     "time_unit": _unit,
     "cut_trace_id": _cut,

@@ -1,9 +1,9 @@
-"""The ways in which a trace is no tree of spans: each gives the rows, and tells one of them."""
+"""The ways in which a trace is no tree of spans: each gives the rows, and describes one."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -14,50 +14,56 @@ from spanproof.order.names import Names
 from spanproof.table.facts import parent_cycles
 from spanproof.table.identity import MISSING
 from spanproof.table.views import valid
-from spanproof.topics.causality.structure.usual_parents import usual_parents
 from spanproof.vocabulary.otlp import FLAG_HAS_IS_REMOTE, FLAG_IS_REMOTE
 
-Tell = Callable[[int], tuple[str, tuple[int, ...], dict[str, object]]]
-Shape = Callable[[Order, Names], tuple[Integers, Tell]]
 
-_WHERE: Final = {
-    "process": ": it ran in the same process, and either never ended or was lost",
-    "elsewhere": ": it ran in another process, which did not export it to this file",
-    "unknown": "",
-}
+class Fault(NamedTuple):
+    """Of one shape, faults of a larger `size` come first."""
+
+    message: str
+    rows: tuple[int, ...]
+    evidence: dict[str, object]
+    size: int = 0
 
 
-def self_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
+Describe = Callable[[int], Fault]
+Shape = Callable[[Order, Names], tuple[Integers, Describe]]
+
+
+def self_parent(order: Order, names: Names) -> tuple[Integers, Describe]:
     parent = order.identity.parent
 
-    def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
-        return f"{names(row)} is its own parent", (row,), {"span_id": names.id_of(row)}
+    def describe(row: int) -> Fault:
+        return Fault(f"{names(row)} is its own parent", (row,), {"span_id": names.id_of(row)})
 
-    return np.flatnonzero(parent == np.arange(parent.size)), tell
+    return np.flatnonzero(parent == np.arange(parent.size)), describe
 
 
-def parent_cycle(order: Order, names: Names) -> tuple[Integers, Tell]:
+def parent_cycle(order: Order, names: Names) -> tuple[Integers, Describe]:
     """One row, the first, for each cycle of two spans or more."""
     parent = order.identity.parent
     cycle, _n = parent_cycles(parent)
     on = np.flatnonzero((cycle >= 0) & (parent != np.arange(parent.size)))
     _numbers, first = np.unique(cycle[on], return_index=True)
 
-    def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
+    def describe(row: int) -> Fault:
         rows = [row]
         while (above := int(parent[rows[-1]])) != row:
             rows.append(above)
-        told = " ← ".join(names(r) for r in [*rows[:6], row])
+        named = " ← ".join(names(r) for r in [*rows[:6], row])
         if len(rows) > 6:
-            told += f" (and {plural(len(rows) - 6, 'span')} between)"
+            named += f" (and {plural(len(rows) - 6, 'span')} between)"
         circle = [{"child": names.id_of(r), "parent": names.id_of(int(parent[r]))} for r in rows]
-        return f"spans are each other's ancestors: {told}", tuple(rows), {"circle": circle}
+        return Fault(f"spans are each other's ancestors: {named}", tuple(rows), {"circle": circle})
 
-    return np.sort(on[first]), tell
+    return np.sort(on[first]), describe
 
 
-def missing_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
-    """One row, the first child, for each absent parent; the one with the most children first."""
+def missing_parent(order: Order, names: Names) -> tuple[Integers, Describe]:
+    """One row, the first child, for each absent parent; the one with the most children first.
+
+    `orphans.explain` adds what other traces show.
+    """
     identity = order.identity
     rows = np.flatnonzero(identity.parent == MISSING)
     key = (
@@ -68,34 +74,29 @@ def missing_parent(order: Order, names: Names) -> tuple[Integers, Tell]:
     )
     by_parent, ends = rows[np.lexsort((order.start[rows], group))], np.cumsum(size)
     flags = order.table.numbers("spans", "flags")
-    usual = usual_parents(identity, by_parent[ends - size])
 
-    def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
+    def describe(row: int) -> Fault:
         at = group[np.searchsorted(rows, row)]
         children = by_parent[ends[at] - size[at] : ends[at]]
         known = flags[children][(flags[children] & FLAG_HAS_IS_REMOTE) != 0]
         where = "unknown"
         if known.size:  # a local child says more: its process did send spans
             where = "elsewhere" if (known & FLAG_IS_REMOTE).all() else "process"
-        wanted, elsewhere = names.id_of(row, "parent_span_id"), bool(identity.elsewhere[row])
-        others = f" and {plural(children.size - 1, 'other span')}" * (children.size > 1)
-        why = ": its id is in another trace" if elsewhere else _WHERE[where]
+        wanted = names.id_of(row, "parent_span_id")
+        others = f" and {plural(children.size - 1, 'other span')}" if children.size > 1 else ""
         evidence = {
             "parent_span_id": wanted,
-            "in_another_trace": elsewhere,
+            "in_another_trace": False,
             "children": int(children.size),
             "where": where,
         }
-        message = f"the parent {wanted} of {names(int(children[0]))}{others} is missing{why}"
-        if usual[at] >= 0:
-            evidence["usual_parent"] = service = names.service(int(usual[at]))
-            message += f"; that operation usually has its parent in {service}"
-        return message, tuple(children[:100].tolist()), evidence
+        message = f"the parent {wanted} of {names(int(children[0]))}{others} is missing"
+        return Fault(message, tuple(children[:100].tolist()), evidence, int(children.size))
 
-    return rows[first[np.lexsort((first, -size))]], tell
+    return rows[first[np.lexsort((first, -size))]], describe
 
 
-def duplicate_span_id(order: Order, names: Names) -> tuple[Integers, Tell]:
+def duplicate_span_id(order: Order, names: Names) -> tuple[Integers, Describe]:
     """One row, the first, for each id that several spans carry."""
     identity = order.identity
     key = identity.key if identity.duplicate.any() else np.zeros(0, np.int64)
@@ -108,33 +109,35 @@ def duplicate_span_id(order: Order, names: Names) -> tuple[Integers, Tell]:
         for at, n in zip(first[several], size[several], strict=True)
     }
 
-    def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
+    def describe(row: int) -> Fault:
         rows = group[row]
-        told = ", ".join(names(int(r)) for r in rows[:4]) + (", …" if rows.size > 4 else "")
-        message = f"{plural(int(rows.size), 'different span')} share one id: {told}"
+        named = ", ".join(names(int(r)) for r in rows[:4]) + (", …" if rows.size > 4 else "")
+        message = f"{plural(int(rows.size), 'different span')} share one id: {named}"
         evidence = {"span_id": names.id_of(row), "spans": int(rows.size)}
-        return message, tuple(int(r) for r in rows[:100]), evidence
+        return Fault(message, tuple(int(r) for r in rows[:100]), evidence)
 
     assert keys.size >= several.sum()
-    return np.sort(np.array(list(group), np.int64)), tell
+    return np.sort(np.array(list(group), np.int64)), describe
 
 
-def end_before_start(order: Order, names: Names) -> tuple[Integers, Tell]:
+def end_before_start(order: Order, names: Names) -> tuple[Integers, Describe]:
     """Spans with both times, the end first; an end of 0 is a span that never ended."""
     start = order.start
     end = order.table.numbers("spans", "end_time_unix_nano")
 
-    def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
+    def describe(row: int) -> Fault:
         by = int(start[row]) - int(end[row])
         message = f"{names(row)} ends {duration(by)} before it starts"
         times = {"start_ns": int(start[row]), "end_ns": int(end[row]), "by_ns": by}
-        return message, (row,), {**times, "clock": order.clocks.names[order.clocks.of[row]]}
+        return Fault(
+            message, (row,), {**times, "clock": order.clocks.names[order.clocks.of[row]]}, by
+        )
 
     wrong = np.flatnonzero(order.timed & (end != 0) & (end < start))
-    return wrong[np.argsort((end - start)[wrong], kind="stable")], tell
+    return wrong[np.argsort((end - start)[wrong], kind="stable")], describe
 
 
-def invalid_id(order: Order, names: Names) -> tuple[Integers, Tell]:
+def invalid_id(order: Order, names: Names) -> tuple[Integers, Describe]:
     table, identity = order.table, order.identity
     nobody = {"trace id": identity.trace < 0, "span id": identity.nameless}
     odd = {
@@ -142,21 +145,21 @@ def invalid_id(order: Order, names: Names) -> tuple[Integers, Tell]:
         for what, column in (("trace id", "trace_id"), ("span id", "span_id"))
     }
 
-    def tell(row: int) -> tuple[str, tuple[int, ...], dict[str, object]]:
+    def describe(row: int) -> Fault:
         wrong = {
             what: "missing or zero" if nobody[what][row] else "not of its length"
             for what in nobody
             if nobody[what][row] or odd[what][row]
         }
-        told = " and ".join(
+        named = " and ".join(
             f"the {what} is {why}" if nobody[what][row] else f"the {what} has the wrong length"
             for what, why in wrong.items()
         )
         ids = {"trace_id": names.id_of(row, "trace_id"), "span_id": names.id_of(row)}
-        return f"{names(row)}: {told}", (row,), {"wrong": wrong, **ids}
+        return Fault(f"{names(row)}: {named}", (row,), {"wrong": wrong, **ids})
 
     either = nobody["trace id"] | nobody["span id"] | odd["trace id"] | odd["span id"]
-    return np.flatnonzero(either), tell
+    return np.flatnonzero(either), describe
 
 
 SHAPES: Final[dict[str, Shape]] = {

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import NamedTuple
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -15,3 +16,12 @@ class SpanLine:
     kind: str  # "server", …
     start_ns: int | None  # Unix; None: the span has no start
     duration_ns: int | None  # None: never ended, or ended before it started
+
+
+class NamedSpan(NamedTuple):
+    """A span that a finding refers to. `stack` is innermost first, as far as it was recorded."""
+
+    line: SpanLine
+    trace_id: str
+    input: str
+    stack: tuple[str, ...]

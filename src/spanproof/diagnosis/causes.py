@@ -37,7 +37,7 @@ class Folded(NamedTuple):
     explained: dict[str, dict[str, int]]
 
 
-def folded(judgements: Sequence[Judgement]) -> Folded:
+def fold_causes(judgements: Sequence[Judgement]) -> Folded:
     """The findings of all, each with what it explains or is explained by. O(n log n)."""
     counts = {code: n for each in judgements for code, n in each.counts.items()}
     findings = [finding for each in judgements for finding in each.findings]

@@ -1,0 +1,130 @@
+"""Judgements → a report. It needs no recording."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+
+from spanproof.diagnosis.causes import fold_causes
+from spanproof.findings import Finding, Judgement, Verdict
+from spanproof.findings.spans import NamedSpan
+from spanproof.report.judging import Judged
+from spanproof.report.model import NamedFinding, Report
+from spanproof.report.plan import Plan
+from spanproof.report.results import result_of, severity_of
+from spanproof.topics.registry import about, check_of
+
+
+def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
+    """(the report, its findings with their spans' positions)."""
+    judgements: Sequence[Judgement] = judged.judgements
+    spans = {position: span for each in judgements for position, span in each.spans.items()}
+    name = partial(_name, spans, with_input=len(judged.inputs) > 1)
+    left_out: dict[str, Counter[str]] = {"ignored": Counter(), "known": Counter()}
+    if any(plan.known):
+        judgements = _leave_out_known(judgements, plan, name, left_out)
+    findings, explained = fold_causes(judgements)
+    counts = {code: n for each in judgements for code, n in each.counts.items()}
+    severity = {code: severity_of(each, code) for each in judgements for code in each.counts}
+    at_most = {
+        code: max(severity[cause] for cause in by)
+        for code, by in explained.items()
+        if sum(by.values()) >= counts[code]
+    }
+    results = tuple(
+        result_of(one, plan.fail_on, at_most)
+        for each in judgements
+        for one in each.properties or [each]
+    )
+    report = Report(
+        verdict=Verdict.of([result.verdict for result in results]),
+        inputs=judged.inputs,
+        normalisation=judged.repairs,
+        checks=results,
+        counts=counts,
+        figures={k: v for judgement in judgements for k, v in judgement.figures.items()},
+        findings=tuple(map(name, findings)),
+        explained=explained,
+        ignored=dict(left_out["ignored"]),
+        known=dict(left_out["known"]),
+        n_traces=judged.n_traces,
+        n_services=judged.n_services,
+        fail_on=plan.fail_on,
+    )
+    return report, findings
+
+
+def _name(spans: Mapping[int, NamedSpan], finding: Finding, *, with_input: bool) -> NamedFinding:
+    own, evidence = [spans[position] for position in finding.rows], dict(finding.evidence)
+    if with_input and own:
+        evidence["input"] = own[0].input
+    stacks = {span.line.span_id: list(span.stack) for span in own if span.stack}
+    if stacks and (check := check_of(finding.code)) and check.stacks:
+        evidence["stacks"] = stacks
+    return NamedFinding(
+        code=finding.code,
+        severity=finding.severity,
+        message=finding.message,
+        trace_id=own[0].trace_id if own else "",
+        spans=tuple(span.line for span in own),
+        evidence=evidence,
+        details=finding.details,
+        advice=finding.advice,
+        explains=finding.explains,
+        explained_by=finding.explained_by,
+        subject=finding.subject,
+    )
+
+
+def _leave_out_known(
+    judgements: Sequence[Judgement],
+    plan: Plan,
+    name: Callable[[Finding], NamedFinding],
+    left_out: dict[str, Counter[str]],
+) -> list[Judgement]:
+    """Without the findings that are ignored or known, which are counted in `left_out`.
+
+    What a code explains goes with its last finding.
+    """
+    findings, explained = fold_causes(judgements)
+    left = Counter({code: n for each in judgements for code, n in each.counts.items()})
+    gone, why_gone, looked_at = set(), {}, plan.known.one_by_one
+    for code in plan.known.codes & left.keys():
+        left_out["ignored"][code], left[code], why_gone[code] = left[code], 0, "ignored"
+    for finding in (f for f in findings if f.code in looked_at and not f.explained_by):
+        named = name(finding)
+        why = "ignored" if plan.known.ignores(named) else "known" if plan.known.knows(named) else ""
+        if why:
+            gone.add(_key(finding))
+            left_out[why][finding.code] += 1
+            left[finding.code] -= 1
+            why_gone[finding.code] = why
+    for code, by in explained.items():
+        for cause, n in by.items():
+            if not left[cause] and left[code] >= n:
+                left_out[why_gone.setdefault(code, why_gone.get(cause, "ignored"))][code] += n
+                left[code] -= n
+    gone |= {_key(f) for f in findings if f.explained_by and not left[f.explained_by]}
+
+    def keep_rest(judgement: Judgement) -> Judgement:
+        kept = (f for f in judgement.findings if left[f.code] and _key(f) not in gone)
+        settled = {about(code).undecided for code in judgement.counts if not left[code]}
+        return replace(
+            judgement,
+            lacking="; ".join(why for why in judgement.lacking.split("; ") if why not in settled),
+            findings=Judgement.of(judgement.check, kept, plan.limit).findings,
+            counts={code: min(n, left[code]) for code, n in judgement.counts.items() if left[code]},
+            properties=tuple(map(keep_rest, judgement.properties)),
+        )
+
+    return list(map(keep_rest, judgements))
+
+
+def _key(finding: Finding) -> tuple[object, ...]:
+    """What distinguishes a finding from others, before and after its cause is marked.
+
+    Marking copies a finding; the copy has the same evidence object.
+    """
+    return (finding.code, finding.rows) if finding.subject else (finding.code, id(finding.evidence))

@@ -1,0 +1,215 @@
+"""A plan and a recording → judgements, as plain data. The recording may be in parts."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+from operator import or_
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+
+import numpy as np
+
+from spanproof.drawing.spans import SpanLines
+from spanproof.findings import Judgement
+from spanproof.findings.spans import NamedSpan
+from spanproof.order.clocks import clocks_of
+from spanproof.recording import Recording
+from spanproof.recording.inputs import Input
+from spanproof.recording.steps import Steps, collect, together
+from spanproof.recording.totals import count_repairs
+from spanproof.report.failures import concerns, judge_or_give_up
+from spanproof.report.plan import Plan
+from spanproof.topics.registry import CHECKS, check_of
+
+if TYPE_CHECKING:
+    from spanproof.scale.parted import Parted
+
+R = TypeVar("R", Recording, "Parted")
+_NEED_WHOLE_RUN: Final = ("threads", "messages", "stores", "consensus", "monitors")
+_ONE_TRACE: Final = "only one trace was checked, so conflicts with other traces were not looked for"
+
+
+class Judged(NamedTuple):
+    """All that a report is made of. Findings that may be known or ignored are all listed."""
+
+    judgements: tuple[Judgement, ...]
+    inputs: tuple[Input, ...]
+    repairs: dict[str, int]
+    n_traces: int
+    n_services: int
+
+
+class _Overview(NamedTuple):
+    """What decides which checks run."""
+
+    checks: frozenset[str]
+    services: frozenset[object]
+    used_mappings: frozenset[str]
+    n_traces: int
+
+    def merged(self, other: _Overview) -> _Overview:
+        return _Overview(
+            self.checks | other.checks,
+            self.services | other.services,
+            self.used_mappings | other.used_mappings,
+            self.n_traces + other.n_traces,
+        )
+
+
+def apply_plan(plan: Plan, recording: R) -> R:
+    """The recording with the plan's assumptions and thresholds. Reads it."""
+    _ = recording.mappings  # a mistake in them is reported before a long read
+    _ = recording.inputs
+    vouched = plan.vouched
+    if plan.usual_clocks:
+        wanted = frozenset(name for group in plan.usual_clocks for name in group)
+        there = recording.run(collect(partial(_find_clocks, wanted), or_))
+        groups = (tuple(name for name in group if name in there) for group in plan.usual_clocks)
+        same_clock = (*vouched.same_clock, *(group for group in groups if len(group) > 1))
+        vouched = replace(vouched, same_clock=same_clock)
+    return recording.assuming(vouched, plan.threads).with_thresholds(plan.thresholds)
+
+
+def judge(plan: Plan, recording: Recording | Parted) -> Judged:
+    """Run the plan's checks on a recording that `apply_plan` has prepared."""
+    with_mappings = not plan.checks or "consistency" in plan.checks
+    look = partial(_look_over, choose=not plan.checks, with_mappings=with_mappings)
+    overview = recording.run(collect(look, _Overview.merged))
+    checks = plan.checks or [name for name in CHECKS if name in overview.checks]
+    judgements, repairs = recording.run(
+        together([run_checks(recording, checks, plan.limit), count_repairs()])
+    )
+    if again := _find_incomplete(plan, judgements):
+        complete = dict(zip(again, recording.run(run_checks(recording, again, None)), strict=True))
+        judgements = [complete.get(each.check, each) for each in judgements]
+    judgements = recording.run(_name_spans([_restrict(each, plan.codes) for each in judgements]))
+    inputs, remarks = recording.inputs, [_ONE_TRACE] if recording.trace else []
+    if with_mappings:  # a name may be misspelt
+        idle = (m.name for m in recording.mappings if m.name not in overview.used_mappings)
+        remarks += (f"[history.{name}] matches no span, so it was not checked" for name in idle)
+    if any(each.check == "consensus" and each.properties for each in judgements):
+        of_spans = recording.run(CHECKS["consensus"].gather(_describe_clusters, _merge_clusters))
+        inputs = tuple(replace(r, facts=of_spans.get(r.path, {}) | r.facts) for r in inputs)
+    if remarks and inputs:  # those about the whole recording go with its first input
+        inputs = (replace(inputs[0], remarks=(*inputs[0].remarks, *remarks)), *inputs[1:])
+    return Judged(tuple(judgements), inputs, repairs, overview.n_traces, len(overview.services))
+
+
+def run_checks(
+    recording: Recording | Parted, checks: Iterable[str], limit: int | None
+) -> Steps[list[Judgement]]:
+    """The answer of each of these checks.
+
+    With one trace, a check that would take the absence of the others for a fault has no answer.
+    """
+    left_out = len(recording.left_out)
+
+    def run_check(name: str) -> Steps[Judgement]:
+        if recording.trace and CHECKS[name].home.partition(".")[0] in _NEED_WHOLE_RUN:
+            return Judgement(check=name, lacking="one trace is not enough; help: remove --trace")
+        return (yield from judge_or_give_up(CHECKS[name], limit, left_out))
+
+    if isinstance(recording, Recording):  # one after another, so that progress can name each
+        judgements = []
+        for name in checks:
+            recording.how.progress(f"checking {name}")
+            judgements.append((yield from run_check(name)))
+        return judgements
+    return (yield from together(map(run_check, checks)))
+
+
+def _find_clocks(wanted: frozenset[str], recording: Recording) -> frozenset[str]:
+    return wanted.intersection(clocks_of(recording.identity).names)
+
+
+def _look_over(recording: Recording, *, choose: bool, with_mappings: bool) -> _Overview:
+    identity = recording.identity  # what cannot be read or repaired is no fault of one check
+    mappings = recording.mappings if with_mappings else []
+    if mappings:
+        from spanproof.history.recorded import concerns as has_operations
+
+        mappings = [mapping for mapping in mappings if has_operations(identity, [mapping])]
+    numbers = np.flatnonzero(np.bincount(identity.service + 1)[1:]).tolist()
+    return _Overview(
+        frozenset(name for name, row in CHECKS.items() if choose and concerns(row, recording)),
+        frozenset(identity.service_names[number] for number in numbers),
+        frozenset(mapping.name for mapping in mappings),
+        identity.n_traces,
+    )
+
+
+def _find_incomplete(plan: Plan, judgements: Sequence[Judgement]) -> list[str]:
+    """The checks with unlisted findings that must be looked at, and those that explain these."""
+    codes: set[str] = set()
+    for each in judgements:
+        n_listed = Counter(finding.code for finding in each.findings)
+        codes |= {
+            code for code in plan.known.one_by_one if n_listed[code] < each.counts.get(code, 0)
+        }
+    return [each.check for each in judgements if codes & {*each.counts, *each.explains}]
+
+
+def _restrict(judgement: Judgement, codes: frozenset[str]) -> Judgement:
+    if not codes:
+        return judgement
+    asked = (
+        one
+        for one in judgement.properties
+        if one.check in codes
+        or one.check not in (check_of(one.check) or CHECKS[judgement.check]).codes
+    )
+    return replace(
+        judgement,
+        properties=tuple(asked),
+        findings=tuple(f for f in judgement.findings if f.code in codes),
+        counts={code: n for code, n in judgement.counts.items() if code in codes},
+    )
+
+
+def _name_spans(judgements: list[Judgement]) -> Steps[list[Judgement]]:
+    """Each with the spans that its findings refer to."""
+    wanted = [{row for finding in each.findings for row in finding.rows} for each in judgements]
+    positions = np.array(sorted(set().union(*wanted)), np.int64)
+    if not positions.size:
+        return judgements
+    stacks = any(CHECKS[each.check].stacks and each.findings for each in judgements)
+    spans = yield from collect(partial(_name_own_spans, positions, with_stacks=stacks), or_)
+    return [
+        replace(each, spans={position: spans[position] for position in sorted(own)})
+        for each, own in zip(judgements, wanted, strict=True)
+    ]
+
+
+def _name_own_spans(
+    positions: np.ndarray, recording: Recording, *, with_stacks: bool
+) -> dict[int, NamedSpan]:
+    lines, rows = SpanLines(recording.spans), recording.find_rows(positions)
+    return {
+        position: NamedSpan(
+            lines(row),
+            lines.trace_id(row),
+            recording.input_of(row),
+            lines.stack(row) if with_stacks else (),
+        )
+        for position, row in zip(positions.tolist(), rows.tolist(), strict=True)
+        if row >= 0
+    }
+
+
+def _describe_clusters(recording: Recording) -> dict[str, dict[str, Any]]:
+    """By input, the facts of the cluster that its spans record; none where it has several."""
+    from spanproof.journal.facts import facts_of
+
+    n_clusters = Counter(path for path, _journal in recording.journals)
+    return {
+        path: facts_of(one) if one.of_spans and n_clusters[path] == 1 else {}
+        for path, one in recording.journals
+    }
+
+
+def _merge_clusters(
+    first: dict[str, dict[str, Any]], second: dict[str, dict[str, Any]]
+) -> dict[str, dict[str, Any]]:
+    return first | second | {path: {} for path in first.keys() & second.keys()}

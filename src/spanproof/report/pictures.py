@@ -1,0 +1,82 @@
+"""The pictures of a report's page: of a whole recording, or of the traces that findings name."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from operator import add
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from spanproof.arrays import Int64
+from spanproof.findings import Finding
+from spanproof.order import build
+from spanproof.recording import Recording
+from spanproof.recording.steps import collect
+from spanproof.report.model import Report
+from spanproof.table import Table
+
+if TYPE_CHECKING:
+    from spanproof.scale.parted import Parted
+
+_EXAMPLES_MAX: Final = 5  # findings of each code whose traces are fetched from the parts
+_TRACE_SPANS_MAX: Final = 5000
+
+
+def draw_recording(recording: Recording, findings: Sequence[Finding], report: Report) -> Report:
+    """The report with the pictures of its page."""
+    from spanproof.topics.registry import CHECKS
+    from spanproof.topics.speed.critical.overview import overview_of
+    from spanproof.topics.threads.pictures.selection import drawings_of
+
+    recording.how.progress("drawing")
+    of_threads = {name for name, check in CHECKS.items() if check.home.startswith("threads.")}
+    has_threads = any(finding.check in of_threads for finding in findings)
+    return replace(
+        _draw_traces(recording, findings, report),
+        threads=drawings_of(recording.executions, findings) if has_threads else (),
+        overview=overview_of(recording.identity, recording.labels),
+    )
+
+
+def fetch_examples(parted: Parted, findings: Sequence[Finding]) -> Table:
+    """The traces of the first findings of each code, but for very large ones."""
+    from spanproof.findings import Judgement
+    from spanproof.table.parts import merged_by_position
+
+    examples = Judgement.of("", findings, _EXAMPLES_MAX).findings
+    positions = np.array([row for finding in examples for row in finding.rows], np.int64)
+    if not positions.size:
+        return Table.empty()
+    return merged_by_position(parted.run(collect(partial(_keep_traces, positions), add)))
+
+
+def draw_examples(spans: Table, findings: Sequence[Finding], report: Report) -> Report:
+    """The report with the traces of `fetch_examples` drawn."""
+    recording = Recording(build(spans), names=False)
+    rows = ((f, recording.find_rows(np.array(f.rows, np.int64))) for f in findings)
+    inside = [replace(f, rows=tuple(at.tolist())) for f, at in rows if (at >= 0).all()]
+    return _draw_traces(recording, inside, report)
+
+
+def _draw_traces(recording: Recording, findings: Sequence[Finding], report: Report) -> Report:
+    from spanproof.drawing.waterfall.bars import Drawer
+    from spanproof.report.page import drawings
+    from spanproof.topics.registry import CODES
+
+    return replace(report, drawings=drawings(Drawer(recording.order, CODES), findings))
+
+
+def _keep_traces(positions: Int64, part: Recording) -> list[Table]:
+    from spanproof.table.parts import compacted, take
+
+    rows, trace = part.find_rows(positions), part.identity.trace + 1
+    if not (rows >= 0).any():
+        return []
+    sizes = np.bincount(trace)
+    wanted = np.zeros(sizes.size, np.bool_)
+    wanted[trace[rows[rows >= 0]]] = True
+    wanted &= sizes <= _TRACE_SPANS_MAX
+    return [compacted(take(part.spans, np.flatnonzero(wanted[trace])))]

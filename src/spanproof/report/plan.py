@@ -1,0 +1,69 @@
+"""Settings and arguments → a `Plan`: all that decides a report but the data."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Literal
+
+from spanproof.findings import Severity
+from spanproof.order.vouched import Vouched
+from spanproof.recording.assumptions import Groups, Threads, assumptions, listed, vouched_for
+from spanproof.report.known import Known, known
+from spanproof.report.options import settled
+from spanproof.topics.registry import chosen
+from spanproof.vocabulary.thresholds import Thresholds
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Plan:
+    """Picklable. Nothing after it reads the settings' `[check]` or a baseline."""
+
+    checks: tuple[str, ...]  # none: those that the data concerns
+    codes: frozenset[str]  # to keep; none: all
+    known: Known
+    vouched: Vouched
+    usual_clocks: tuple[tuple[str, ...], ...]  # groups that count as far as they occur
+    threads: Threads
+    thresholds: Thresholds
+    fail_on: Severity
+    limit: int | None
+
+
+def make_plan(
+    names: str | Literal[False] | None,
+    *,
+    only: str | Iterable[str],
+    ignore: str | Iterable[str],
+    baseline: str | os.PathLike[str] | Literal[False] | None,
+    trust: str | Iterable[str],
+    distrust: str | Iterable[str],
+    same_clock: Groups,
+    model: Literal["constant", "drift"],
+    threads: Threads,
+    fail_on: Severity | None,
+    limit: int | None,
+) -> Plan:
+    """The arguments of `check` override the settings file `names`. Raises UsageError."""
+    usual = settled(names or None, wanted=names is not False)
+    checks, codes = chosen(only or usual.only)
+    file = usual.baseline if baseline is None else baseline or None
+    left_out = known([*usual.ignore, *listed(ignore)], file)
+    yes, no = assumptions(trust), assumptions(distrust)
+    return Plan(
+        checks=tuple(checks),
+        codes=codes,
+        known=left_out,
+        vouched=vouched_for(
+            [*yes, *(name for name in usual.trust if name not in no)],
+            same_clock,
+            model,
+            [*no, *(name for name in usual.distrust if name not in yes)],
+        ),
+        usual_clocks=usual.same_clock,
+        threads=threads,
+        thresholds=usual.thresholds,
+        fail_on=fail_on or usual.fail_on,
+        limit=limit,
+    )

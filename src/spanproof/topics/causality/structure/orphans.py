@@ -1,0 +1,116 @@
+"""What other traces show of a missing parent: its id, or the service that usually has it.
+
+An operation is a service and a span name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+
+from spanproof.findings import Finding
+from spanproof.findings.verdicts import total
+from spanproof.recording import Recording
+from spanproof.recording.steps import Steps, collect, together
+from spanproof.recording.totals import find_span_ids
+from spanproof.table.grouping import Groups
+from spanproof.table.identity import Identity
+from spanproof.table.texts import Texts
+
+CODE: Final = "structure.missing_parent"
+_TRACES_MIN: Final = 2
+_WHERE: Final = {
+    "process": ": it ran in the same process, and either never ended or was lost",
+    "elsewhere": ": it ran in another process, which did not export it to this file",
+    "unknown": "",
+}
+Operation = tuple[object, str]
+ParentCounts = dict[Any, dict[Any, int]]
+"""By operation and by the service of its parents: in how many traces."""
+
+
+class Orphan(NamedTuple):
+    """`parent` is the missing id, as `id_words` has it."""
+
+    parent: int
+    operation: Operation
+
+
+def describe_orphans(recording: Recording, rows: Sequence[int]) -> dict[int, Orphan]:
+    """These spans, by their position."""
+    if not rows:
+        return {}
+    from spanproof.table.hashes import id_words
+
+    identity, name = recording.identity, recording.call_attributes.name
+    parent = id_words(recording.spans, "spans", "parent_span_id")[:, 0]
+    return {
+        int(recording.positions[row]): Orphan(
+            int(parent[row]), (identity.service_names[identity.service[row]], name.at(row))
+        )
+        for row in rows
+    }
+
+
+def explain(
+    findings: Sequence[Finding], orphans: Mapping[int, Orphan]
+) -> Steps[tuple[Finding, ...]]:
+    """The findings, those of missing parents with the likely reason."""
+    operations = frozenset(orphan.operation for orphan in orphans.values())
+    present, parents = yield from together(
+        [
+            find_span_ids(np.array([orphan.parent for orphan in orphans.values()], np.int64)),
+            collect(partial(_count_in_part, operations), _add_counts),
+        ]
+    )
+    is_elsewhere = dict(zip(orphans, present.tolist(), strict=True))
+
+    def complete(finding: Finding) -> Finding:
+        elsewhere, operation = is_elsewhere[finding.rows[0]], orphans[finding.rows[0]].operation
+        evidence = finding.evidence | {"in_another_trace": elsewhere}
+        message = finding.message
+        message += ": its id is in another trace" if elsewhere else _WHERE[evidence["where"]]
+        if (service := find_usual_parent(parents, operation)) is not None:
+            evidence["usual_parent"] = service
+            message += f"; that operation usually has its parent in {service}"
+        return replace(finding, message=message, evidence=evidence)
+
+    return tuple(complete(f) if f.code == CODE else f for f in findings)
+
+
+def find_usual_parent(counts: ParentCounts, operation: Operation) -> str | None:
+    """The service of all its parents, if that is another one, in two traces or more."""
+    match list(counts.get(operation, {}).items()):
+        case [(service, n)] if n >= _TRACES_MIN and service not in (None, operation[0]):
+            return str(service)
+    return None
+
+
+def count_parents(identity: Identity, operations: frozenset[Operation]) -> ParentCounts:
+    """The counts of these operations, as far as a parent is certain. O(spans · log spans)."""
+    name, names = Texts(*identity.table.codes("spans", "name")), {name for _, name in operations}
+    chosen = name.matches(names.__contains__) & (identity.parent >= 0) & ~identity.doubtful
+    child = np.flatnonzero(chosen)
+    keys = identity.service[child], name.codes[child], identity.service[identity.parent[child]]
+    groups = Groups.by(child, *keys)
+    n_traces = groups.count_distinct(identity.trace[groups.rows] + 1)
+    counts: ParentCounts = {}
+    for row, n in zip(groups.first.tolist(), n_traces.tolist(), strict=True):
+        own, above = (
+            identity.service_names[identity.service[r]] for r in (row, identity.parent[row])
+        )
+        if (operation := (own, name.at(row))) in operations:
+            counts.setdefault(operation, {})[above] = n
+    return counts
+
+
+def _count_in_part(operations: frozenset[Operation], recording: Recording) -> ParentCounts:
+    return count_parents(recording.identity, operations)
+
+
+def _add_counts(first: ParentCounts, second: ParentCounts) -> ParentCounts:
+    return total([first, second])
