@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from collections import Counter
-
-import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.support.notation import Sketch, table_of
 
 import spanproof
+from spanproof.findings.verdicts import total
 from spanproof.report.known import fingerprint
 from spanproof.table.identity import identify
-from spanproof.topics.causality.structure.usual_parents import count_parents, usual_parents
+from spanproof.topics.causality.structure.orphans import count_parents, find_usual_parent
 
 ORPHAN = "o/get@db 2-3 <gone"
 
@@ -81,25 +79,23 @@ def traces(draw):
 @settings(max_examples=150)
 def test_it_agrees_with_its_definition_in_any_order(spans):
     host = {span.id: span.host for span in spans}
-    usual = usual_parents(identify(table_of(spans)), np.arange(len(spans)))
-    for span, row in zip(spans, usual.tolist(), strict=True):
+    for span in spans:
         alike = [s for s in spans if s[:2] == span[:2] and s.parent in host]
         services = {host[s.parent] for s in alike}
         holds = (
             len({s.id[0] for s in alike}) >= 2 and len(services) == 1 and services != {span.host}
         )
-        assert ({spans[row].host} if row >= 0 else None) == (services if holds else None)
+        usual = find_usual_parent(counts(spans), (span.host, span.name))
+        assert usual == (services.pop() if holds else None)
 
 
 def counts(spans):
-    identity = identify(table_of(spans))
-    child, n = count_parents(identity, np.arange(len(spans)))
-    keys = [(*spans[row][:2], spans[identity.parent[row]].host) for row in child]
-    return Counter(dict(zip(keys, n.tolist(), strict=True)))
+    operations = frozenset((host, name) for host in "xyz" for name in "fg")
+    return count_parents(identify(table_of(spans)), operations)
 
 
 @given(traces())
 @settings(max_examples=100)
 def test_the_counts_of_parts_add_up(spans):
     one, other = ([s for s in spans if int(s.id[0][1:]) % 2 == odd] for odd in (0, 1))
-    assert counts(one) + counts(other) == counts(spans)
+    assert total([counts(one), counts(other)]) == counts(spans)

@@ -12,7 +12,7 @@ from tests.support.shared import shared
 import spanproof
 from spanproof.report.known import fingerprint
 from spanproof.table.mixed import Mixed
-from spanproof.topics.status.origins import deepest, failures
+from spanproof.topics.status.origins import failures, find_above
 from spanproof.topics.status.reasons import alike, callee_in
 
 WEB, PAY = host("web"), host("pay")
@@ -57,7 +57,8 @@ def test_origins_are_errors_without_an_error_below(seed):
         n for n, span in enumerate(world.spans) if span.error is not None and span.id not in above
     ]
     requests = spanproof.Recording(world.table).requests
-    assert deepest(requests.identity, failures(requests)).tolist() == wanted
+    failed = failures(requests)
+    assert (failed & ~find_above(requests.identity, failed)).nonzero()[0].tolist() == wanted
 
 
 def test_messages_that_differ_in_ids_alone_are_one_cause():
