@@ -219,7 +219,10 @@ def _run(command: str, arguments: list[str]) -> int:
         complain(f"spanproof: {error}\n")
         return 2
     except MemoryError:
-        complain("spanproof: out of memory\n  help: --max-bytes N refuses large input\n")
+        hint = "--max-bytes N refuses large input"
+        if command in ("check", "critical-path", "info"):
+            hint = "--engine local works within a bound, such as --memory 600MB"
+        complain(f"spanproof: out of memory\n  help: {hint}\n")
         return 2
     except OSError as error:  # of the output: the input's are told by those who read it
         what = f" {error.filename}" if error.filename else ""

@@ -61,6 +61,7 @@ def parser() -> argparse.ArgumentParser:
     options.add_model(parser)
     options.add_vouching(parser)
     options.add_reading(parser)
+    options.add_scaling(parser)
     return parser
 
 
@@ -210,7 +211,6 @@ def _write_baseline(args: argparse.Namespace, output: Output) -> int:
 def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) -> Report:
     from spanproof.errors import UsageError
     from spanproof.findings import FINDINGS_MAX, Severity
-    from spanproof.recording import Recording
     from spanproof.recording.assumptions import Threads
     from spanproof.report.run import check
 
@@ -226,7 +226,9 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
             how["monitor"] = loaded(args.monitor, Monitor, "a monitor")
             stack.enter_context(owned(args.monitor))
         return check(
-            Recording(paths, names=args.config, trace=args.trace, **how),
+            paths,
+            names=args.config,
+            trace=args.trace,
             only=args.only,
             ignore=args.ignore,
             baseline=args.baseline,
@@ -242,6 +244,8 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
             fail_on=args.fail_on and Severity[args.fail_on.upper()],
             limit=None if args.all else FINDINGS_MAX,
             draw=draw,
+            **how,
+            **options.scaling(args),
         )
 
 

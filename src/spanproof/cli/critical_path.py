@@ -76,6 +76,7 @@ def parser() -> argparse.ArgumentParser:
         help="also count spans that only wait, such as polls of a queue",
     )
     options.add_reading(parser)
+    options.add_scaling(parser)
     return parser
 
 

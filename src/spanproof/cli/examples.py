@@ -21,12 +21,14 @@ _TRACES: Final = {
         "spanproof check traces.json",
         "spanproof check 'exports/*.jsonl.gz' -o report.html",
         "spanproof check traces/ --baseline known.json -o findings.sarif",
+        "spanproof check one-day/ --engine local --memory 2GB",
         "curl -s jaeger:16686/api/v3/traces/TRACE_ID | spanproof check -",
     ),
     "info": Brief(
         "--format --keep-going",
         "spanproof info traces.json",
         "spanproof info exports/ --format json",
+        "spanproof info one-day/ --memory 600MB --spill /scratch",
     ),
     "show": Brief(
         "--list --all --rows",
@@ -54,6 +56,7 @@ _TRACES: Final = {
         "spanproof critical-path traces.json --trace 4bf92f",
         "spanproof critical-path traces.json -o flame.svg",
         "spanproof critical-path traces.json --what-if 'cart · GET /items=50%'",
+        "spanproof critical-path one-day/ --master spark://cluster:7077",
     ),
     "scaling": Brief(
         "--run --workers --predict --output",

@@ -18,6 +18,7 @@ def parser() -> argparse.ArgumentParser:
     options.add_trace(parser)
     options.add_output(parser, ("text", "json"))
     options.add_reading(parser)
+    options.add_scaling(parser)
     return parser
 
 

@@ -95,6 +95,8 @@ class Contents:
     circles = Circles()
     has_real_time = True  # whether it has all spans that real time could order
 
+    ran_out_of_memory = False  # in a step, whose analysis may have carried on without it
+
     def __init__(self, read: Callable[[], list[Reading]], given: Identity | None = None) -> None:
         self._read, self._given = read, given
 
@@ -148,8 +150,12 @@ def readings_of(
     names: str | Literal[False] | None,
     how: How,
     trace: str = "",
+    read: Callable[[], list[Reading]] | None = None,
 ) -> list[Reading]:
-    """Each input, under our names where the file `names` maps others to them."""
+    """Each input, under our names where the file `names` maps others to them.
+
+    `read` replaces the usual way of reading the source.
+    """
     if isinstance(source, Order):
         return [Reading.of(Mixed(traces=source.table))]
     ours = {} if names is False else read_names(names)  # its mistakes before any long read
@@ -159,7 +165,9 @@ def readings_of(
         source = Mixed(metrics=source)
     elif isinstance(source, Logs):
         source = Mixed(logs=source)
-    if isinstance(source, Document):
+    if read:
+        readings = read()
+    elif isinstance(source, Document):
         readings = [read_bytes(source.name, source.data, how, source.format)]
     else:
         readings = [Reading.of(source)] if isinstance(source, Mixed) else read_files(source, how)

@@ -6,6 +6,7 @@ or one window of a stream. Refuses to know what is right: judges do.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeVar, Unpack
@@ -15,6 +16,7 @@ import numpy as np
 from spanproof.arrays import Int64
 from spanproof.errors import TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How, Options
+from spanproof.formats.readers import Reading
 from spanproof.order import Order, build
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.vouched import NOTHING, Vouched
@@ -24,7 +26,7 @@ from spanproof.recording.files import plainly_paths
 from spanproof.recording.inputs import Input
 from spanproof.recording.rules import Touched
 from spanproof.recording.settings import settings
-from spanproof.recording.steps import Steps, answer_whole, execute
+from spanproof.recording.steps import Answers, Step, Steps, answer_whole, execute
 from spanproof.table import Table
 from spanproof.table.calls import CallAttributes
 from spanproof.table.identity import Identity
@@ -137,7 +139,23 @@ class Recording:
 
     def run(self, analysis: Steps[T]) -> T:
         """Internal: execute an analysis with this recording as the only part."""
-        return execute(analysis, partial(answer_whole, self))
+        return execute(analysis, self._answer)
+
+    def _answer(self, steps: list[Step]) -> Answers:
+        answers = answer_whole(self, steps)
+        if any(isinstance(answer, MemoryError) for answer in answers.values()):
+            self._contents.ran_out_of_memory = True
+        return answers
+
+    @property
+    def ran_out_of_memory(self) -> bool:
+        """Internal: whether a step of some analysis raised MemoryError."""
+        return self._contents.ran_out_of_memory
+
+    def read_by(self, read: Callable[[], list[Reading]]) -> Recording:
+        """Internal: the same, with its inputs from this function."""
+        contents = Contents(partial(readings_of, Mixed(), self.names, self.how, self.trace, read))
+        return self._with(contents, self.vouched, self.threads)
 
     @property
     def is_part(self) -> bool:

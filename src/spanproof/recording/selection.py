@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -28,36 +28,44 @@ def keep_trace(readings: Sequence[Reading], trace: str) -> list[Reading]:
     """
     if not trace:
         return list(readings)
-    identity = identify(Table.concat(read.table for read in readings))
-    ids = {n: _padded(name) for n, name in _ids(identity).items()}
-    distinct = dict(enumerate(dict.fromkeys(ids.values())))
+    spellings = spell_trace(list_traces(Table.concat(read.table for read in readings)), trace)
+    return [keep_spellings(read, spellings) for read in readings]
+
+
+def list_traces(table: Table) -> list[str]:
+    """The distinct trace ids in order of appearance, with those of 64 bits padded."""
+    return list(dict.fromkeys(map(_padded, _ids(identify(table)).values())))
+
+
+def spell_trace(ids: Iterable[str], trace: str) -> set[str]:
+    """The only id that begins with the text, and the same cut to 64 bits. Raises UsageError."""
+    distinct = dict(enumerate(ids))
     chosen = distinct[only(distinct, trace, "trace")]
-    spellings = {chosen, _padded(chosen[16:])} if len(chosen) == 32 else {chosen}
-    wanted = np.isin(identity.trace, [n for n, name in ids.items() if name in spellings])
-    masks = np.split(wanted, np.cumsum([len(read.table) for read in readings])[:-1])
-    kept = []
-    for read, mask in zip(readings, masks, strict=True):
-        log_ids = read.logs.logs["trace_id"].to_pylist()
-        in_trace = np.array([bool(id_) and id_.hex() in spellings for id_ in log_ids], np.bool_)
-        part = Reading.of(
-            Mixed(
-                traces=read.table.keep(mask, emptied=False),
-                logs=read.logs.keep(in_trace, emptied=False),
-            )
-        )
-        kept.append(
-            replace(
-                part,
-                path=read.path,
-                format=read.format,
-                compression=read.compression,
-                stored_bytes=read.stored_bytes,
-                notes=read.notes,
-                left_out=read.left_out,
-                remarks=read.remarks,
-            )
-        )
-    return kept
+    return {chosen, _padded(chosen[16:])} if len(chosen) == 32 else {chosen}
+
+
+def keep_spellings(read: Reading, spellings: set[str]) -> Reading:
+    """The input with only the spans and log records that have one of these trace ids."""
+    identity = identify(read.table)
+    wanted = [n for n, name in _ids(identity).items() if _padded(name) in spellings]
+    log_ids = read.logs.logs["trace_id"].to_pylist()
+    in_trace = np.array([bool(id_) and id_.hex() in spellings for id_ in log_ids], np.bool_)
+    spans = read.table.keep(np.isin(identity.trace, wanted), emptied=False)
+    return with_records(read, Mixed(traces=spans, logs=read.logs.keep(in_trace, emptied=False)))
+
+
+def with_records(read: Reading, records: Mixed) -> Reading:
+    """The same input, as if it held only these records."""
+    return replace(
+        Reading.of(records),
+        path=read.path,
+        format=read.format,
+        compression=read.compression,
+        stored_bytes=read.stored_bytes,
+        notes=read.notes,
+        left_out=read.left_out,
+        remarks=read.remarks,
+    )
 
 
 def _ids(identity: Identity) -> dict[int, str]:

@@ -27,6 +27,7 @@ def check(
     source: Source,
     *,
     names: str | None = None,
+    trace: str = "",
     only: str | Iterable[str] = (),
     ignore: str | Iterable[str] = (),
     baseline: str | os.PathLike[str] | Literal[False] | None = None,
@@ -56,6 +57,7 @@ def check(
     - `limit`: how many findings of each code are listed, or None for all. Counts are not limited.
     - `draw`: fill the report's `drawings`.
     - `names`: the settings file to use instead of the project's. Arguments override its `[check]`.
+    - `trace`: a prefix of the id of the only trace to check.
     - `engine`, `memory`, `parts`, `master`, `spill`: for input of any size; see `Scaling`.
 
     Raises UsageError for an unknown name, and TraceError for unreadable input.
@@ -75,7 +77,7 @@ def check(
         limit=limit,
     )
     work = partial(follow_plan, plan, draw=draw)
-    return run_opened(work, source, names=names, scaling=scaling, **reading)
+    return run_opened(work, source, names=names, trace=trace, scaling=scaling, **reading)
 
 
 def follow_plan(plan: Plan, recording: Recording | Parted, *, draw: bool = False) -> Report:

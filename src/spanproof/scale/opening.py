@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, Unpack
+from contextlib import AbstractContextManager, contextmanager
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeGuard, TypeVar, Unpack
 
+from spanproof.errors import LimitError
 from spanproof.recording import Options, Recording, Source
-from spanproof.scale.options import Scaling, validate
+from spanproof.recording.files import plainly_paths
+from spanproof.scale.options import Choice, Scaling, validate
 
 if TYPE_CHECKING:
     from spanproof.scale.parted import Parted
@@ -15,10 +18,12 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 Names = str | Literal[False] | None
 
+_SMALL_TABLE: Final = 32 * 10**6  # bytes: below this, nobody asks how much memory is free
+
 
 def run_opened(
     work: Callable[[Recording | Parted], T],
-    source: Source,
+    source: Source | Parted,
     *,
     names: Names = False,
     trace: str = "",
@@ -27,16 +32,37 @@ def run_opened(
 ) -> T:
     """Return `work(recording)`, where the recording is as in `opened`.
 
-    Prefer this to `opened`: if no engine was named and memory runs out, it can repeat the work on
-    the local engine.
+    Prefer this to `opened`: if no engine was named and the input turns out to be too large for the
+    memory, it repeats the work on the local engine.
     """
     with opened(source, names=names, trace=trace, scaling=scaling, **options) as recording:
-        return work(recording)
+        choice = validate(scaling or {})
+        if choice.engine or recording is source or not _may_switch(recording):
+            return work(recording)
+        try:
+            result = work(recording)
+            if not (recording.ran_out_of_memory and (reason := _explain(recording, MemoryError()))):
+                return result
+            del result
+        except (MemoryError, LimitError) as error:
+            if not (reason := _explain(recording, error)):
+                raise
+    recording = Recording(
+        recording.source, names=names, trace=trace, **options
+    )  # frees the old one
+    with _open(recording, choice, reason) as parted:
+        return work(parted)
+
+
+def _explain(recording: Recording, error: MemoryError | LimitError) -> str:
+    from spanproof.scale.switching import explain_failure
+
+    return explain_failure(recording, error)
 
 
 @contextmanager
 def opened(
-    source: Source,
+    source: Source | Parted,
     *,
     names: Names = False,
     trace: str = "",
@@ -45,24 +71,27 @@ def opened(
 ) -> Iterator[Recording | Parted]:
     """The source as a `Recording` or in parts. The engine and its files last as long as the block.
 
-    A source that is a `Recording` brings its own names, trace and options. One trace is always
-    given as a `Recording`. Raises UsageError.
+    A source that is a `Recording` brings its own names and options, and stays in memory unless an
+    engine is named. One trace is always given as a `Recording`. Raises UsageError.
     """
     choice = validate(scaling or {}, is_dataframe=is_dataframe(source))
-    if is_dataframe(source):
+    if _is_parted(source):
+        yield source
+    elif is_dataframe(source):
         from spanproof.scale.starting import open_dataframe
 
-        with open_dataframe(source, names, trace, choice, options) as parted:
+        settings = Recording([], names=names, trace=trace, **options)
+        with open_dataframe(source, settings, choice) as parted:
             yield parted
-        return
-    recording = _recording_of(source, names, trace, options)
-    if choice.engine in (None, "memory"):
-        yield recording
-        return
-    from spanproof.scale.starting import open_on_engine
-
-    with open_on_engine(recording, choice) as parted:
-        yield parted
+    else:
+        recording, reason = _recording_of(source, names, trace, options), ""
+        if choice.engine is None and not isinstance(source, Recording):
+            reason = _find_reason_to_switch(recording)
+        if choice.engine in (None, "memory") and not reason:
+            yield recording
+        else:
+            with _open(recording, choice, reason) as parted:
+                yield parted
 
 
 def is_dataframe(source: Any) -> bool:
@@ -73,7 +102,20 @@ def is_dataframe(source: Any) -> bool:
     )
 
 
-def _recording_of(source: Source, names: Names, trace: str, options: Options) -> Recording:
+def _is_parted(source: object) -> TypeGuard[Parted]:
+    module = sys.modules.get("spanproof.scale.parted")
+    return module is not None and isinstance(source, module.Parted)
+
+
+def _open(
+    recording: Recording, choice: Choice, reason: str
+) -> AbstractContextManager[Recording | Parted]:
+    from spanproof.scale.starting import open_on_engine
+
+    return open_on_engine(recording, choice, reason)
+
+
+def _recording_of(source: Any, names: Names, trace: str, options: Options) -> Recording:
     if not isinstance(source, Recording):
         return Recording(source, names=names, trace=trace, **options)
     recording = Recording.of(source, names, **options)
@@ -81,3 +123,24 @@ def _recording_of(source: Source, names: Names, trace: str, options: Options) ->
         recording = Recording(recording.source, names=recording.names, trace=trace)
         recording.how = source.how
     return recording
+
+
+def _may_switch(recording: Recording | Parted) -> TypeGuard[Recording]:
+    """Logs of text are read whole on any engine."""
+    if not isinstance(recording, Recording):
+        return False
+    how = recording.how
+    is_text = any(each is not None for each in (how.monitor, how.log_map, how.log_regex))
+    return plainly_paths(recording.source) and not is_text and sys.platform != "win32"
+
+
+def _find_reason_to_switch(recording: Recording) -> str:
+    from spanproof.recording.sizes import estimate_table_bytes
+
+    if not (_may_switch(recording) and plainly_paths(paths := recording.source)):
+        return ""
+    if (table_bytes := estimate_table_bytes(paths)) < _SMALL_TABLE:
+        return ""
+    from spanproof.scale.switching import explain_size
+
+    return explain_size(paths, recording.how, table_bytes)

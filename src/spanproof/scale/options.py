@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Callable
 from typing import Any, Final, Literal, NamedTuple, TypedDict, cast, get_args
 
 from spanproof.errors import UsageError, suggestion
@@ -28,6 +29,8 @@ class Scaling(TypedDict, total=False):
     - `parts`: the number of parts. By default it follows from the input's size and the bound.
     - `master`: the URL of Spark's master, such as "local[4]" or "spark://host:7077".
     - `spill`: the directory in which "local" keeps its temporary files. The default is TMPDIR.
+    - `notify`: a function that is called with a message when the engine is changed or a run is
+      resumed. The default is `warn`.
     """
 
     engine: EngineName | None
@@ -35,6 +38,7 @@ class Scaling(TypedDict, total=False):
     parts: int | None
     master: str | None
     spill: str | os.PathLike[str] | None
+    notify: Callable[[str], None] | None
 
 
 class ScalingOptions(Options, Scaling, total=False):
@@ -49,6 +53,7 @@ class Choice(NamedTuple):
     parts: int | None = None
     master: str | None = None
     spill: str | None = None
+    notify: Callable[[str], None] | None = None
 
 
 def split_options(options: ScalingOptions) -> tuple[Scaling, Options]:
@@ -60,7 +65,7 @@ def split_options(options: ScalingOptions) -> tuple[Scaling, Options]:
 
 def validate(scaling: Scaling, *, is_dataframe: bool = False) -> Choice:
     """Check the arguments, and name the engine that they imply. Raises UsageError."""
-    engine, memory, parts, master, spill = Choice(**cast("dict[str, Any]", scaling))
+    engine, memory, parts, master, spill, notify = Choice(**cast("dict[str, Any]", scaling))
     if engine is not None and engine not in ENGINES:
         hint = suggestion(str(engine), ENGINES, "use memory, local or spark")
         raise UsageError(f"there is no engine {engine!r}", hint)
@@ -68,8 +73,8 @@ def validate(scaling: Scaling, *, is_dataframe: bool = False) -> Choice:
         raise UsageError(f"{parts!r} is not a number of parts from 1 to {PARTS_MAX:,}")
     if master is not None and not (isinstance(master, str) and master):
         raise UsageError(f"{master!r} is not the URL of a Spark master", "an example is local[4]")
-    if spill is not None and not (isinstance(spill, str | os.PathLike) and os.fspath(spill)):
-        raise UsageError(f"{spill!r} is not the path of a directory")
+    if spill is not None and not (isinstance(spill, str | os.PathLike) and os.path.isdir(spill)):  # noqa: PTH112 - Path("") is one
+        raise UsageError(f"{spill}: there is no such directory", "--spill takes one that exists")
     if is_dataframe and engine not in (None, "spark"):
         hint = "leave out `engine`, or write the DataFrame to Parquet files and pass those"
         raise UsageError(f"the engine {engine} cannot read a Spark DataFrame", hint)
@@ -85,6 +90,7 @@ def validate(scaling: Scaling, *, is_dataframe: bool = False) -> Choice:
         None if parts is None else int(parts),
         master,
         None if spill is None else os.fspath(spill),
+        notify,
     )
     _refuse_unused(choice)
     return choice

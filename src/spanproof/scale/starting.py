@@ -1,0 +1,113 @@
+"""Starts an engine, and gives it a feed of the source."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+from spanproof.errors import UsageError
+from spanproof.order import Order
+from spanproof.recording import Recording
+from spanproof.recording.contents import readings_of
+from spanproof.recording.files import plainly_paths
+from spanproof.scale.engine import Engine
+from spanproof.scale.feed import Feed
+from spanproof.scale.files import FileFeed
+from spanproof.scale.held import HeldFeed
+from spanproof.scale.options import Choice, format_size
+from spanproof.scale.parted import Parted
+from spanproof.scale.switching import has_pipes
+
+_PIECES_PER_TASK: Final = 6  # reading a piece and cutting it takes several times its table
+
+
+@contextmanager
+def open_on_engine(
+    recording: Recording, choice: Choice, reason: str = ""
+) -> Iterator[Recording | Parted]:
+    """`recording` has not been read. `reason` says why the engine is used without being named."""
+    if isinstance(recording.source, Order):
+        raise UsageError("an Order cannot be cut into parts", "pass its table instead")
+    with ExitStack() as stack:
+        if choice.engine == "spark":
+            from spanproof.scale.spark.engine import spark_engine
+
+            spark = spark_engine(choice.master, choice.memory, progress=recording.how.progress)
+            engine: Engine = stack.enter_context(spark)
+            feed, _key = _make_feed(recording, engine.task_bytes, choice, stack)
+        else:
+            engine, feed = _start_local(recording, choice, reason, stack)
+        yield _open_feed(engine, feed, recording, choice)
+
+
+@contextmanager
+def open_dataframe(frame: Any, settings: Recording, choice: Choice) -> Iterator[Recording | Parted]:
+    """On the session of the DataFrame. `settings` has the names, the trace and the options."""
+    from spanproof.scale.spark.dataframe import DataFrameFeed
+    from spanproof.scale.spark.engine import spark_engine
+
+    with spark_engine(None, choice.memory, frame.sparkSession, settings.how.progress) as engine:
+        yield _open_feed(engine, DataFrameFeed(frame, engine, settings.how), settings, choice)
+
+
+def _start_local(
+    recording: Recording, choice: Choice, reason: str, stack: ExitStack
+) -> tuple[Engine, Feed]:
+    if sys.platform == "win32":
+        raise UsageError("the local engine needs Linux or macOS", "use --engine memory, or WSL")
+    from spanproof.scale.local import LocalEngine, plan_budget
+
+    how, budget = recording.how, plan_budget(choice.memory)
+    notify: Callable[[str], None] = choice.notify or how.warn or (lambda _message: None)
+    if reason:
+        notify(f"{reason}; switching to --engine local --memory {_spell(budget.memory)}")
+    feed, key = _make_feed(recording, budget.task_bytes, choice, stack)
+    engine = LocalEngine(budget, key=key, spill=choice.spill, progress=how.progress, notify=notify)
+    stack.enter_context(engine)
+    if feed.table_bytes > budget.task_bytes:
+        engine.warn_of_spill_in_memory()
+    return engine, feed
+
+
+def _spell(n_bytes: int) -> str:
+    return format_size(n_bytes).replace(" ", "")
+
+
+def _make_feed(
+    recording: Recording, task_bytes: int, choice: Choice, stack: ExitStack
+) -> tuple[Feed, str | None]:
+    """The feed, and a key that is the same for the same input, if it can be read again."""
+    source, how, piece_bytes = recording.source, recording.how, task_bytes // _PIECES_PER_TASK
+    if how.monitor is not None:  # a reader only asks whether there is one
+        how = replace(how, monitor="")
+    if not plainly_paths(source):
+        return HeldFeed(readings_of(source, False, how)), None  # type: ignore[arg-type] # Recording has made a Document of all else
+    if has_pipes(source):
+        return FileFeed(source, how, piece_bytes, _make_spool(choice, stack)), None
+    feed = FileFeed(source, how, piece_bytes)
+    if how.monitor is not None or how.log_map:  # their files may have changed
+        return feed, None
+    return feed, f"{Path.cwd()} {feed.fingerprint}"
+
+
+def _make_spool(choice: Choice, stack: ExitStack) -> str:
+    from spanproof.scale.local.directory import claim_directory, find_parent
+
+    directory = claim_directory(find_parent(choice.spill), os.urandom(12).hex())
+    stack.callback(directory.remove)
+    return directory.path
+
+
+def _open_feed(
+    engine: Engine, feed: Feed, settings: Recording, choice: Choice
+) -> Recording | Parted:
+    if not settings.trace:
+        return Parted(engine, feed, names=settings.names, how=settings.how, n_parts=choice.parts)
+    from spanproof.scale.one_trace import read_trace
+
+    return settings.read_by(lambda: read_trace(engine, feed, settings.trace))
