@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import Field, replace
+from functools import cache
 from itertools import accumulate
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Self, SupportsIndex
 
 import numpy as np
 import numpy.typing as npt
@@ -75,6 +76,12 @@ class Batches:
     def empty(cls) -> Self:
         """Return a table with no rows."""
         return cls(**{name: no_rows(cls.signal, name) for name in cls.signal.schemas})
+
+    def __reduce_ex__(self, protocol: SupportsIndex) -> Any:
+        """An empty table is pickled without its schemas, which take a millisecond or more."""
+        if self.part is None and not any(batch.num_rows for batch in self.batches.values()):
+            return _share_empty, (type(self),)
+        return super().__reduce_ex__(protocol)
 
     # -- reading columns
 
@@ -268,6 +275,11 @@ def children_of(parent: Integers, n_parents: int, chosen: Integers) -> tuple[Int
     sizes, ends = counts[chosen], np.cumsum(counts)[chosen]
     place = np.repeat(np.arange(chosen.size), sizes)
     return (ends - np.cumsum(sizes))[place] + np.arange(place.size), place
+
+
+@cache
+def _share_empty(kind: type[Batches]) -> Batches:
+    return kind.empty()
 
 
 def no_rows(signal: Signal, name: str) -> pa.RecordBatch:
