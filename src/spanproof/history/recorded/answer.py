@@ -11,7 +11,7 @@ from spanproof.arrays import Int64, Integers
 from spanproof.history.operations import History
 from spanproof.history.transactions import Transactions
 
-_KEPT: Final = 1000
+KEPT: Final = 1000
 
 
 class Left(NamedTuple):
@@ -24,7 +24,7 @@ class Left(NamedTuple):
 def left(rules: dict[str, Integers]) -> dict[str, Left]:
     """Of each rule that left anything out; `rules` has its spans."""
     return {
-        rule: Left(rows.size, tuple(rows[:_KEPT].tolist()))
+        rule: Left(rows.size, tuple(rows[:KEPT].tolist()))
         for rule, rows in rules.items()
         if rows.size
     }

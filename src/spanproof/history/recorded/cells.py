@@ -54,9 +54,11 @@ class Cells(NamedTuple):
 
     def or_else(self, other: Callable[[], Cells]) -> Cells:
         """These, and where there is none the other's."""
-        if self.there.all():
+        if (there := self.there).all():
             return self
-        second, there = other(), self.there
+        second = other()
+        if not there.any():
+            return second
         return Cells(
             np.where(there, self.kind, second.kind), np.where(there, self.number, second.number)
         )
@@ -82,6 +84,9 @@ class Pool:
 
     def cells(self, values: Sequence[Any]) -> Cells:
         """Python values as cells; `...` is none. O(values), for few or distinct ones."""
+        if self.how != NUMBERS and all(type(value) is str for value in values):
+            numbers = np.array(self._coder.codes(values), np.int64)
+            return Cells(np.full(numbers.size, OTHER, np.uint8), numbers)
         found = Cells.nothing(len(values))
         for i, value in enumerate(values):
             if value is not ...:
@@ -111,11 +116,12 @@ class Pool:
     def distinct(self, cells: Cells) -> tuple[Int32, list[Any]]:
         """(place of each among the different values, −1 for none; those values). O(n log n)."""
         codes, values = np.full(cells.kind.size, -1, np.int32), list[Any]()
+        met = np.bincount(cells.kind, minlength=OTHER + 1)
         for kind, value in ((NULL, None), (NO, False), (YES, True)):
-            if (mine := cells.kind == kind).any():
-                codes[mine] = len(values)
+            if met[kind]:
+                codes[cells.kind == kind] = len(values)
                 values.append(value)
-        for kind in (INTEGER, OTHER):
+        for kind in (kind for kind in (INTEGER, OTHER) if met[kind]):
             rows = np.flatnonzero(cells.kind == kind)
             numbers, place = distinct(cells.number[rows])
             codes[rows] = place + len(values)

@@ -15,8 +15,9 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.arrays import Mask
+from spanproof.arrays import Int64
 from spanproof.errors import TraceError
+from spanproof.execution.numbering import first_met
 from spanproof.history.operations import Assumed
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import SELF, Condition, Mapping, Part, Source, source
@@ -92,7 +93,7 @@ CONVENTIONS: Final = (
 """In this order; the first that has operations is taken."""
 
 
-def told(places: Places) -> list[tuple[Mapping, Mask]]:
+def told(places: Places) -> list[tuple[Mapping, Int64]]:
     """Mappings of the spans that say themselves what they are, each with its spans.
 
     By id and object, in the order in which they appear.
@@ -100,7 +101,6 @@ def told(places: Places) -> list[tuple[Mapping, Mask]]:
     pool = Pool("exact")
     rows = places.cells(source(f"attr:{names.FUNCTION}"), pool).there
     rows |= places.cells(source(f"attr:{names.TRANSACTION}"), pool).there
-    rows &= places.holds(())
     if not rows.any():
         return []
     said = {
@@ -110,13 +110,14 @@ def told(places: Places) -> list[tuple[Mapping, Mask]]:
     ids, objects = (pool.distinct(said[key]) for key in (names.ID, names.OBJECT))
     both = ids[0].astype(np.int64) * (len(objects[1]) + 1) + objects[0]
     mine = np.flatnonzero(rows)
-    _known, first = np.unique(both[mine], return_index=True)
+    history = first_met(both[mine] - both.min())[0]
+    ends = np.cumsum(np.bincount(history))
     session = source(f"attr:{names.SESSION}")
     sessions = (session,) if places.cells(session, pool).there.any() else ()
     keyed = places.cells(_KEY, pool).there
     found = []
-    for row in mine[np.sort(first)].tolist():
-        own = rows & (both == both[row])
+    for own in np.split(mine[np.argsort(history, kind="stable")], ends[:-1]):
+        row = own[0]
         initial, complete, level, settling = (
             _first(pool, said[key], own) for key in _SAID_ONCE[2:]
         )
@@ -148,8 +149,8 @@ def told(places: Places) -> list[tuple[Mapping, Mask]]:
     return found
 
 
-def _first(pool: Pool, cells: Any, rows: Mask) -> Any:
+def _first(pool: Pool, cells: Any, rows: Int64) -> Any:
     """The first of these values, `...` where there is none."""
-    there = np.flatnonzero(rows & cells.there)[:1]
+    there = rows[cells.at(rows).there][:1]
     _codes, values = pool.distinct(cells.at(there))
     return values[0] if values else ...

@@ -203,12 +203,15 @@ class _Attributes:
         self._table, self._name = table, f"{of}_attributes"
         self._keys, self._texts = table.codes(self._name, "key")
         self._owner = table.numbers(self._name, "parent_id")
+        self._having: dict[str, tuple[Int64, Int32]] = {}
 
     def having(self, key: str) -> tuple[Int64, Int32]:
         """(attributes with that key, whose they are)."""
-        code = views.code_of(self._texts, key)
-        rows = np.flatnonzero(self._keys == code) if code >= 0 else np.zeros(0, np.int64)
-        return rows, self._owner[rows]
+        if key not in self._having:
+            code = views.code_of(self._texts, key)
+            rows = np.flatnonzero(self._keys == code) if code >= 0 else np.zeros(0, np.int64)
+            self._having[key] = rows, self._owner[rows]
+        return self._having[key]
 
     @cached_property
     def _type(self) -> Bytes:
@@ -224,6 +227,8 @@ class _Attributes:
 
     def cells(self, rows: Int64, pool: Pool) -> Cells:
         """The values of these attributes."""
+        if not rows.size:
+            return Cells.nothing(0)
         found, types = Cells.nothing(rows.size), self._type[rows]
         codes, texts = self._text
         for kind in distinct(types)[0].tolist():

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from spanproof.arrays import Int64, Mask
+import numpy as np
+
+from spanproof.arrays import Int64
 from spanproof.history.recorded.answer import Recorded
 from spanproof.history.recorded.defaults import CONVENTIONS, told
+from spanproof.history.recorded.excerpts import FAN_OUT, Excerpt
 from spanproof.history.recorded.mapping import Mapping
 from spanproof.history.recorded.operations import operations
 from spanproof.history.recorded.places import Places
@@ -26,34 +29,46 @@ def histories(
     *,
     initial: Any = ...,
     coarse_ns: Int64 | None = None,
-    within: Mask | None = None,
 ) -> list[Recorded]:
     """A history for each mapping; without one, whatever the spans say of themselves, else the
     first of the usual mappings that finds operations.
 
     `initial`: what every object holds at first, if the spans do not say it. `coarse_ns`: how
-    coarse the times of each span are, if not exact. `within`: the only spans that count.
-    O(n log n) each, for n spans.
+    coarse the times of each span are, if not exact. O(n log n) each, for n spans.
     """
-    places = Places(identity, coarse_ns, within)
+    places = Places(identity, coarse_ns)
     if mappings:
         return [replace(_history(places, each), found_at=each.found_at) for each in mappings]
     own = told(places)
     if initial is not ...:
         own = [(replace(mapping, initial=initial), rows) for mapping, rows in own]
     if own:
-        transactions_told = told_whole(places)
-        return [
-            whole(places, mapping, rows, transactions_told)
-            if _of_transactions(mapping.object)
-            else operations(places.within(rows), mapping)
-            for mapping, rows in own
-        ]
+        return list(_read_own(Excerpt.of_all(places.identity), places, own))
     for mapping in CONVENTIONS:
         found = _history(places, replace(mapping, initial=initial))
         if len(found.history) or {*found.lacking} - {NO_ANSWERS}:
             return [found]
     return []
+
+
+def _read_own(
+    excerpt: Excerpt, places: Places, own: Sequence[tuple[Mapping, Int64]]
+) -> Iterator[Recorded]:
+    """The histories of spans that describe themselves; many are read from excerpts."""
+    if len(own) <= FAN_OUT:
+        transactions_told = told_whole(places)
+        for mapping, rows in own:
+            yield excerpt.locate(
+                whole(places, mapping, excerpt.mark(rows), transactions_told)
+                if _of_transactions(mapping.object)
+                else operations(places.within(excerpt.mark(rows)), mapping)
+            )
+        return
+    size = max(FAN_OUT, -(-len(own) // FAN_OUT))
+    for some in (own[at : at + size] for at in range(0, len(own), size)):
+        kept = excerpt.find_traces(excerpt.mark(np.concatenate([rows for _, rows in some])))
+        smaller = excerpt.keep(kept)
+        yield from _read_own(smaller, Places(smaller.identity, places.coarse_ns[kept]), some)
 
 
 def concerns(identity: Identity, mappings: Sequence[Mapping]) -> bool:

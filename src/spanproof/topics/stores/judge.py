@@ -14,13 +14,14 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any, Final
 
-from spanproof.arrays import Mask
+from spanproof.arrays import Int64
 from spanproof.errors import TraceError
 from spanproof.findings import Finding, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.history import History, Outcome, Transactions, operation, transaction
 from spanproof.history.recorded import Recorded, histories
 from spanproof.recording import Recording
+from spanproof.table.identity import Identity
 from spanproof.topics.stores.assumptions import assumptions
 from spanproof.topics.stores.codes import CODES
 from spanproof.topics.stores.decision import Answer, Assumption, Budget
@@ -104,9 +105,8 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     )
 
 
-def _read(recording: Recording, within: Mask) -> list[Recorded]:
-    identity, coarse_ns = recording.identity, recording.resolution_ns
-    return histories(identity, recording.mappings, coarse_ns=coarse_ns, within=within)
+def _read(recording: Recording, identity: Identity, coarse_ns: Int64) -> list[Recorded]:
+    return histories(identity, recording.mappings, coarse_ns=coarse_ns)
 
 
 def _probe(recorded: Recorded, timing: Timing, budget: Budget | None = None) -> dict[str, Answer]:

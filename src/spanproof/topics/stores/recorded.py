@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import NamedTuple
 
 import numpy as np
@@ -20,12 +20,12 @@ from spanproof.errors import LimitError, UsageError
 from spanproof.findings import Verdict
 from spanproof.history import History, Outcome, Transactions
 from spanproof.history.recorded import Recorded
+from spanproof.history.recorded.excerpts import Excerpt
 from spanproof.order.clocks import Clocks as Domains
 from spanproof.order.clocks import clocks_of
 from spanproof.order.skew.reconciling import Reconciled
 from spanproof.order.skew.system import system_of
 from spanproof.recording import Recording
-from spanproof.table.identity import identify
 from spanproof.topics.stores.decision import Answer, Budget, unknown
 from spanproof.topics.stores.first_values import with_unless
 from spanproof.topics.stores.levels import decide, levels_of
@@ -37,15 +37,19 @@ from spanproof.vocabulary.consistency import OBJECTS
 
 
 class Timing:
-    """The clocks of one trace; how they differ is worked out when it is first asked for.
+    """The clocks of one trace; how they differ is worked out when it is first asked for."""
 
-    `within`: the only spans that say how they differ, since clocks may be set between runs.
-    """
-
-    def __init__(self, recording: Recording, within: Mask | None = None) -> None:
-        self._recording, self._within = recording, within
+    def __init__(self, recording: Recording) -> None:
+        self._recording = recording
+        self._cut: Callable[[], Excerpt] | None = None
         self._coarse_ns = recording.resolution_ns
         self._tries_left = 16  # of `_find_near`, each of which goes through all spans
+
+    def within(self, cut: Callable[[], Excerpt]) -> Timing:
+        """The same clocks, compared by an excerpt alone: they may be set between runs."""
+        timing = Timing(self._recording)
+        timing._cut, timing._domains = cut, self._domains
+        return timing
 
     def clocks(self, recorded: Recorded) -> Clocks:
         """Those of a history's operations, as far as its mapping trusts them."""
@@ -79,21 +83,21 @@ class Timing:
 
     def _find_near(self, rows: Int64) -> Timing | None:
         """By the traces that began while a history ran, if the clocks conflict only elsewhere."""
-        if not self._has_conflicts or not self._tries_left:
+        if not self.has_conflicts or not self._tries_left:
             return None
         self._tries_left -= 1
-        identity = self._recording.identity
-        start, trace = identity.table.numbers("spans", "start_time_unix_nano"), identity.trace + 1
-        is_near = np.zeros(int(trace.max()) + 1, np.bool_)
-        is_near[trace[(start >= start[rows].min()) & (start <= start[rows].max())]] = True
-        before = np.ones(trace.size, np.bool_) if self._within is None else self._within
-        if not (before & ~is_near[trace]).any():
+        start = self._recording.spans.numbers("spans", "start_time_unix_nano")
+        excerpt = self._cut() if self._cut else Excerpt.of_all(self._recording.identity)
+        begun = start[excerpt.rows]
+        is_near = excerpt.find_traces((begun >= start[rows].min()) & (begun <= start[rows].max()))
+        if is_near.all():
             return None
-        near = Timing(self._recording, before & is_near[trace])
-        return None if near._has_conflicts else near
+        near = self.within(partial(excerpt.keep, is_near))
+        return None if near.has_conflicts else near
 
     @property
-    def _has_conflicts(self) -> bool:
+    def has_conflicts(self) -> bool:
+        """Whether no offsets fit the clocks."""
         return self._reconciled is not None and bool(self._reconciled.conflicts)
 
     def _shared(self, of: Int32) -> Mask:
@@ -126,9 +130,9 @@ class Timing:
     def _reconciled(self) -> Reconciled | None:
         """None where there are more clocks than can be compared."""
         identity, clocks = self._recording.identity, self._domains
-        if self._within is not None:
-            identity = identify(identity.table.keep(self._within))
-            clocks = clocks._replace(of=clocks.of[self._within])
+        if self._cut is not None:
+            excerpt = self._cut()
+            identity, clocks = excerpt.identity, clocks._replace(of=clocks.of[excerpt.rows])
         try:
             found = Reconciled(system_of(identity, self._recording.vouched, clocks=clocks))
             _ = found.skew

@@ -9,14 +9,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from typing import Final, NamedTuple
 
-from spanproof.arrays import Int64, Mask, distinct
+from spanproof.arrays import Int64, distinct
 from spanproof.findings import Verdict
 from spanproof.history.recorded import Recorded
+from spanproof.history.recorded.excerpts import RunExcerpts
 from spanproof.order.runs import UNCONFIRMED
 from spanproof.recording import Recording
+from spanproof.table.identity import Identity
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.real_time import aligned
 from spanproof.topics.stores.recorded import Timing
@@ -24,7 +26,7 @@ from spanproof.topics.stores.recorded import Timing
 _NEVER: Final = 2**63
 _STEPS_MIN, _STEPS_EACH = 20_000, 200  # of a search that only decides where a history is split
 
-Read = Callable[[Mask], Sequence[Recorded]]
+Read = Callable[[Identity, Int64], Sequence[Recorded]]
 Decide = Callable[[Recorded, Timing, Budget], dict[str, Answer]]
 
 
@@ -38,19 +40,23 @@ def split_by_run(
 ) -> Iterator[tuple[Recorded, Timing]]:
     """Each history, or its parts, with the clocks that timed it.
 
-    `read` gives the histories of some spans, `decide` the answers that matter. With k runs there
-    are O(k) decisions, most of them about one run or two.
+    `read` gives the histories of some spans from their identity and the resolution of their times,
+    `decide` the answers that matter. With k runs there are O(k) decisions, most of them about one
+    run or two.
     """
     whole = Timing(recording)
     if not found or fresh_start is False or (runs := recording.runs).n < 2:
         yield from ((recorded, whole) for recorded in found)
         return
     confirmed = bool(fresh_start or runs.simulated)
+    excerpts = RunExcerpts(recording.identity, runs.of, runs.n)
 
     @cache
     def between(first: int, last: int) -> _Part:
-        within = (runs.of >= first) & (runs.of <= last)
-        return _Part(read(within), Timing(recording, within))
+        cut = partial(excerpts.between, first, last)
+        excerpt = cut()
+        inside = read(excerpt.identity, recording.resolution_ns[excerpt.rows])
+        return _Part(list(map(excerpt.locate, inside)), whole.within(cut))
 
     start = recording.spans.numbers("spans", "start_time_unix_nano")
     for recorded in found:

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple, Unpack
 
 import numpy as np
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Int64
 from spanproof.errors import NotATraceError, UsageError
 from spanproof.findings.durations import plural
 from spanproof.formats.histories import read_histories
@@ -30,6 +30,7 @@ from spanproof.order.names import Names
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import Paths, expand, plainly_paths
 from spanproof.recording.history_mappings import read_mappings
+from spanproof.table.identity import Identity
 from spanproof.topics.stores.assumptions import with_nil_unknown, without_failed_cas
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.levels import levels_of
@@ -247,14 +248,13 @@ def _recorded(
     """The histories of a trace."""
     n_unread = len(recording.left_out)
     unread = (f"{plural(n_unread, 'part')} of the traces could not be read",) * bool(n_unread)
-    identity = recording.identity
-    names, coarse_ns = Names(identity.table), recording.resolution_ns
+    names = Names(recording.spans)
 
-    def read(within: Mask | None) -> list[Recorded]:
-        found = histories(identity, mappings, initial=initial, coarse_ns=coarse_ns, within=within)
+    def read(identity: Identity, coarse_ns: Int64) -> list[Recorded]:
+        found = histories(identity, mappings, initial=initial, coarse_ns=coarse_ns)
         return [replace(each, history=known.of(each.history)) for each in found]
 
-    if not (found := read(None)):
+    if not (found := read(recording.identity, recording.resolution_ns)):
         if recording.mentions(MESSAGING_DESTINATION):
             raise UsageError(f"{path}: {_NO_QUEUE}", _QUEUE_HINT)
         raise UsageError(f"{path}: no span describes a store operation", _HINT)
