@@ -3,7 +3,7 @@
     python benchmarks/run.py [--spans 200000] [--repeats 5] [--keep] [NAME …]
 
 Names: protobuf, json, clickhouse, memory, start, first_run, large, kernel_call,
-order, causes, graphs, pairs, critical_path, requests, deadlocks, races,
+order, causes, graphs, pairs, critical_path, requests, shop_start, shop, deadlocks, races,
 actors, channels, locks, recording, encoding, fastotel, history_logs, history_appends, isolation,
 levels, linear_logs, linear_together, linear_register, linear_rules, linear_specification,
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
@@ -176,6 +176,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import refinement
     import rules
     import services
+    import shop
     import signals
     import starting
     import turing
@@ -196,6 +197,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         parallel,
         critical_path,
         services,
+        shop,
         deadlocks,
         formats,
         levels,

@@ -27,6 +27,7 @@ from spanproof.table.values import varint
 
 RECORDED = Path(__file__).parents[1] / "examples/shop/recorded/healthy.jsonl.gz"
 SHAPES = ("long", "own", "plain")
+OWN = ("service.instance.id", "spanproof.history.key")  # what the shape `own` numbers
 SPANS_PER_ROUND = 485
 ROUND_NS = 7 * 10**9
 _ROUNDS_AT_ONCE = 32  # 8 MB
@@ -156,8 +157,7 @@ class Round:
         if isinstance(value, str) and re.search(_ORDER, value):
             return _numbered(value, _ORDER)
         if self.shape == "own":
-            own = key in ("service.instance.id", "spanproof.history.key")
-            return _numbered(value, "$") if own else []
+            return _numbered(value, "$") if key in OWN else []
         if step := self.last[key, fields.get("spanproof.lock.id")]:
             if isinstance(value, str):
                 return _nested(1, [Varying(_decimal, int(value), step)])

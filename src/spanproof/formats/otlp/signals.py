@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import islice
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 
@@ -42,7 +42,8 @@ _SAMPLE = 20
 def apart(wire: Wire) -> dict[str, Wire]:
     """The messages of each signal, traces first and always; `numbers` says which they were."""
     bounds = zip(wire.starts.tolist(), wire.ends.tolist(), strict=True)
-    signals = [_signal(wire.data, *message) for message in bounds]
+    data: Any = memoryview(wire.data)  # which gives single bytes much faster than an array
+    signals = [_signal(data, *message) for message in bounds]
     found = {}
     for signal in SIGNALS:
         mine = np.flatnonzero([signal == other for other in signals])
