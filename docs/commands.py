@@ -14,7 +14,7 @@ from spanproof.cli import COMMANDS, screens, tree
 from spanproof.cli.help import FORMATS_READ
 
 Row = tuple[str, str]  # how an argument is written, and what it means
-_SHARED_MIN = 4  # commands that must have an option for it to be described once
+_SHARED_MIN = 3  # commands that must have an option for it to be described once
 
 _HEAD = """\
 # Commands

@@ -110,6 +110,7 @@ def page(file: str, describe: Callable[[str, list[str]], str] = _listed) -> str:
 
 def _overview() -> str:
     from spanproof.recording import Options
+    from spanproof.scale.options import Scaling
 
     rows = (
         (
@@ -124,4 +125,5 @@ def _overview() -> str:
         "public modules.\nA name that is on none of these pages may change in any release.\n\n"
         + table(("page", "modules of `spanproof`"), rows)
         + f"\n## Options\n\n{inspect.getdoc(Options)}\n"
+        + f"\n{inspect.getdoc(Scaling)}\n"
     )

@@ -112,7 +112,7 @@ def file_arguments() -> Iterator[FileArgument]:
     for command, parser in parsers():
         positional = [action for action in parser._actions if not action.option_strings]
         for action in parser._actions if RUNS[command] is not None else ():
-            if _PATH.fullmatch(str(action.metavar)):
+            if _PATH.fullmatch(str(action.metavar)) and action.dest != "spill":  # no content
                 ending = _OTHERWISE.get((command, action.dest), _WRITTEN.get(action.dest, ""))
                 flag = "".join(action.option_strings[-1:])
                 yield FileArgument(command, flag, 0 if flag else positional.index(action), ending)

@@ -18,7 +18,7 @@ _SIZE: Final = r"(?ai)\s*(\d{1,18}(?:\.\d{1,9})?)\s*(?:([kmgt])(i?b|i)?|b)?\s*"
 
 
 class Scaling(TypedDict, total=False):
-    """The keyword arguments for input of any size. None is the default of each.
+    """`check` and `critical_path` also take these keyword arguments, for input of any size.
 
     - `engine`: "memory" reads all input at once. "local" cuts it into parts by trace, keeps them on
       disk, and uses all cores. "spark" does so on Spark. The default is "memory" for input that

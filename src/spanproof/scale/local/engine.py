@@ -22,6 +22,7 @@ import pyarrow as pa
 from spanproof import __version__
 from spanproof.scale import machine
 from spanproof.scale.engine import Stage
+from spanproof.scale.local.allocators import Tidier
 from spanproof.scale.local.budget import Budget
 from spanproof.scale.local.directory import (
     STALE_DAYS,
@@ -34,7 +35,6 @@ from spanproof.scale.local.messages import ENTRY, Inbox, Index, name_file
 from spanproof.scale.local.tasks import (
     Assignment,
     Outcome,
-    Tidier,
     load_outcome,
     save_work,
     unpickle,
@@ -218,7 +218,9 @@ class LocalEngine:
                     name: channel.find_inbox(number) if channel else Inbox("", _NOTHING, False)
                     for name, channel in plan.reads.items()
                 }
-                self._pool.submit(Assignment(plan.prefix, number, inboxes))
+                # After the last tasks, the driver needs the workers' memory for their results.
+                kept_bytes = self.task_bytes if len(waiting) >= self.n_workers > 1 else 0
+                self._pool.submit(Assignment(plan.prefix, number, inboxes, kept_bytes))
 
         submit()
         for wanted in range(plan.n_tasks):

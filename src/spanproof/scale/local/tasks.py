@@ -2,31 +2,26 @@
 
 from __future__ import annotations
 
-import ctypes
-import gc
 import pickle
 from collections.abc import Callable
 from contextlib import closing
-from functools import cache
 from typing import Any, Final, NamedTuple
 
-import pyarrow as pa
-
 from spanproof.errors import LimitError
+from spanproof.scale.local.allocators import Tidier
 from spanproof.scale.local.directory import Directory
 from spanproof.scale.local.messages import FileTask, Inbox
-from spanproof.scale.machine import measure_resident_memory
 
-_GROWTH_MAX: Final = 8 * 10**6
 LESS_MEMORY: Final = "free some memory or give a smaller --memory; if you gave --parts, raise it"
 
 
 class Assignment(NamedTuple):
-    """`stage` begins the names of the stage's files."""
+    """`stage` begins the names of the stage's files. `kept_bytes` need not be freed afterwards."""
 
     stage: str
     number: int
     inboxes: dict[str, Inbox]
+    kept_bytes: int
 
 
 class Outcome(NamedTuple):
@@ -59,13 +54,13 @@ class Runner:
 
     def run(self, assignment: Assignment) -> None:
         try:
-            self._run(*assignment)
+            self._run(assignment.stage, assignment.number, assignment.inboxes)
         except MemoryError:
             raise LimitError(
                 "a task of the local engine ran out of memory", "", LESS_MEMORY
             ) from None
         finally:
-            self._tidier.release()
+            self._tidier.release(assignment.kept_bytes)
 
     def _run(self, stage: str, number: int, inboxes: dict[str, Inbox]) -> None:
         if stage not in self._works:
@@ -78,27 +73,3 @@ class Runner:
             result = pickle.dumps(self._works[stage](task), pickle.HIGHEST_PROTOCOL)
             outcome = pickle.dumps((result, task.finish()), pickle.HIGHEST_PROTOCOL)
         self._directory.write(f"{stage}.{number}.done", outcome)
-
-
-class Tidier:
-    """Returns freed memory to the system. The allocators of Arrow and of C would each keep it."""
-
-    def __init__(self) -> None:
-        self._resident = measure_resident_memory() or 0
-
-    def release(self) -> None:
-        """Does nothing unless the process has grown, because a collection takes a while."""
-        resident = measure_resident_memory()
-        if resident is None or resident > self._resident + _GROWTH_MAX:
-            gc.collect()
-            pa.default_memory_pool().release_unused()
-            if trim := _find_malloc_trim():
-                trim(0)
-            self._resident = measure_resident_memory() or 0
-        else:
-            self._resident = min(self._resident, resident)
-
-
-@cache
-def _find_malloc_trim() -> Callable[[int], int] | None:
-    return getattr(ctypes.CDLL(None), "malloc_trim", None)  # only glibc has it

@@ -18,6 +18,7 @@ from typing import Final, NoReturn, Protocol
 import pyarrow as pa
 
 from spanproof.errors import LimitError, SpanproofError
+from spanproof.scale.local.allocators import use_one_heap
 from spanproof.scale.local.directory import Directory
 from spanproof.scale.local.tasks import LESS_MEMORY, Assignment, Runner, unpickle
 
@@ -210,7 +211,7 @@ def _prepare(driver: int) -> None:
     os.dup2(2, 1)  # standard output is for the driver's answer
     sys.stdout = sys.stderr = open(2, "w", 1, "utf-8", "backslashreplace", closefd=False)  # noqa: SIM115 - until the end
     pa.set_cpu_count(1)
-    pa.set_memory_pool(pa.system_memory_pool())  # NumPy can then reuse what Arrow has freed
+    use_one_heap()
     threading.Thread(target=_end_with, args=(driver,), daemon=True).start()
 
 
