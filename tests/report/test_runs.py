@@ -186,14 +186,14 @@ def test_a_check_that_raises_is_unknown(monkeypatch, error):
     def judge(*_arguments, **_options):
         raise error
 
-    monkeypatch.setattr("spanproof.topics.clocks.judge.judge", judge)
+    monkeypatch.setattr("spanproof.topics.clocks.judge.judge_whole", judge)
     report = spanproof.check(process(0, RACY))
     assert {result.check: result.verdict for result in report.checks}["skew"] is UNKNOWN
     assert errors(report) == ["race.schedulable"]
 
 
 def test_a_bug_in_a_check_is_named(monkeypatch):
-    monkeypatch.setattr("spanproof.topics.clocks.judge.judge", lambda *_a, **_k: 1 / 0)
+    monkeypatch.setattr("spanproof.topics.clocks.judge.judge_whole", lambda *_a, **_k: 1 / 0)
     with pytest.warns(RuntimeWarning, match="skew was stopped by ZeroDivisionError"):
         report = spanproof.check(process(0, [("work", {})]))
     assert report.verdict is UNKNOWN

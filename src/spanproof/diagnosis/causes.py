@@ -51,11 +51,6 @@ def fold_causes(judgements: Sequence[Judgement]) -> Folded:
                 replace(f, explained_by=cause) if cause in counts else f
                 for f, cause in zip(findings, list(map(each.causes.get, keys)), strict=True)
             ]
-        if each.cause_of is not None:
-            findings = [
-                replace(f, explained_by=cause) if (cause := each.cause_of(f)) in counts else f
-                for f in findings
-            ]
     findings = [
         replace(f, explains={c: n for c, n in f.explains.items() if c in counts})
         if f.explains

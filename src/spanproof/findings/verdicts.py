@@ -7,7 +7,7 @@ is one sentence, everything else stands in `evidence`.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
 from typing import Any, Final, NamedTuple
@@ -157,7 +157,6 @@ class Judgement:
     assumed: tuple[str, ...] = ()  # what it took for granted, each with what changes it
     properties: tuple[Judgement, ...] = ()
     explains: dict[str, dict[str, int]] = field(default_factory=dict)
-    cause_of: Callable[[Finding], str] | None = field(default=None, compare=False, repr=False)
     causes: dict[CauseKey, str] = field(default_factory=dict, repr=False)
     spans: dict[int, NamedSpan] = field(default_factory=dict, repr=False)
 

@@ -74,8 +74,8 @@ def count_in_whole(identity: Identity, counter: Counter, survey: Survey[Surveyed
     if table.part is not None:
         services, resources = survey.of(identity)
         return Counts(
-            services.look_up(_hash_services(table)),
-            resources.look_up(_hash_resources(table)),
+            services.look_up(hash_services(table)),
+            resources.look_up(hash_resources(table)),
             services.counts.sum(axis=1, dtype=np.int64),
         )
     counts = counter(identity)
@@ -88,7 +88,7 @@ def count_in_whole(identity: Identity, counter: Counter, survey: Survey[Surveyed
 
 def _take(counter: Counter, identity: Identity) -> Surveyed:
     counts, table = counter(identity), identity.table
-    return _Hashed.of(_hash_services(table), counts), _Hashed.of(_hash_resources(table), counts)
+    return _Hashed.of(hash_services(table), counts), _Hashed.of(hash_resources(table), counts)
 
 
 def _merge(first: Surveyed, second: Surveyed) -> Surveyed:
@@ -99,8 +99,8 @@ def _add_up(counts: Integers, group: Integers, n: int) -> Int64:
     return np.array([np.bincount(group, trait, n) for trait in counts], np.int64)
 
 
-def _hash_services(table: Table) -> Int64:
-    """int64[resources]"""
+def hash_services(table: Table) -> Int64:
+    """int64[resources]: equal in every part for equal service names."""
     return _hash_values(table.attribute("resources", SERVICE_NAME))
 
 
@@ -110,7 +110,7 @@ def _hash_values(values: list[object]) -> Int64:
     return hash_texts(map(repr, numbers))[np.array(codes, np.intp)]
 
 
-def _hash_resources(table: Table) -> Int64:
+def hash_resources(table: Table) -> Int64:
     """int64[resources]: equal in every part for what `same_resource` finds equal."""
     batch, n = table.resource_attributes, table.resources.num_rows
     owner = table.numbers("resource_attributes", "parent_id")

@@ -11,12 +11,12 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass, replace
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Bytes, Int32, Mask, Nanoseconds
+from spanproof.arrays import Bytes, Int32, Int64, Integers, Mask, Nanoseconds
 from spanproof.order.edges import dated_back, link_edges, linked_early
 from spanproof.order.recorded import followers
 from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
@@ -26,6 +26,9 @@ from spanproof.table.identity import MISSING, Identity
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.table import offsets
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
+
+if TYPE_CHECKING:
+    from spanproof.order.skew.summary import Summary
 
 KINDS: Final = (
     Relation.PARENT_START,
@@ -78,6 +81,8 @@ class Constraints:
     n              constraints by kind, those within a domain included
     left_out       what took no part, by reason
     identity       whose spans they are of; `domain`, `resolution`: by span, as in `Clocked`
+    weight         int64[m]   how many constraints each stands for, if they were condensed
+    summary        what else is known of those, if they were condensed
     """
 
     kind: Bytes
@@ -94,9 +99,19 @@ class Constraints:
     identity: Identity
     domain: Int32
     resolution: Nanoseconds
+    weight: Int64 | None = None
+    summary: Summary | None = None
 
     def __len__(self) -> int:
         return int(self.cause.size)
+
+    def count(self, rows: Integers) -> int:
+        """How many constraints these rows stand for."""
+        return rows.size if self.weight is None else int(self.weight[rows].sum())
+
+    def summary_of(self, rows: Integers) -> Summary | None:
+        """The summary, if these rows stand for more than themselves."""
+        return self.summary if self.count(rows) > rows.size else None
 
     @property
     def face_ns(self) -> Nanoseconds:
@@ -117,7 +132,25 @@ class Constraints:
         """Some of them; the counts stay those of all."""
         if kept.all():
             return self
-        return replace(self, **{name: getattr(self, name)[kept] for name in _COLUMNS})
+        weight = None if self.weight is None else self.weight[kept]
+        return replace(self, weight=weight, **{n: getattr(self, n)[kept] for n in _COLUMNS})
+
+
+def find_worst_reversed(
+    early_ns: Nanoseconds, effect: Integers, cause: Integers, limit: int | None
+) -> Int64:
+    """The `limit` rows that are most early, in the order in which `causality` lists edges."""
+    rows = np.flatnonzero(early_ns > 0)
+    if limit and limit < rows.size:
+        rows = rows[early_ns[rows] >= np.partition(early_ns[rows], -limit)[-limit]]
+    return rows[np.lexsort((cause[rows], effect[rows], -early_ns[rows]))[:limit]]
+
+
+def find_definite(kind: Bytes, trust: Collection[Relation]) -> Mask:
+    """bool[m]: constraints of a kind that is definite or trusted."""
+    definite = np.zeros(256, np.bool_)
+    definite[[one for one in KINDS if EDGE_KINDS[one].grade == DEFINITE or one in trust]] = True
+    return definite[kind]
 
 
 def clocked(table: Table, domain: Int32, resolution: Nanoseconds | None) -> Clocked:
@@ -143,17 +176,22 @@ def constraints(
     by: Clocked,
     trust: Collection[Relation],
     distrust: Collection[Relation] = (),
+    wider_circles: Int64 | None = None,
 ) -> Constraints:
     """Every constraint of the four kinds, but for those that are distrusted. O(spans + links).
 
     Parents that could be another span, links to a shared id, edges of a span to itself or on
-    a circle of causes, and points without a time take no part.
+    a circle of causes, and points without a time take no part. `wider_circles` numbers, by span,
+    the circles that lead through other parts of the input; −1 is none.
     """
     links = link_edges(identity)
     link_cause, link_effect, link_doubt = _single(links.cause, links.effect, links.doubtful)
     parent = identity.parent
     child = np.flatnonzero((parent >= 0) & (parent != np.arange(parent.size))).astype(np.int32)
-    circle = _circles(identity)
+    circle: Integers | None = _circles(identity)
+    if wider_circles is not None and (wider_circles >= 0).any():
+        own = -1 if circle is None else circle
+        circle = np.where(wider_circles >= 0, wider_circles + parent.size, own)
     left_out = {
         "doubtful_parents": int(identity.doubtful[child].sum()),
         "doubtful_links": int(link_doubt.sum()),
@@ -193,10 +231,9 @@ def constraints(
         np.concatenate([part[k] for part in parts]) for k in range(4)
     ]
     cause, effect, cause_ns, effect_ns = columns
-    sizes = [part[0].size for part in parts]
-    definite = [EDGE_KINDS[kind].grade == DEFINITE or kind in trust for kind in KINDS]
+    kinds = np.repeat(np.array(KINDS, np.uint8), [part[0].size for part in parts])
     return Constraints(
-        kind=np.repeat(np.array(KINDS, np.uint8), sizes),
+        kind=kinds,
         cause=cause.astype(np.int32),
         effect=effect.astype(np.int32),
         source=by.domain[cause],
@@ -204,7 +241,7 @@ def constraints(
         cause_ns=cause_ns,
         effect_ns=effect_ns,
         slack_ns=effect_ns - cause_ns + by.resolution[effect],
-        definite=np.repeat(np.array(definite, np.bool_), sizes),
+        definite=find_definite(kinds, trust),
         n=counted,
         left_out=left_out,
         identity=identity,

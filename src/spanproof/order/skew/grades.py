@@ -143,6 +143,8 @@ class Grade:
             found = self.wider.fits.get(around, Fit())
             if found.feasible:
                 return found
+        if (summary := self.constraints.summary) is not None:
+            summary.require_clocks(np.flatnonzero(~self.offsets.feasible[self.graph.component]))
         return self._decided(self.rows_of(component), fit)
 
     def _decided(self, rows: Integers, by: Callable[[Affine], Fit]) -> Fit:

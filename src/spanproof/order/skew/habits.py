@@ -11,7 +11,7 @@ from spanproof.order.relations import Relation
 from spanproof.order.skew.constraints import DRIFTS_APART, LATE_NS, Constraints
 from spanproof.vocabulary.otlp import SpanKind
 
-_READING_NS: Final = 10**6  # two ways to read one clock differ by less
+READING_NS: Final = 10**6  # two ways to read one clock differ by less
 
 
 def outlasting_ns(found: Constraints, rows: Integers) -> Int64:
@@ -25,6 +25,14 @@ def outlasting_ns(found: Constraints, rows: Integers) -> Int64:
     waits = found.effect_ns[rows] - start[client]
     coarse = found.resolution[server] + found.resolution[client]
     return lasts - waits - coarse - waits // DRIFTS_APART
+
+
+def start_outside(found: Constraints, rows: Integers) -> Mask:
+    """bool[rows] of SYNC_END: the server starts before its caller, or after that has ended."""
+    start = found.identity.table.numbers("spans", "start_time_unix_nano")
+    server, client = found.cause[rows], found.effect[rows]
+    before = start[server] + found.resolution[server] < start[client]
+    return before | (start[server] > found.effect_ns[rows] + found.resolution[client])
 
 
 def late_servers(found: Constraints, doubted: Mask) -> Integers:
@@ -50,19 +58,27 @@ def read_apart(found: Constraints) -> Integers:
     identity = found.identity
     kind, service = identity.table.numbers("spans", "kind"), identity.service.astype(np.int64) + 1
     early = (found.kind == Relation.PARENT_START) & (found.source == found.target)
-    rows = np.flatnonzero(early & (found.slack_ns < 0) & (found.face_ns > -_READING_NS))
+    rows = np.flatnonzero(early & (found.slack_ns < 0) & (found.face_ns > -READING_NS))
     rows = rows[kind[found.effect[rows]] == SpanKind.SERVER]
-    if rows.size < 2:
+    if found.count(rows) < 2:
         return rows[:0]
 
     def keys(server: Integers) -> Int64:
         pair = service[identity.parent[server]] * (service.max() + 1) + service[server]
         return np.asarray(pair * (int(found.domain.max()) + 1) + found.domain[server])
 
-    servers = np.flatnonzero((kind == SpanKind.SERVER) & (identity.parent >= 0))
-    calls = np.sort(keys(servers[found.domain[servers] == found.domain[identity.parent[servers]]]))
-    groups, group, n_early = np.unique(
-        keys(found.effect[rows]), return_inverse=True, return_counts=True
-    )
-    n_calls = np.searchsorted(calls, groups, "right") - np.searchsorted(calls, groups)
-    return rows[((n_early >= 2) & (4 * n_early >= 3 * n_calls))[group]]
+    groups, group = np.unique(keys(found.effect[rows]), return_inverse=True)
+    n_early = np.bincount(group, None if found.weight is None else found.weight[rows])[group]
+    if found.summary is None:
+        calls = np.sort(keys(find_inner_servers(found)))
+        n_calls = (np.searchsorted(calls, groups, "right") - np.searchsorted(calls, groups))[group]
+    else:
+        n_calls = found.summary.n_calls[rows]
+    return rows[(n_early >= 2) & (4 * n_early >= 3 * n_calls)]
+
+
+def find_inner_servers(found: Constraints) -> Int64:
+    """The rows of SERVER spans that the clock of their parent timed."""
+    kind, parent = found.identity.table.numbers("spans", "kind"), found.identity.parent
+    servers = np.flatnonzero((kind == SpanKind.SERVER) & (parent >= 0))
+    return servers[found.domain[servers] == found.domain[parent[servers]]]

@@ -37,6 +37,7 @@ from spanproof.order.skew.constraints import DRIFTS_APART, LATE_NS, Constraints
 from spanproof.order.skew.decision import Judged
 from spanproof.order.skew.grades import Grade
 from spanproof.order.skew.offsets import graph_of
+from spanproof.order.skew.summary import UnsearchedError
 from spanproof.order.skew.system import System
 
 _ROUNDS: Final = 6  # of contradictions that are told apart in one group of clocks
@@ -189,10 +190,10 @@ class Reconciled:
 
     def _contradictions(self, judged: Judged, *, last: bool) -> None:
         found, clock = self.system.constraints, self.system.clocks.of
-        step = judged.step()
         cycles = [cycle for cycle in judged.cycles() if len(cycle.domains) > 1]
         cycles.sort(key=lambda cycle: cycle.grade != DEFINITE)
         inner = np.flatnonzero(self._left & ~self._between & (found.slack_ns < 0))
+        step = self._find_step(judged) if cycles or found.definite[inner].any() else None
         if step is not None and cycles and step.grade in {"all", cycles[0].grade}:
             stepped = self.system.clocks.names.index(step.domain)
             rows = np.flatnonzero((found.source == stepped) | (found.target == stepped))
@@ -216,6 +217,16 @@ class Reconciled:
             else:
                 mine = np.isin(pair, [a * n + b for a, b in ends]) & ~found.definite
             self._aside(Conflict(Why.CYCLE, np.flatnonzero(mine), cycle=cycle))
+
+    def _find_step(self, judged: Judged) -> Step | None:
+        try:
+            return judged.step()
+        except UnsearchedError:
+            self.lacking = self.lacking or (
+                "the conflicting clocks timed too many spans to search for a step of one of them "
+                "(check a shorter period)"
+            )
+            return None
 
     # -- the offsets of every clock
 

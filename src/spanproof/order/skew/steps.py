@@ -23,7 +23,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int64, Mask, distinct
+from spanproof.arrays import Int64, Integers, Mask, distinct
 from spanproof.errors import LimitError
 from spanproof.order.relations import DEFINITE, Relation
 from spanproof.order.skew.affine import TooWideError, affine
@@ -33,6 +33,7 @@ from spanproof.order.skew.grades import Grade
 from spanproof.order.skew.leeway import loosened
 from spanproof.order.skew.offsets import Offsets
 from spanproof.order.skew.sides import Split
+from spanproof.order.skew.summary import UnsearchedError
 from spanproof.order.skew.suspects import Scene, wrong_order
 from spanproof.table.identity import Identity
 
@@ -107,7 +108,8 @@ def step_of(every: Grade, definite: Grade) -> Step | None:
     """A step that explains what contradicts itself, or None.
 
     That clocks are told apart must not hang on servers that end a little late; how far one was
-    set may, where its step explains every edge as it is.
+    set may, where its step explains every edge as it is. Of condensed constraints it may raise
+    DetailError or UnsearchedError.
     """
     late = np.where(every.constraints.definite, 0, LATE_NS)
     prompt = np.zeros_like(late)
@@ -140,7 +142,7 @@ class _Search:
     def step(self) -> Step | None:
         found = self.constraints
         clocks = distinct(found.source[self.inner])
-        if clocks.size > 1 or not self._orderly():
+        if clocks.size > 1 or self._ruled_out(clocks) or not self._orderly():
             return None
         if not self.rows.size:
             return self._alone(int(clocks[0])) if clocks.size else None
@@ -164,6 +166,27 @@ class _Search:
             if ways.ways:
                 told.append((clock, ways))
         return self._named(scene, told)
+
+    def _ruled_out(self, backwards: Integers) -> bool:
+        """Whether condensed constraints show that no step is needed; False if all are there.
+
+        `backwards` has the clock that timed something in the wrong order, if one did.
+        """
+        found = self.constraints
+        if found.summary is None:
+            return False
+        chosen = np.zeros(len(found), np.bool_)
+        chosen[self.rows] = True
+        loose = replace(found, slack_ns=found.slack_ns + self.more)
+        steady = Grade(self.grade.name, self.setting, loose, chosen)
+        if not backwards.size and steady.constant:
+            return True
+        clocks = np.concatenate([backwards, found.source[chosen], found.target[chosen]])
+        if found.summary.require_clocks(clocks):
+            return False
+        if not backwards.size and steady.drifting:
+            return True
+        raise UnsearchedError
 
     def _orderly(self) -> bool:
         """Whether what one clock timed in the wrong order can lie before and after a step."""
@@ -238,7 +261,7 @@ class _Search:
         for ends in (source, target):
             ends[later] = np.where(ends[later] == clock, after, ends[later])
         target[self.inner] = after
-        two = replace(found, source=source, target=target)
+        two = replace(found, source=source, target=target, summary=None)
         setting = self.setting._replace(
             names=(*self.setting.names, ""),
             n_spans=np.append(self.setting.n_spans, 0),

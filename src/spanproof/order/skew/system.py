@@ -89,11 +89,8 @@ def system_of(
     table, clocks = identity.table, clocks or clocks_of(identity, vouched.same_clock)
     fine = resolution_ns(identity) if resolution else None
     found = constraints(identity, clocked(table, clocks.of, fine), vouched.trust, vouched.distrust)
-    if fine is not None and (found.slack_ns < 0).any():
-        suspected = suspected_ns(identity, fine)
-        if suspected is not fine:
-            found = found.read_to(np.where(suspected > 1, suspected, 0))
-        found = _with_cut_starts(found)
+    if resolution and (found.slack_ns < 0).any():
+        found = read_as_rounded(found)
     n_spans = np.bincount(clocks.of, minlength=len(clocks.names))
     weight = np.where(clocks.device, 0, n_spans)
     zero = _reference(clocks.names, weight, reference)
@@ -112,6 +109,15 @@ def system_of(
         resolution=resolution,
     )
     return System(clocks, vouched, setting, found, reference is not None)
+
+
+def read_as_rounded(found: Constraints) -> Constraints:
+    """The same constraints, with the times that look rounded taken to be."""
+    known = np.maximum(found.resolution, 1)
+    suspected = suspected_ns(found.identity, known)
+    if suspected is not known:
+        found = found.read_to(np.where(suspected > 1, suspected, 0))
+    return _with_cut_starts(found)
 
 
 def _with_cut_starts(found: Constraints) -> Constraints:

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int64, Integers
+from spanproof.arrays import Int64, Integers, distinct
 from spanproof.order import recorded
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
@@ -33,11 +33,21 @@ _FAR: Final = 2**61  # no sum of a few overflows
 
 
 class Moved(NamedTuple):
-    """What one tool did: it added `by_ns` to the times of `rows`; 0: it does not say how much."""
+    """What one tool did: it added `by_ns` to the times of `rows`; 0: it does not say how much.
+
+    The counts are those of the whole input, of which the rows may be examples.
+    """
 
     tool: str
     rows: Integers
     by_ns: Int64
+    n_spans: int
+    n_unknown: int
+
+    @staticmethod
+    def of(tool: str, rows: Integers, by_ns: Int64) -> Moved:
+        order, n_unknown = np.argsort(rows, kind="stable"), int(np.count_nonzero(by_ns == 0))
+        return Moved(tool, rows[order], by_ns[order], distinct(rows).size, n_unknown)
 
 
 def moved(table: Table) -> list[Moved]:
@@ -45,8 +55,8 @@ def moved(table: Table) -> list[Moved]:
     offset, _there = recorded.numbers(table, SKEW_OFFSET_NS)
     ours = np.flatnonzero(offset)
     theirs = np.array([*_by_jaeger(table)], np.int64).reshape(-1, 2)
-    found = Moved(JAEGER, *theirs.T), Moved(OURS, ours, -offset[ours].clip(-_FAR, _FAR))
-    return [one for one in found if one.rows.size]
+    found = (JAEGER, *theirs.T), (OURS, ours, -offset[ours].clip(-_FAR, _FAR))
+    return [Moved.of(tool, rows, by_ns) for tool, rows, by_ns in found if rows.size]
 
 
 def _by_jaeger(table: Table) -> Iterator[tuple[int, int]]:

@@ -13,7 +13,7 @@ from spanproof.recording import Options, Recording, Source
 from spanproof.recording.assumptions import Groups, vouched_for
 from spanproof.topics.clocks.conflicts import IMPOSSIBLE
 from spanproof.topics.clocks.evidence import cycle_data, step_data
-from spanproof.topics.clocks.judge import judged
+from spanproof.topics.clocks.judgement import judged
 from spanproof.topics.clocks.report import Said, SkewReport
 
 FINDINGS_MAX: Final = 10  # of one code, in sentences

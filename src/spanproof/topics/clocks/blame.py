@@ -39,12 +39,16 @@ def beyond_replicas(reconciled: Reconciled) -> tuple[Mask, Mask]:
         ]
         into = shared[found.source[rows]]
         other = np.where(into, found.target[rows], found.source[rows])
-        far = found.slack_ns[rows] < -max(_SPREADS * spread_ns, LATE_NS)
+        far_ns = -max(_SPREADS * spread_ns, LATE_NS)
+        far = found.slack_ns[rows] < far_ns
+        weight = np.ones(rows.size) if found.weight is None else found.weight[rows]
         n_calls, n_far = (
             np.bincount(2 * other + into, weights, 2 * shared.size).reshape(-1, 2)
-            for weights in (None, far)
+            for weights in (weight, weight * far)
         )
         off = np.asarray((2 * n_far > n_calls).any(axis=1))
+        if off.any() and far_ns < -LATE_NS and (summary := found.summary_of(rows[far])):
+            summary.require_cut(far_ns)
         if off.sum() == 1 or off.sum() < n_calls.any(axis=1).sum():
             clocks |= off
             theirs[rows[off[other]]] = True

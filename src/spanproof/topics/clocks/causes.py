@@ -9,14 +9,16 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from functools import cached_property, partial
-from typing import Any, Final, NamedTuple, SupportsInt
+from functools import partial
+from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.findings import Finding
+from spanproof.findings.verdicts import CauseKey
 from spanproof.order.relations import Relation
+from spanproof.order.skew.constraints import find_worst_reversed
 from spanproof.order.skew.reconciling import Conflict, Reconciled, Why
 from spanproof.table.schema import TIME_MAX
 from spanproof.topics.clocks import conflicts, offsets
@@ -26,7 +28,7 @@ from spanproof.topics.clocks.codes import CODES
 from spanproof.topics.clocks.scene import Scene
 
 REVERSED: Final = "causality.reversed_edge"
-_HOW: Final = {  # code: what became of its constraints, as the figures count them
+HOW: Final = {  # code: what became of its constraints, as the figures count them
     "skew.rounded": "resolution",
     "skew.explained": "explained",
     "skew.contradiction": "contradiction",
@@ -47,13 +49,21 @@ class Cause(NamedTuple):
 class Causes:
     """The findings of a reconciled system; at most `limit` of a code are worded.
 
-    `start`: the spans' starts as they stand, where they were `moved`.
+    `start`: the spans' starts as they stand, where they were `moved`. Unless the input is known to
+    be `one_run`, a cycle through several clocks proves no error: they may be set between runs.
     """
 
     def __init__(
-        self, reconciled: Reconciled, moved: list[Moved], start: Int64, limit: int | None
+        self,
+        reconciled: Reconciled,
+        moved: list[Moved],
+        start: Int64,
+        limit: int | None,
+        *,
+        one_run: bool = True,
     ) -> None:
-        self._reconciled, self._limit = reconciled, limit
+        self._reconciled, self._limit, self._one_run = reconciled, limit, one_run
+        self._start, self._positions = start, reconciled.system.constraints.identity.table.positions
         self._scene = Scene(reconciled.system)
         found = self._found = reconciled.system.constraints
         self._wrong: Mask = found.face_ns < 0
@@ -65,12 +75,18 @@ class Causes:
         causes = sorted([*self._off(), *self._conflicts()], key=self._rank)
         self._causes = [*self._adjusted(moved), *causes, *self._visitors(), *self._rounded()]
 
-    def _rank(self, cause: Cause) -> tuple[bool, int]:
-        """Of warnings the largest first; shared names last, since they prove the least."""
+    def _rank(self, cause: Cause) -> tuple[bool, int, str]:
+        """Of warnings the largest first; shared names last, since they prove the least.
+
+        Devices are numbered differently in each part of an input, so their names break a tie.
+        """
         if cause.code == conflicts.IMPOSSIBLE:
-            return False, -TIME_MAX
+            return False, -TIME_MAX, ""
         worst_ns = int(self._found.slack_ns[cause.rows].min(initial=0))
-        return cause.code == "skew.shared_name", worst_ns
+        clocks, first = self._reconciled.system.clocks, self._found.source[cause.rows[:1]]
+        shared = cause.code == "skew.shared_name"
+        device = shared and clocks.device[first].any()
+        return shared, worst_ns, clocks.names[first[0]] if device else ""
 
     # -- what there is to tell
 
@@ -81,8 +97,9 @@ class Causes:
         for cause in self._causes:
             told[cause.code] += 1
             if self._limit is None or told[cause.code] <= self._limit:
-                n = int(np.count_nonzero(self._reversed[cause.rows]))
-                found.append(replace(cause.tell(), explains={REVERSED: n} if n else {}))
+                finding, n = cause.tell(), self._count(cause, self._reversed)
+                rows = tuple(self._positions[list(finding.rows)].tolist())
+                found.append(replace(finding, rows=rows, explains={REVERSED: n} if n else {}))
         return found
 
     @property
@@ -93,46 +110,48 @@ class Causes:
     @property
     def explains(self) -> dict[str, dict[str, int]]:
         """How many reversed edges each code accounts for."""
-        n = self._by_code(lambda cause: np.count_nonzero(self._reversed[cause.rows]))
+        n = self._by_code(lambda cause: self._count(cause, self._reversed))
         return {REVERSED: n} if n else {}
 
     @property
     def how(self) -> dict[str, int]:
         """Violated edges by what became of them; a link counts once."""
         once = self._wrong & (self._found.kind != Relation.LINK_END)
-        found = dict.fromkeys(_HOW.values(), 0)
-        for code, n in self._by_code(lambda c: np.count_nonzero(once[c.rows]) or c.n).items():
-            if code in _HOW:
-                found[_HOW[code]] += n
-        found["resolution"] += int(np.count_nonzero(once & self._open))
+        found = dict.fromkeys(HOW.values(), 0)
+        for code, n in self._by_code(lambda c: self._count(c, once) or c.n).items():
+            if code in HOW:
+                found[HOW[code]] += n
+        found["resolution"] += self._found.count(np.flatnonzero(once & self._open))
         return found
 
-    def _by_code(self, number: Callable[[Cause], SupportsInt]) -> dict[str, int]:
+    def _count(self, cause: Cause, among: Mask) -> int:
+        return self._found.count(cause.rows[among[cause.rows]])
+
+    def _by_code(self, number: Callable[[Cause], int]) -> dict[str, int]:
         n = dict.fromkeys(CODES, 0)
         for cause in self._causes:
-            n[cause.code] += int(number(cause))
+            n[cause.code] += number(cause)
         return {code: many for code, many in n.items() if many}
 
-    def cause_of(self, finding: Finding) -> str:
-        """The code that accounts for a reversed edge, or ""."""
-        if finding.code != REVERSED:
-            return ""
-        keys, cause = self._by_edge
-        effect, before = finding.rows
-        key = _edge(effect, before, finding.evidence["edge"] == "link")
-        at = int(np.searchsorted(keys, key))
-        return self._causes[cause[at]].code if at < keys.size and keys[at] == key else ""
-
-    @cached_property
-    def _by_edge(self) -> tuple[Int64, Integers]:
+    @property
+    def by_edge(self) -> dict[CauseKey, str]:
+        """The code that accounts for each of the `limit` worst reversed edges, if one does."""
         found, owner = self._found, np.full(len(self._found), -1, np.int32)
         for nth, cause in enumerate(self._causes):
             owner[cause.rows] = nth
-        rows = np.flatnonzero(self._reversed & (owner >= 0))
-        links = found.kind[rows] == Relation.LINK_START
-        keys = _edge(found.effect[rows].astype(np.int64), found.cause[rows].astype(np.int64), links)
-        order = np.argsort(keys)
-        return keys[order], owner[rows[order]]
+        rows = np.flatnonzero(self._reversed)
+        effect, before = found.effect[rows], found.cause[rows]
+        early_ns = self._start[before] - self._start[effect]
+        rows = rows[find_worst_reversed(early_ns, effect, before, self._limit)]
+        rows = rows[owner[rows] >= 0]
+        ends = (self._positions[of[rows]].tolist() for of in (found.effect, found.cause))
+        edges = np.where(found.kind[rows] == Relation.LINK_START, "link", "parent").tolist()
+        return {
+            (REVERSED, spans, edge): self._causes[nth].code
+            for spans, edge, nth in zip(
+                zip(*ends, strict=True), edges, owner[rows].tolist(), strict=True
+            )
+        }
 
     # -- each violation to its cause
 
@@ -160,7 +179,8 @@ class Causes:
                 case Why.CYCLE:
                     rows = self._taken(rows if conflict.step else rows[found.slack_ns[rows] < 0])
                     code = conflicts.code_of(conflict)
-                    yield Cause(code, rows, partial(conflicts.cycle, scene, conflict, rows))
+                    if self._one_run or conflict.proof or code != conflicts.IMPOSSIBLE:
+                        yield Cause(code, rows, partial(conflicts.cycle, scene, conflict, rows))
                 case Why.ONE_CLOCK:
                     yield from self._one_clock(conflict)
                     assumed.append(self._taken(rows))
@@ -178,12 +198,14 @@ class Causes:
         """A link whose end is violated is violated at its start too, and is told once."""
         found, rows = self._found, conflict.rows
         kind = found.kind[rows]
-        pair = _edge(found.effect[rows].astype(np.int64), found.cause[rows], link=False)
+        pair = _edge(found.effect[rows].astype(np.int64), found.cause[rows])
         again = (kind == Relation.LINK_START) & np.isin(pair, pair[kind == Relation.LINK_END])
         sure = np.flatnonzero(found.definite[rows] & ~again)
+        if summary := found.summary_of(rows[sure]):
+            summary.require_worst(rows[sure])
         sure = sure[np.argsort(found.face_ns[rows[sure]], kind="stable")]
         start_of = dict(zip(pair[again].tolist(), rows[again].tolist(), strict=True))
-        listed = sure[: self._limit]
+        listed, n = sure[: self._limit], found.count(rows[sure])
         for nth, at in enumerate(listed.tolist()):
             also = (
                 [start_of[pair[at]]]
@@ -191,9 +213,9 @@ class Causes:
                 else []
             )
             step = None if nth else conflict.step
-            tell = partial(conflicts.one_clock, self._scene, int(rows[at]), step, sure.size)
+            tell = partial(conflicts.one_clock, self._scene, int(rows[at]), step, n)
             yield Cause(conflicts.IMPOSSIBLE, self._taken(np.array([rows[at], *also])), tell)
-        if rest := sure.size - listed.size:
+        if rest := n - listed.size:
             unlisted = self._taken(rows[found.definite[rows] | again])
             tell = partial(conflicts.one_clock, self._scene, int(rows[sure[-1]]), None, rest)
             yield Cause(conflicts.IMPOSSIBLE, unlisted, tell, rest)
@@ -210,7 +232,9 @@ class Causes:
         turn = off_first(reconciled, suspect)
         first = np.minimum(turn[found.source[rows]], turn[found.target[rows]])
         clock = np.argsort(turn, kind="stable")
-        for part in self._parts(self._taken(rows[first < turn.size]), first[first < turn.size]):
+        for part in self._parts(
+            self._taken(rows[first < turn.size]), first[first < turn.size], ordered=True
+        ):
             blamed = int(clock[min(turn[found.source[part[0]]], turn[found.target[part[0]]])])
             tell = partial(offsets.off, self._scene, reconciled, blamed, part)
             yield Cause("skew.explained", part, tell)
@@ -220,7 +244,7 @@ class Causes:
         found, device = self._found, self._reconciled.system.clocks.device
         rows = np.flatnonzero(self._open & self._reconciled.visiting)
         span = np.where(device[found.source[rows]], found.cause[rows], found.effect[rows])
-        off = np.zeros_like(device)
+        off = np.zeros_like(device) if found.summary is None else found.summary.off.copy()
         off[found.domain[span[found.slack_ns[rows] < 0]]] = True
         mine = off[found.domain[span]]
         for part in self._parts(self._taken(rows[mine]), found.identity.service[span[mine]]):
@@ -244,21 +268,23 @@ class Causes:
     def _by_services(self, rows: Integers) -> list[Integers]:
         """By the services at both ends."""
         found, service = self._found, self._found.identity.service.astype(np.int64) + 1
-        return self._parts(
-            rows, _edge(service[found.effect[rows]], service[found.cause[rows]], link=False)
-        )
+        return self._parts(rows, _edge(service[found.effect[rows]], service[found.cause[rows]]))
 
-    def _parts(self, rows: Integers, key: Integers) -> list[Integers]:
-        """The rows of each key, the part with the worst violation first."""
+    def _parts(self, rows: Integers, key: Integers, *, ordered: bool = False) -> list[Integers]:
+        """The rows of each key, the part with the worst violation first.
+
+        A tie goes to the lower key if keys are `ordered`, and otherwise to the earlier row.
+        """
         if not rows.size:
             return []
         order = np.argsort(key.astype(np.int16) if key.max() < 2**15 else key, kind="stable")
         heads = np.flatnonzero(np.diff(key[order], prepend=key[order[0]] - 1))
         worst = np.minimum.reduceat(self._found.slack_ns[rows[order]], heads)
         parts = np.split(rows[order], heads[1:])
-        return [parts[nth] for nth in np.argsort(worst, kind="stable").tolist()]
+        ties = heads if ordered else order[heads]
+        return [parts[nth] for nth in np.lexsort((ties, worst)).tolist()]
 
 
-def _edge(effect: Any, cause: Any, link: Any) -> Any:
-    """One number for two rows and whether a link joins them; of integers, or of arrays."""
-    return (effect << 32) + 2 * np.int64(1) * cause + link
+def _edge(effect: Int64, cause: Integers) -> Int64:
+    """One number for each pair."""
+    return (effect << 32) + cause

@@ -13,7 +13,7 @@ from spanproof.findings.durations import duration, plural
 from spanproof.order.clocks import of_one_process
 from spanproof.order.relations import DEFINITE, Relation
 from spanproof.order.skew import Constraint, Step
-from spanproof.order.skew.habits import outlasting_ns
+from spanproof.order.skew.habits import outlasting_ns, start_outside
 from spanproof.order.skew.reconciling import Conflict
 from spanproof.order.vouched import SERVICE_CLOCK
 from spanproof.topics.clocks import sentences
@@ -105,11 +105,12 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
     by = -found.face_ns[rows]
     sure = outlasting_ns(found, rows)
     # Where the clocks differ, only durations say how late.
-    in_step = (found.source[rows] == found.target[rows]).all() or not _starts_early(scene, rows)
+    inner = (found.source[rows] == found.target[rows]).all()
+    in_step = inner or not start_outside(found, rows).any()
     by = by if in_step else np.maximum(sure, 0)
     row = int(rows[by.argmax()])
     edge = scene.edge(row)
-    server, n = scene.service(edge.cause), rows.size
+    server, n = scene.service(edge.cause), found.count(rows)
     what = "ends after the call that it answers, by"
     if n > 1:
         what = "end after the calls that they answer, by up to"
@@ -156,17 +157,8 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
     )
 
 
-def _starts_early(scene: Scene, rows: Integers) -> bool:
-    """Whether one of these servers starts before its caller, or after the caller has ended."""
-    found = scene.found
-    start = found.identity.table.numbers("spans", "start_time_unix_nano")
-    server, client = found.cause[rows], found.effect[rows]
-    before = start[server] + found.resolution[server] < start[client]
-    return bool((before | (start[server] > found.effect_ns[rows] + found.resolution[client])).any())
-
-
 def _linked_later(scene: Scene, rows: Integers) -> Finding:
-    row, n = scene.worst(rows), rows.size
+    row, n = scene.worst(rows), scene.found.count(rows)
     edge, label = scene.edge(row), Relation.LINK_START.label
     service = scene.service(edge.effect)
     what = (

@@ -46,7 +46,8 @@ def off(scene: Scene, reconciled: Reconciled, clock: int, rows: Integers) -> Fin
     }
     message, zone = f"the clocks of {scene.clock(own)} and {scene.clock(other)} drift apart", 0
     if not bounded.size:
-        by_ns = -int(np.median(found.face_ns[rows]))
+        summary = found.summary_of(rows)
+        by_ns = -int(summary.require_median_ns(rows) if summary else np.median(found.face_ns[rows]))
         how = f"about {duration(by_ns)} {'behind' if behind else 'ahead of'}"
         message = f"the clock of {scene.clock(own)} is {how} the machines of {scene.clock(other)}"
         zone = _zone_ns((None, -by_ns if behind else by_ns))
@@ -76,7 +77,7 @@ def off(scene: Scene, reconciled: Reconciled, clock: int, rows: Integers) -> Fin
 
 
 def _explains(scene: Scene, rows: Integers, row: int) -> str:
-    if rows.size == 1:
+    if scene.found.count(rows) == 1:
         return f"That explains why {scene.early(row)}."
     return f"That explains {scene.effects(rows)}, such as: {scene.early(row)}."
 
@@ -93,6 +94,8 @@ def visitors(scene: Scene, rows: Integers) -> Finding:
     found, device = scene.found, scene.clocks.device
     spans = np.where(device[found.source[rows]], found.cause[rows], found.effect[rows])
     n, row = distinct(found.domain[spans]).size, scene.worst(rows)
+    if found.summary is not None:
+        n = found.summary.n_visitors[found.identity.service[spans[0]]]
     service, most_ns = scene.service(int(spans[0])), -int(found.face_ns[rows].min())
     if n == 1:
         message = f"the clock of 1 visitor of {service} is off, by {duration(most_ns)} or more"
@@ -115,12 +118,12 @@ def visitors(scene: Scene, rows: Integers) -> Finding:
 def read_apart(scene: Scene, rows: Integers) -> Finding:
     """Servers that start just before their callers, on one host."""
     row = scene.worst(rows)
-    edge = scene.edge(row)
+    edge, n = scene.edge(row), scene.found.count(rows)
     call = f"{scene.service(edge.cause)} → {scene.service(edge.effect)}"
     return scene.single(
         EXPLAINED,
         row,
-        f"in {rows.size:,} calls {call} the server starts up to {duration(scene.early_ns(row))} "
+        f"in {n:,} calls {call} the server starts up to {duration(scene.early_ns(row))} "
         "early: caller and server read the clock in different ways",
         {"violations": scene.by_kind(rows)},
         details=(
@@ -139,7 +142,7 @@ def rounded(scene: Scene, rows: Integers) -> Finding:
     """Spans of one service that start early by no more than their resolution."""
     found = scene.found
     row = int(rows[found.face_ns[rows].argmin()])
-    span, n = int(found.effect[row]), rows.size
+    span, n = int(found.effect[row]), found.count(rows)
     service, unit_ns = scene.service(span), int(found.resolution[span])
     who = f"{service}'s SDK" if from_script(found.identity)[span] else service
     what = "seems to start before its parent" if n == 1 else "seem to start before their parent"
@@ -169,7 +172,7 @@ def adjusted(scene: Scene, moved: Moved) -> Finding:
     _services, first = np.unique(scene.found.identity.service[rows], return_index=True)
     services = sorted(scene.service(int(row)) for row in rows[first])
     shown = [*services[:_NAMED_MAX], "others"] if len(services) > _NAMED_MAX else services
-    n, n_unknown = distinct(rows).size, int(np.count_nonzero(by == 0))
+    n, n_unknown = moved.n_spans, moved.n_unknown
     message = f"{moved.tool} moved {plural(n, 'span')} of {sentences.listed(shown)}"
     if by.any():
         message += f", by {'up to ' * (n > 1)}{duration(int(by.max()))}"

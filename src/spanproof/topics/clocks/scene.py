@@ -56,8 +56,9 @@ class Scene:
         )
 
     def by_kind(self, rows: Integers) -> dict[str, int]:
-        kinds, n = np.unique(self.found.kind[rows], return_counts=True)
-        found = dict(zip(map(Relation, kinds.tolist()), n.tolist(), strict=True))
+        of_row = self.found.kind[rows]
+        kinds = map(Relation, np.flatnonzero(np.bincount(of_row)).tolist())
+        found = {kind: self.found.count(rows[of_row == kind]) for kind in kinds}
         if Relation.LINK_START in found:  # a link whose end is violated is at its start too
             found.pop(Relation.LINK_END, None)
         return {kind.name.lower(): many for kind, many in found.items()}

@@ -1,0 +1,112 @@
+"""From a system of constraints, whole or condensed, to the judgement of the `skew` check."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+from spanproof.arrays import Int64
+from spanproof.errors import LimitError
+from spanproof.findings import Judgement
+from spanproof.order.clocks import Clocks
+from spanproof.order.relations import Relation
+from spanproof.order.skew.reconciling import Reconciled
+from spanproof.order.skew.system import system_of
+from spanproof.order.vouched import Vouched
+from spanproof.recording import Recording
+from spanproof.table.identity import Identity
+from spanproof.topics.clocks.adjusted import Moved, moved, restored
+from spanproof.topics.clocks.causes import HOW, Causes
+from spanproof.topics.clocks.evidence import missing
+
+_CONFLICTS: Final = ("skew.impossible", "skew.contradiction", "skew.shared_name")
+
+
+def judge_whole(limit: int | None, recording: Recording) -> Judgement:
+    """Of all spans together. Where no offsets fit, each of several runs gets clocks of its own."""
+    order = recording.order
+    try:
+        judgement = judged(order.identity, order.vouched, limit, clocks=order.clocks)[0]
+        if not has_conflicts(judgement) or not recording.has_several_runs:
+            return judgement
+        clocks = recording.runs.split(order.clocks)
+        return judged(order.identity, order.vouched, limit, clocks=clocks)[0]
+    except LimitError as error:  # of clocks, whose number no other check minds
+        return give_up(len(order.table), error)
+
+
+def has_conflicts(judgement: Judgement) -> bool:
+    """Whether no offsets fit all constraints."""
+    return not judgement.counts.keys().isdisjoint(_CONFLICTS)
+
+
+def give_up(n_spans: int, error: LimitError) -> Judgement:
+    """The judgement of an input that is beyond a limit."""
+    lacking = f"{error.found} ({error.hint})"
+    return Judgement(check="skew", covered={"spans": n_spans}, lacking=lacking)
+
+
+def judged(
+    identity: Identity,
+    vouched: Vouched,
+    limit: int | None,
+    *,
+    resolution: bool = True,
+    reference: str | None = None,
+    clocks: Clocks | None = None,
+) -> tuple[Judgement, Reconciled]:
+    """The judgement of the times as they were recorded, and the clocks behind it."""
+    table, by = identity.table, moved(identity.table)
+    system = system_of(
+        restored(identity, by), vouched, resolution=resolution, reference=reference, clocks=clocks
+    )
+    reconciled, found = Reconciled(system), system.constraints
+    covered = describe_coverage(len(table), len(system.clocks.names), found.n, found.left_out)
+    start = table.numbers("spans", "start_time_unix_nano")
+    return add_findings(covered, reconciled, by, start, limit), reconciled
+
+
+def describe_coverage(
+    n_spans: int, n_clocks: int, n: Mapping[Relation, int], left_out: dict[str, int]
+) -> Judgement:
+    """The judgement of an input in which no time is in the wrong order."""
+    lacking = "" if n_spans else "there are no spans"
+    if left_out["untimed"] and not any(n.values()):
+        lacking = "no parent or link could be checked: each has a span without times"
+    return Judgement(
+        check="skew",
+        covered={
+            "spans": n_spans,
+            "clocks": n_clocks,
+            "constraints": {kind.name.lower(): many for kind, many in n.items() if many},
+            "took_no_part": missing(left_out),
+        },
+        figures={"skew.violations": dict.fromkeys(HOW.values(), 0)},
+        lacking=lacking,
+    )
+
+
+def add_findings(
+    covered: Judgement,
+    reconciled: Reconciled,
+    by: list[Moved],
+    start: Int64,
+    limit: int | None,
+    *,
+    one_run: bool = True,
+) -> Judgement:
+    """`covered` is from `describe_coverage`; the other arguments are those of `Causes`."""
+    causes = Causes(reconciled, by, start, limit, one_run=one_run)
+    unknown = any(one.n_unknown for one in by)
+    return replace(
+        covered,
+        findings=tuple(causes.findings),
+        counts=causes.counts,
+        figures={"skew.violations": causes.how},
+        lacking="times were moved by an unknown amount" * unknown
+        or covered.lacking
+        or reconciled.lacking,
+        explains=causes.explains,
+        causes=causes.by_edge,
+    )

@@ -1,0 +1,222 @@
+"""The `skew` check on parts: judge the condensed constraints, and return for what they lack.
+
+After the digest, an input with no time in the wrong order needs no further pass. Any other needs
+one, for the spans of the condensed constraints, and more for each `Detail` that is asked for.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from functools import partial
+from operator import add
+from typing import Any, Final
+
+import numpy as np
+
+from spanproof.arrays import Int64
+from spanproof.errors import LimitError, UsageError
+from spanproof.findings import Judgement
+from spanproof.order.resolution import ROUND_STARTS, ROUND_TIMES
+from spanproof.order.skew.condensing import join_edges
+from spanproof.order.skew.reconciling import Reconciled
+from spanproof.order.skew.summary import Detail, DetailError, Keys
+from spanproof.recording import Recording
+from spanproof.recording.steps import (
+    Scattered,
+    Steps,
+    collect,
+    gather,
+    keep_first,
+    regroup,
+    scatter,
+)
+from spanproof.table.facts import LATEST, latest_ns
+from spanproof.table.identity import Identity
+from spanproof.table.part import Survey
+from spanproof.topics.clocks import digest as digests
+from spanproof.topics.clocks.adjusted import moved, restored
+from spanproof.topics.clocks.conflicts import IMPOSSIBLE
+from spanproof.topics.clocks.devices import Visitors, count_devices
+from spanproof.topics.clocks.digest import Digest, Evidence, PartConstraints, Request, digest_part
+from spanproof.topics.clocks.judgement import (
+    add_findings,
+    describe_coverage,
+    give_up,
+    has_conflicts,
+    judge_whole,
+)
+from spanproof.topics.clocks.restarts import prove_one_run
+
+COMPLETE_MAX: Final = 200_000  # constraints among which a step of a clock is searched
+_BINS: Final = 4096  # into which one round divides the range of a median
+
+
+def judge_parts(digest: Digest, devices: Scattered) -> Steps[Judgement]:
+    """Continues from the first digest, and the rows of devices that were sent with it."""
+    for name in (name for name, there in digest.same_clock.items() if not there):
+        raise UsageError(f"no clock is called {name!r}", "spanproof skew lists the clocks")
+    try:
+        rounds = _Rounds(digest, devices)
+        yield from rounds.settle_reading()
+        judgement = yield from rounds.judge()
+        if not has_conflicts(judgement) or (yield from prove_one_run(digest.restarts)):
+            return judgement
+        return (yield from rounds.judge_runs(judgement))
+    except LimitError as error:
+        return give_up(digest.n_spans, error)
+
+
+class _Rounds:
+    """The latest digest, and what else the parts were asked."""
+
+    def __init__(self, digest: Digest, devices: Scattered) -> None:
+        self._digest, self._devices = digest, devices
+        self._news: Scattered | None = None
+        self._visitors = Visitors(0, Counter(), has_news=False)
+        self._medians_ns: dict[Keys, int] = {}
+
+    def _digest_again(self, **changes: Any) -> Steps[None]:
+        work = partial(digest_part, self._digest.request._replace(**changes))
+        self._devices, self._digest = yield from scatter(work, Digest.plus, self._news)
+
+    def _join_evidence(self) -> Evidence:
+        digest = self._digest
+        if digest.condensed is None:
+            raise LimitError(
+                f"the clocks have more than {digests.EDGES_MAX:,} distinct constraints",
+                hint="join clocks with --same-clock A,B, or check a shorter period",
+            )
+        edges = join_edges([digest.condensed, *digest.kept])
+        bare = digest._replace(condensed=None, kept=())
+        return Evidence(bare, edges, self._visitors, self._medians_ns)
+
+    def settle_reading(self) -> Steps[None]:
+        """Digest again where the first digest assumed something about other parts, and erred."""
+        if self._digest.moves:
+            surveys = yield from collect(_survey_restored, _merge_surveys)
+            yield from self._digest_again(surveys=surveys)
+        digest = self._digest
+        if digest.looks_round and not digest.violated and _has_findings(self._join_evidence()):
+            yield from self._digest_again(rounded=False)
+        if self._digest.has_devices:
+            news, self._visitors = yield from regroup(self._devices, count_devices, Visitors.plus)
+            if self._visitors.has_news:
+                self._news = news
+                yield from self._digest_again()
+
+    def judge(self, *, one_run: bool = True) -> Steps[Judgement]:
+        while _has_findings(evidence := self._join_evidence()):
+            work = partial(_judge_condensed, evidence, one_run=one_run)
+            detail = evidence.digest.request.detail
+            try:
+                answer = yield from gather(partial(_select, evidence), work, keep_first)
+            except LimitError:
+                if not detail.complete:
+                    raise
+                detail = detail._replace(complete=(), hulls=detail.hulls + detail.complete)
+                yield from self._digest_again(detail=detail)
+                continue
+            if isinstance(answer, Judgement):
+                return answer
+            if answer.median:
+                self._medians_ns[answer.median] = yield from _find_median(evidence, answer.median)
+            else:
+                yield from self._digest_again(detail=_add_detail(evidence, answer))
+        return _describe_coverage(evidence)
+
+    def judge_runs(self, as_one_run: Judgement) -> Steps[Judgement]:
+        """With all spans together if they fit, and otherwise with only the errors of any run."""
+        work = partial(judge_whole, self._digest.request.limit)
+        try:
+            return (yield from gather(_select_all, work, keep_first))
+        except LimitError as error:
+            lacking = f"the input may hold several runs; to tell, {error.found} ({error.hint})"
+        if IMPOSSIBLE in as_one_run.counts:
+            as_one_run = yield from self.judge(one_run=False)
+        return replace(as_one_run, lacking=as_one_run.lacking or lacking)
+
+
+def _has_findings(evidence: Evidence) -> bool:
+    return bool(evidence.digest.moves or (evidence.edges.face_ns < 0).any())
+
+
+def _describe_coverage(evidence: Evidence) -> Judgement:
+    digest = evidence.digest
+    n_clocks = digest.named.n_spans.size + evidence.visitors.n_devices
+    return describe_coverage(digest.n_spans, n_clocks, digest.n, digest.left_out)
+
+
+def _select(evidence: Evidence, part: Recording) -> Int64:
+    return np.where(evidence.select_spans(part), 0, -1)
+
+
+def _select_all(part: Recording) -> Int64:
+    return np.zeros(len(part.spans), np.int64)
+
+
+def _judge_condensed(evidence: Evidence, spans: Recording, *, one_run: bool) -> Judgement | Detail:
+    """The judgement, or the detail that it needs first."""
+    system, by = evidence.build_system(spans)
+    start = spans.spans.numbers("spans", "start_time_unix_nano")
+    covered, limit = _describe_coverage(evidence), evidence.digest.request.limit
+    try:
+        return add_findings(covered, Reconciled(system), by, start, limit, one_run=one_run)
+    except DetailError as error:
+        return error.wanted
+    except LimitError as error:
+        return give_up(evidence.digest.n_spans, error)
+
+
+def _add_detail(evidence: Evidence, wanted: Detail) -> Detail:
+    """Where all constraints of the clocks are too many, their hulls are kept."""
+    known, edges = evidence.digest.request.detail, evidence.edges
+    complete, hulls = tuple(sorted({*known.complete, *wanted.complete})), known.hulls
+    if hulls or edges.weight[edges.among(complete)].sum() > COMPLETE_MAX:
+        complete, hulls = known.complete, tuple(sorted({*hulls, *wanted.complete}))
+    return Detail(complete, hulls, known.cuts_ns + wanted.cuts_ns, wanted.listed or known.listed)
+
+
+def _find_latest_ns(identity: Identity) -> int:
+    return latest_ns(replace(identity.table, part=None))
+
+
+_OF_TIMES: Final[tuple[Survey[Any], ...]] = (
+    ROUND_STARTS,
+    ROUND_TIMES,
+    Survey(LATEST, _find_latest_ns, max),
+)
+
+
+def _survey_restored(part: Recording) -> dict[str, Any]:
+    identity = restored(part.identity, moved(part.spans))
+    return {survey.name: survey.take(identity) for survey in _OF_TIMES}
+
+
+def _merge_surveys(first: dict[str, Any], second: dict[str, Any]) -> dict[str, Any]:
+    return {each.name: each.merge(first[each.name], second[each.name]) for each in _OF_TIMES}
+
+
+def _find_median(evidence: Evidence, classes: Keys) -> Steps[int]:
+    """Of the violated constraints of these classes, at face value, by ever finer histograms."""
+    edges = evidence.edges.take(np.isin(evidence.edges.group, classes))
+    n, least = int(edges.weight.sum()), int(edges.face_ns.min())
+    lows, ranks, width = [least, least], [(n - 1) // 2, n // 2], -least
+    while width > 1:
+        width = -(-width // _BINS)
+        work = partial(_count_faces, evidence.digest.request, classes, tuple(lows), width)
+        for nth, counts in enumerate((yield from collect(work, add))):
+            at = int(np.searchsorted(np.cumsum(counts), ranks[nth], side="right"))
+            lows[nth] += at * width
+            ranks[nth] -= int(counts[:at].sum())
+    return int(np.median(lows))
+
+
+def _count_faces(
+    request: Request, classes: Keys, lows: tuple[int, ...], width: int, part: Recording
+) -> Int64:
+    """int64[lows, bins]"""
+    edges = PartConstraints(request, part).classify()
+    face_ns = edges.face_ns[np.isin(edges.group, classes)]
+    bins = ((face_ns[face_ns >= low] - low) // width for low in lows)
+    return np.array([np.bincount(at[at < _BINS], minlength=_BINS) for at in bins])
