@@ -77,12 +77,16 @@ def in_parts(source, n_parts, *, names=False, engine=None, **options) -> Parted:
     return Parted(engine, _Feed(source, how), names=names, how=how, n_parts=n_parts)
 
 
+def plan_of(names=False, **options):
+    """The plan of `check` with these options."""
+    arguments = spanproof.check.__kwdefaults__ | options
+    return make_plan(names, **{k: v for k, v in arguments.items() if k not in ("names", "draw")})
+
+
 def check_in_parts(source, n_parts, *, names=False, reading=None, engine=None, **options):
     """The report of `check` with these options."""
-    defaults = spanproof.check.__kwdefaults__ | options
-    plan = make_plan(names, **{k: v for k, v in defaults.items() if k not in ("names", "draw")})
     parted = in_parts(source, n_parts, names=names, engine=engine, **(reading or {}))
-    return follow_plan(plan, parted)
+    return follow_plan(plan_of(names, **options), parted)
 
 
 def differences(source, n_parts, *, names=False, reading=None, **options) -> list[str]:

@@ -1,0 +1,206 @@
+"""Any split into parts, in any order, gives the report of the whole."""
+
+import pickle
+
+import pytest
+from benchmarks import bookings
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from tests.support.few_ids import tables
+from tests.support.notation import Sketch, table_of
+from tests.support.parts import (
+    InProcessEngine,
+    as_data,
+    check_in_parts,
+    compare,
+    differences,
+    in_parts,
+    plan_of,
+)
+from tests.support.paths import OURS, ROOT
+
+import spanproof
+from spanproof import Recording, Verdict
+from spanproof.errors import LimitError
+from spanproof.findings import Judgement
+from spanproof.report.judging import apply_plan, judge
+from spanproof.scale import circles
+
+SHOP = ROOT / "examples/shop/recorded"
+NOW_NS = 1_800_000_000 * 10**9
+
+
+def span(trace, span_id, parent=None, *, start=0, end=9, links=(), **more):
+    """In OTLP's JSON. Ids are numbers, and times milliseconds."""
+    return {
+        "traceId": f"{trace:032x}",
+        "spanId": f"{span_id:016x}",
+        "parentSpanId": f"{parent:016x}" if parent else "",
+        "name": f"span {span_id}",
+        "startTimeUnixNano": NOW_NS + start * 10**6 + 1,
+        "endTimeUnixNano": NOW_NS + end * 10**6 + 1,
+        "links": [{"traceId": f"{t:032x}", "spanId": f"{s:016x}"} for t, s in links],
+    } | more
+
+
+def document(*spans):
+    resource = {"attributes": [{"key": "service.name", "value": {"stringValue": "web"}}]}
+    return {"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": list(spans)}]}]}
+
+
+def assert_law(source, counts, **options):
+    assert spanproof.check(source, **options).counts.items() >= counts.items()
+    for n_parts in (2, 7):
+        assert differences(source, n_parts, **options) == []
+
+
+@pytest.mark.parametrize("path", sorted(SHOP.glob("*.jsonl.gz")), ids=lambda path: path.name)
+@pytest.mark.thorough(every=8)
+def test_the_shop(path):
+    assert differences(path, 3) == []
+
+
+@pytest.mark.parametrize("pattern", ["metrics/*.json", "otel/synthetic/logs/*.jsonl"])
+@pytest.mark.parametrize("limit", [1, None])
+def test_several_files_of_metrics_and_logs(pattern, limit):
+    assert differences(str(OURS / pattern), 3, limit=limit) == []
+
+
+@given(tables(), st.integers(2, 4))
+@settings(max_examples=40, deadline=None)
+@pytest.mark.thorough
+def test_random_spans_with_few_ids(table, n_parts):
+    assert differences(table, n_parts, limit=2) == []
+
+
+@st.composite
+def linked_traces(draw):
+    ids = [(f"t{trace}", str(k)) for trace in range(draw(st.integers(2, 6))) for k in range(2)]
+    return [
+        Sketch(
+            name="f",
+            host=draw(st.sampled_from("xy")),
+            start=draw(st.integers(1, 3)),
+            end=5,
+            id=own,
+            parent=(own[0], "0") if own[1] == "1" else None,
+            links=tuple(draw(st.lists(st.sampled_from(ids), max_size=2))),
+        )
+        for own in ids
+    ]
+
+
+@given(linked_traces(), st.integers(2, 5))
+@settings(max_examples=30, deadline=None)
+@pytest.mark.thorough
+def test_random_links_between_traces(spans, n_parts):
+    assert differences(table_of(spans, hosts=True), n_parts, only="causality,skew") == []
+
+
+@pytest.fixture(scope="module")
+def world(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("bookings")
+    return folder, bookings.write(folder, 8000, cycle=True)
+
+
+def test_planted_faults_are_found_in_parts_that_finish_in_any_order(world):
+    class Backwards(InProcessEngine):
+        def run(self, stage):
+            results = list(super().run(stage))
+            return iter(results if stage.name == "reading" else results[::-1])
+
+    folder, planted = world
+    report = check_in_parts(folder, 5, engine=Backwards())
+    assert report.counts == planted
+    assert compare(as_data(spanproof.check(folder)), as_data(report)) == []
+    assert "seats-2" in report.html()
+
+
+def test_findings_are_ignored_one_by_one_beyond_the_limit(world):
+    options = {"ignore": "causality.reversed_edge:seats", "limit": 3}
+    assert differences(world[0], 3, **options) == []
+
+
+def test_judgements_are_plain_data_and_one_merges_to_itself(world):
+    plan = pickle.loads(pickle.dumps(plan_of()))
+    for judgement in judge(plan, apply_plan(plan, Recording(world[0]))).judgements:
+        assert pickle.loads(pickle.dumps(judgement)) == judgement
+        assert Judgement.merged(judgement.check, [judgement]) == judgement
+        assert judgement.spans.keys() == {row for f in judgement.findings for row in f.rows}
+
+
+def test_ids_cut_to_either_half_join_their_trace_and_so_do_links_to_them():
+    spans = []
+    for k in range(1, 9):
+        whole, cut = (k << 64) + 100 + k, k if k % 2 else 100 + k
+        spans += [span(whole, k), span(cut, 10 + k, k, start=5)]
+        spans.append(span(1000 + k << 64, 20 + k, start=2, links=[(cut, 10 + k)]))
+    assert_law(document(*spans), {"structure.cut_trace_id": 1, "causality.reversed_edge": 8})
+
+
+def test_a_missing_parent_is_found_in_a_trace_of_another_part():
+    spans = [span(k, k, parent=k + 1) for k in range(1, 9)]
+    assert_law(document(*spans), {"structure.missing_parent": 8})
+
+
+def test_a_failure_passes_through_several_links():
+    failed = {"status": {"code": 2}}
+    spans = [
+        span(k, k, links=[(k - 1, k - 1)], **(failed if k in (1, 6) else {})) for k in range(1, 7)
+    ]
+    assert_law(document(*spans), {"status.origin": 1})
+
+
+def test_a_part_without_modern_times_does_not_count_from_zero():
+    zero = {"startTimeUnixNano": 0, "endTimeUnixNano": 0}
+    millis = {"startTimeUnixNano": NOW_NS // 10**6, "endTimeUnixNano": 7}
+    spans = [span(1, 1), *(span(k, k, **(zero if k % 2 else millis)) for k in range(2, 9))]
+    assert_law(document(*spans), {"structure.unusable_time": 1})
+
+
+def chain(n, *, closed):
+    """Traces of two spans, each linking to the child of the one before."""
+    links = [[(k - 1, 2 * k - 1)] if k > 1 else [(n, 2 * n + 1)] * closed for k in range(n + 1)]
+    roots = [span(k, 2 * k, links=links[k]) for k in range(1, n + 1)]
+    return document(*roots, *(span(k, 2 * k + 1, 2 * k) for k in range(1, n + 1)))
+
+
+@pytest.mark.parametrize("closed", [False, True])
+def test_chains_of_links_are_peeled_until_only_cycles_remain(closed, monkeypatch):
+    monkeypatch.setattr(circles, "_FEW_EDGES", 0)
+    engine = InProcessEngine()
+    report = check_in_parts(chain(12, closed=closed), 5, engine=engine, only="causality")
+    assert report.counts == ({"causality.cycle": 1} if closed else {})
+    assert ("looking for cycles" in dict(engine.collected)) == closed
+
+
+def test_chains_too_long_for_the_memory_are_no_pass(monkeypatch):
+    monkeypatch.setattr(circles, "_EDGE_BYTES", 10**10)
+    report = check_in_parts(chain(12, closed=True), 5, only="causality")
+    assert report.verdict is Verdict.UNKNOWN
+    assert "too many to search for cycles" in report.checks[0].reason
+
+
+def test_a_check_whose_spans_do_not_fit_is_unknown_and_the_others_answer():
+    engine = InProcessEngine(task_bytes=900_000)
+    report = check_in_parts(SHOP / "healthy.jsonl.gz", 9, engine=engine)
+    verdicts = {result.check: result for result in report.checks}
+    assert verdicts["causality"].verdict is Verdict.HOLDS
+    assert report.verdict is Verdict.UNKNOWN
+    assert any("raise --memory" in result.reason for result in report.checks)
+
+
+def test_a_trace_larger_than_the_memory_is_named():
+    spans = [span(0xABC, k, 1 if k > 1 else None) for k in range(1, 400)]
+    parted = in_parts(document(*spans), None, engine=InProcessEngine(task_bytes=100_000))
+    with pytest.raises(LimitError, match=r"399 spans belong to trace 0+abc"):
+        _ = parted.inputs
+
+
+def test_a_bug_in_one_check_on_a_worker_leaves_the_others(monkeypatch):
+    from spanproof.topics.causality import judge as causality
+
+    monkeypatch.setattr(causality, "reversed_pairs", lambda *_, **__: 1 / 0)
+    with pytest.warns(RuntimeWarning, match=r"ZeroDivisionError at test_law\.py"):
+        report = check_in_parts(chain(2, closed=False), 2, only="causality,structure")
+    assert [result.verdict for result in report.checks] == [Verdict.UNKNOWN, Verdict.HOLDS]
