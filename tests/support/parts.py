@@ -80,7 +80,9 @@ def in_parts(source, n_parts, *, names=False, engine=None, **options) -> Parted:
 def plan_of(names=False, **options):
     """The plan of `check` with these options."""
     arguments = spanproof.check.__kwdefaults__ | options
-    return make_plan(names, **{k: v for k, v in arguments.items() if k not in ("names", "draw")})
+    return make_plan(
+        names, **{k: v for k, v in arguments.items() if k not in ("names", "trace", "draw")}
+    )
 
 
 def check_in_parts(source, n_parts, *, names=False, reading=None, engine=None, **options):

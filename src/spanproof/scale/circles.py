@@ -60,20 +60,20 @@ def find_edges(
     }
 
 
-def send_edges(task: Task, turn: int, edges: Columns) -> None:
-    """Keep a part's edges for that round, and tell other parts which targets it still links to."""
-    own, wanted = _channels(turn)
+def send_edges(task: Task, channel: str, edges: Columns) -> None:
+    """Keep a part's edges in the channel, and tell other parts which targets it still links to."""
+    own, wanted = _channels(channel)
     send_rows(task, own, edges, np.full(edges["cause"].size, task.number))
     enters = edges["part"] >= 0
     send_rows(task, wanted, {"key": edges["cause"][enters]}, edges["part"][enters])
 
 
-def find_circles(engine: Engine, n_parts: int, n_edges: int) -> Circles:
-    """The spans on cycles, from the `n_edges` edges that the parts kept for round 0."""
-    turn, n_before = 0, 2 * n_edges
+def find_circles(engine: Engine, n_parts: int, channel: str, n_edges: int) -> Circles:
+    """The spans on cycles, from the `n_edges` edges that the parts kept in the channel."""
+    n_before = 2 * n_edges
     while _FEW_EDGES < n_edges < _SHRINK * n_before:
-        stage = Stage("following links", n_parts, partial(_peel, turn), _channels(turn))
-        turn, n_before, n_edges = turn + 1, n_edges, sum(engine.run(stage))
+        stage = Stage("following links", n_parts, partial(_peel, channel), _channels(channel))
+        channel, n_before, n_edges = f"{channel}+", n_edges, sum(engine.run(stage))
     if not n_edges:
         return Circles()
     if n_edges * _EDGE_BYTES > engine.task_bytes:
@@ -81,7 +81,9 @@ def find_circles(engine: Engine, n_parts: int, n_edges: int) -> Circles:
             lacking=f"{n_edges:,} parents and links form chains across traces, too many to search "
             "for cycles in this memory (raise --memory)"
         )
-    stage = Stage("looking for cycles", n_parts, partial(_receive_edges, turn), _channels(turn))
+    stage = Stage(
+        "looking for cycles", n_parts, partial(_receive_edges, channel), _channels(channel)
+    )
     parts = list(engine.run(stage))
     edges = {name: np.concatenate([part[name] for part in parts]) for name in _EDGE}
     nodes, cause, effect = _number_nodes(edges)
@@ -91,13 +93,13 @@ def find_circles(engine: Engine, n_parts: int, n_edges: int) -> Circles:
     return Circles(nodes[chosen], by_links[chosen], by_order[chosen])
 
 
-def _channels(turn: int) -> tuple[str, str]:
-    return f"edges {turn}", f"linked targets {turn}"
+def _channels(channel: str) -> tuple[str, str]:
+    return channel, f"targets of {channel}"
 
 
-def _receive_edges(turn: int, task: Task) -> Columns:
+def _receive_edges(channel: str, task: Task) -> Columns:
     """The part's edges that are still on a path from an entry to an exit."""
-    own, wanted = _channels(turn)
+    own, wanted = _channels(channel)
     edges = receive_rows(task, own, _EDGE)
     keys = receive_rows(task, wanted, {"key": "<i8"})["key"]
     nodes, cause, effect = _number_nodes(edges)
@@ -106,9 +108,9 @@ def _receive_edges(turn: int, task: Task) -> Columns:
     return {name: values[through[cause] & through[effect]] for name, values in edges.items()}
 
 
-def _peel(turn: int, task: Task) -> int:
-    edges = _receive_edges(turn, task)
-    send_edges(task, turn + 1, edges)
+def _peel(channel: str, task: Task) -> int:
+    edges = _receive_edges(channel, task)
+    send_edges(task, f"{channel}+", edges)
     return edges["cause"].size
 
 

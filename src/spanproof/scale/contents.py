@@ -14,9 +14,9 @@ from spanproof.formats.readers import Reading
 from spanproof.recording.contents import Circles, Contents, Repaired
 from spanproof.recording.inputs import Input
 from spanproof.recording.rules.rewriting import with_ids
-from spanproof.scale import prepare
 from spanproof.scale.engine import Task
 from spanproof.scale.fragments import join_tables
+from spanproof.scale.prepare import Kept, WholeIds
 from spanproof.scale.scatter import Channels
 from spanproof.table import Table
 from spanproof.table.hashes import id_words
@@ -32,18 +32,19 @@ class Layout(NamedTuple):
 
     n_parts: int
     channels: Channels
+    kept: Kept
     input_numbers: Int64
     readings: list[Reading]
     inputs: tuple[Input, ...]
     surveys: Mapping[str, Any]
-    whole_ids: prepare.WholeIds
+    whole_ids: WholeIds
     circles: Circles
 
     @property
     def reads(self) -> tuple[str, ...]:
         """The channels that a part is read from."""
-        own = prepare.SPANS, prepare.TOUCHED, prepare.TARGETS
-        return (*own, self.channels.metrics, self.channels.logs)
+        kept, channels = self.kept, self.channels
+        return kept.spans, kept.touched, kept.targets, channels.metrics, channels.logs
 
 
 class SomeSpans(Contents):
@@ -75,8 +76,10 @@ class PartContents(SomeSpans):
 
     @cached_property
     def repaired(self) -> Repaired:
-        spans = join_tables(Table, self._task.receive(prepare.SPANS), self._layout.surveys)
-        (message,) = self._task.receive(prepare.TOUCHED)
+        spans = join_tables(
+            Table, self._task.receive(self._layout.kept.spans), self._layout.surveys
+        )
+        (message,) = self._task.receive(self._layout.kept.touched)
         touched = {each.rule: each for each in pickle.loads(message)}  # noqa: S301 - our own
         identity = identify(_with_whole_ids(spans, self._layout.whole_ids))
         return Repaired(identity, touched, np.zeros(0, np.int64))
@@ -90,16 +93,16 @@ class PartContents(SomeSpans):
         return join_tables(Logs, self._task.receive(self._layout.channels.logs), {})
 
     def with_targets(self) -> Contents:
-        if not self._task.size(prepare.TARGETS):
+        if not self._task.size(self._layout.kept.targets):
             return self
-        targets = join_tables(Table, self._task.receive(prepare.TARGETS), {})
+        targets = join_tables(Table, self._task.receive(self._layout.kept.targets), {})
         spans = concat_parts([self.repaired.identity.table, targets])
         linked = SomeSpans(self._layout, share_scopes(spans))
         linked.part_number, linked.has_real_time = self.part_number, False
         return linked
 
 
-def _with_whole_ids(spans: Table, whole_ids: prepare.WholeIds) -> Table:
+def _with_whole_ids(spans: Table, whole_ids: WholeIds) -> Table:
     """With the links to cut trace ids of other parts repaired, as those within a part are."""
     if not whole_ids:
         return spans

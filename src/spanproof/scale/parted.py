@@ -19,18 +19,18 @@ from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads
 from spanproof.recording.inputs import Input, describe
 from spanproof.recording.names import doubts, read_names
-from spanproof.recording.rules.time_unit import TIME_RANGES, predict_latest_ns
+from spanproof.recording.rules.time_unit import TIME_RANGES
 from spanproof.recording.steps import Steps, execute
 from spanproof.scale.circles import find_circles
 from spanproof.scale.contents import Layout
 from spanproof.scale.engine import Engine, Stage
 from spanproof.scale.feed import Feed
 from spanproof.scale.options import PARTS_MAX, format_size
-from spanproof.scale.prepare import Prepare, Prepared
+from spanproof.scale.prepare import Kept, Prepare, Prepared
 from spanproof.scale.rounds import MEMORY_PER_BYTE, Rounds
 from spanproof.scale.routing import Router, find_aliases
 from spanproof.scale.scatter import Census, Channels, Scatter
-from spanproof.table.facts import LATEST
+from spanproof.table.facts import LATEST, MODERN_NS
 from spanproof.table.mixed import Mixed
 from spanproof.vocabulary.thresholds import Thresholds
 
@@ -116,13 +116,15 @@ class _Input:
         router, channels, readings, census = self._scatter_to_fit()
         engine, n = self.engine, router.n_parts
         numbers = np.asarray(self._feed.input_numbers, np.int64)
-        surveys = {
-            TIME_RANGES.name: census.time_ranges,
-            LATEST: predict_latest_ns(census.latest_ns, census.time_ranges),
-        }
-        work = Prepare(router, channels, surveys, numbers)
-        stage = Stage("normalising", n, work, (channels.spans, channels.requests))
-        prepared: Prepared = reduce(Prepared.merged, engine.run(stage))
+        surveys = {TIME_RANGES.name: census.time_ranges, LATEST: census.latest_ns}
+        for attempt in range(2):  # again if normalising changed whether times count from zero
+            kept = Kept.of(attempt)
+            work = Prepare(router, channels, kept, surveys, numbers)
+            stage = Stage("normalising", n, work, (channels.spans, channels.requests))
+            prepared: Prepared = reduce(Prepared.merged, engine.run(stage))
+            surveys = surveys | {LATEST: prepared.latest_ns}
+            if (prepared.latest_ns < MODERN_NS) == (census.latest_ns < MODERN_NS):
+                break
         for channel in stage.reads:
             engine.discard(channel)
         facts = prepared.facts.by_input(prepared.n_targets_elsewhere)
@@ -133,12 +135,13 @@ class _Input:
         return Layout(
             n_parts=n,
             channels=channels,
+            kept=kept,
             input_numbers=numbers,
             readings=readings,
             inputs=tuple(map(describe, readings, facts)),
             surveys=surveys | prepared.surveys,
             whole_ids=prepared.whole_ids,
-            circles=find_circles(engine, n, prepared.n_edges),
+            circles=find_circles(engine, n, kept.edges, prepared.n_edges),
         )
 
     def _scatter_to_fit(self) -> tuple[Router, Channels, list[Reading], Census]:

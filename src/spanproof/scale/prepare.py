@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pickle
 from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from dataclasses import replace
+from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -20,18 +21,28 @@ from spanproof.scale.scatter import REQUEST, Channels
 from spanproof.scale.surveys import SURVEYS
 from spanproof.table import Table, views
 from spanproof.table.batches import no_rows
-from spanproof.table.facts import FactCounts, count_facts
+from spanproof.table.facts import FactCounts, count_facts, latest_ns
 from spanproof.table.hashes import hash_columns, id_words, match_keys
 from spanproof.table.identity import Identity, identify
 from spanproof.table.part import TASK_BITS
 from spanproof.table.parts import share_scopes
 from spanproof.vocabulary.otlp import Message
 
-SPANS: Final = "normalised spans"
-TOUCHED: Final = "normalisation"
-TARGETS: Final = "targets of links"
 WholeIds = dict[int, bytes]
 """For a trace id that was cut and is linked to, by its low half: the whole id."""
+
+
+class Kept(NamedTuple):
+    """The channels that one attempt at this stage writes."""
+
+    spans: str
+    touched: str
+    targets: str
+    edges: str
+
+    @classmethod
+    def of(cls, attempt: int) -> Kept:
+        return cls(*(f"normalised {name} {attempt}" for name in cls._fields))
 
 
 class Prepared(NamedTuple):
@@ -42,6 +53,7 @@ class Prepared(NamedTuple):
     surveys: dict[str, Any]
     whole_ids: WholeIds
     n_edges: int  # that may be on cycles through other parts
+    latest_ns: int
 
     def merged(self, other: Prepared) -> Prepared:
         return Prepared(
@@ -50,6 +62,7 @@ class Prepared(NamedTuple):
             {s.name: s.merge(self.surveys[s.name], other.surveys[s.name]) for s in SURVEYS},
             self.whole_ids | other.whole_ids,
             self.n_edges + other.n_edges,
+            max(self.latest_ns, other.latest_ns),
         )
 
 
@@ -58,6 +71,7 @@ class Prepare(NamedTuple):
 
     router: Router
     channels: Channels
+    kept: Kept
     surveys: Mapping[str, Any]
     input_numbers: Int64
 
@@ -73,15 +87,16 @@ class Prepare(NamedTuple):
         del spans
         identity, touched = normalised(identity)
         whole_ids = _find_whole_ids(identity, touched, ids, positions, requests)
-        exits = _answer(task, identity.table, requests, whole_ids)
+        exits = _answer(task, self.kept.targets, identity.table, requests, whole_ids)
         edges = circles.find_edges(identity, self.router, task.number, *exits)
-        circles.send_edges(task, 0, edges)
+        circles.send_edges(task, self.kept.edges, edges)
         everyone = np.arange(len(identity.table))
         for to, message in cut_table(identity.table, everyone, np.full_like(everyone, task.number)):
-            task.send(SPANS, to, message)
-        task.send(TOUCHED, task.number, pa.py_buffer(pickle.dumps(touched)))
+            task.send(self.kept.spans, to, message)
+        task.send(self.kept.touched, task.number, pa.py_buffer(pickle.dumps(touched)))
         surveys = {survey.name: survey.take(identity) for survey in SURVEYS}
-        return Prepared(facts, n_targets, surveys, whole_ids, edges["cause"].size)
+        latest = latest_ns(replace(identity.table, part=None))
+        return Prepared(facts, n_targets, surveys, whole_ids, edges["cause"].size, latest)
 
 
 def _count_targets(spans: Table, ids: Int64, inputs: Any, requests: Columns, n: int) -> Int64:
@@ -107,7 +122,7 @@ def _find_whole_ids(
 
 
 def _answer(
-    task: Task, spans: Table, requests: Columns, whole_ids: WholeIds
+    task: Task, channel: str, spans: Table, requests: Columns, whole_ids: WholeIds
 ) -> tuple[Int64, Int64]:
     """Send the requested spans. Returns (the row, the key) of each that a link asked for."""
     if not requests["span"].size:
@@ -123,7 +138,7 @@ def _answer(
     request, row = match_keys(wanted, hash_columns(*words))
     to, rows = np.divmod(distinct(requests["part"][request].astype(np.int64) << 32 | row), 2**32)
     for part, message in cut_table(_without_causes(spans), rows, to):
-        task.send(TARGETS, part, message)
+        task.send(channel, part, message)
     first = (np.diff(request, prepend=-1) != 0) & (requests["input"][request] >= 0)
     return row[first], keys[request[first]]
 

@@ -167,11 +167,6 @@ def _join_ranges(first: TimeRanges, second: TimeRanges) -> TimeRanges:
 TIME_RANGES: Final = Survey("time ranges", _measure_services, _join_ranges)
 
 
-def predict_latest_ns(latest_ns: int, by_service: TimeRanges) -> int:
-    """From the latest time as recorded, one that is modern if the rule will make any so."""
-    return latest_ns if _all_from_zero(by_service) else max(latest_ns, _LOW_S * 10**9)
-
-
 def _told(used: dict[int, Mask]) -> dict[str, int]:
     """Factor → spans."""
     return {str(ns): int(mask.sum()) for ns, mask in sorted(used.items())}
