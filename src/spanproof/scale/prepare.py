@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Int64, distinct
+from spanproof.arrays import Int32, Int64, distinct
 from spanproof.recording.rules import Touched, normalised
 from spanproof.recording.steps import Columns
 from spanproof.scale import circles
@@ -99,12 +99,13 @@ class Prepare(NamedTuple):
         return Prepared(facts, n_targets, surveys, whole_ids, edges["cause"].size, latest)
 
 
-def _count_targets(spans: Table, ids: Int64, inputs: Any, requests: Columns, n: int) -> Int64:
+def _count_targets(spans: Table, ids: Int64, inputs: Int32, requests: Columns, n: int) -> Int64:
     """By input: the requests of its links that a span of the same input meets."""
     if not requests["span"].size:
         return np.zeros(n, np.int64)
-    own = hash_columns(*ids.T, id_words(spans, "spans", "span_id")[:, 0], inputs)
-    wanted = hash_columns(*(requests[name] for name in ("high", "low", "span", "input")))
+    regular = views.valid(spans.spans.column("trace_id"))
+    own = hash_columns(*ids.T, id_words(spans, "spans", "span_id")[:, 0], inputs, regular)
+    wanted = hash_columns(*(requests[name] for name in ("high", "low", "span", "input", "regular")))
     return np.bincount(requests["input"][distinct(match_keys(wanted, own)[0])], minlength=n)
 
 

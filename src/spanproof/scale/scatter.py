@@ -29,10 +29,16 @@ from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 from spanproof.table.part import TASK_BITS, Part
 from spanproof.table.parts import share_scopes
+from spanproof.table.views import valid
 
 B = TypeVar("B", bound=Batches)
-REQUEST: Final = {"high": "<i8", "low": "<i8", "span": "<i8", "part": "<i4", "input": "<i4"}
-"""The id of a span that a part wants, and the input of the link to it; −1 for a log record."""
+REQUEST: Final = {
+    **dict.fromkeys(("high", "low", "span"), "<i8"),
+    **dict.fromkeys(("part", "input"), "<i4"),
+    "regular": "|b1",
+}
+"""The ids of a span that a part wants; the input of the link to it, or −1 for a log record; and
+whether the trace id has its length."""
 _LARGEST_KEPT: Final = 16
 _EMPTY: Final = {"table": Table.empty(), "metrics": Metrics.empty(), "logs": Logs.empty()}
 
@@ -131,8 +137,11 @@ class Scatter(NamedTuple):
         span = id_words(table, batch, "span_id")[:, 0]
         to = self.router.route(low)
         rows = np.flatnonzero((to != parts) & (span != 0) & ((high | low) != 0))
-        values = high[rows], low[rows], span[rows], parts[rows], np.full(rows.size, number)
-        columns = {name: v.astype(t) for (name, t), v in zip(REQUEST.items(), values, strict=True)}
+        regular = valid(getattr(table, batch).column("trace_id"))
+        values = high, low, span, parts, np.full(span.size, number), regular
+        columns = {
+            name: v[rows].astype(t) for (name, t), v in zip(REQUEST.items(), values, strict=True)
+        }
         send_rows(task, self.channels.requests, columns, to[rows])
 
 
