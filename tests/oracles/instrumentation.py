@@ -263,7 +263,8 @@ class Instrumentation(Spans):
     def ids(self):
         spans = sorted((service(s), operation(s), s.name) for s in self.spans)
         alike = ((key, [*own]) for key, own in groupby(spans, lambda one: one[:2]))
-        return [(key, len(own), len(set(own))) for key, own in alike if "{id}" in key[1]]
+        found = [(key, len(own), len(set(own))) for key, own in alike if "{id}" in key[1]]
+        return [one for one in found if one[2] >= self.limits.id_names]
 
     def kinds(self):
         def is_wrong(span, up):

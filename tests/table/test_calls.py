@@ -90,8 +90,8 @@ def test_a_status_may_be_a_number_or_its_digits():
 
 
 def test_identifiers_are_equal_for_a_number_and_its_digits():
-    columns = calls({}, *({"id": value} for value in (7, "7", 8, "x", "x", 0)))
-    none, *numbers = columns.identifiers(("id",), np.arange(7)).tolist()
-    assert none == -1
-    assert [numbers.index(number) for number in numbers] == [0, 0, 2, 3, 3, 5]
-    assert min(numbers) >= 0
+    values = (7, "7", "007", "x", 0, -(2**63))
+    texts = calls({}, *({"id": value} for value in values)).identifiers(("id",), np.arange(7))
+    assert [texts.at(row) for row in range(7)] == ["", *map(str, values)]
+    assert texts.codes[0] == -1
+    assert texts.codes[1] == texts.codes[2]

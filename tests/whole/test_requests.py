@@ -17,7 +17,6 @@ from tests.support.request_worlds import LOW, RequestWorld, moved, recording_of
 
 import spanproof
 from spanproof.order.names import Names
-from spanproof.order.tallies import add_tallies
 from spanproof.topics.instrumentation.convention import judge as convention
 from spanproof.topics.instrumentation.propagation import judge as propagation
 from spanproof.topics.registry import CHECKS
@@ -36,7 +35,6 @@ FIGURES = {  # rule: what the twin reports of its worst case
     "serial": lambda facts: facts["saving_ns"],
     **dict.fromkeys(("ended", "clients", "chain"), lambda facts: facts["in_one_trace"]),
 }
-ACROSS_TRACES = {"queue", "process", "call", "message"}
 world_of = cache(RequestWorld)
 
 
@@ -48,13 +46,13 @@ def tallies(world):
     recording = recording_of(world)
     found = {"mismatch": tally_mismatches(recording.requests)}
     for check in (pattern, propagation, convention):
-        found |= check.tallies(recording)
+        found |= recording.run(check.search())[0].tallies
     return found
 
 
 def as_the_twin_has_it(rule, key, total):
     if rule == "ids":
-        return key, total.n_spans, len(total.names)
+        return key, total.n_spans, total.n_cases
     figure = FIGURES.get(rule, lambda _facts: 0)(total.worst.facts)
     if rule == "queue":
         figure = total.rank[0], total.worst.facts["servers"]
@@ -122,25 +120,6 @@ def test_a_shifted_clock_changes_no_finding_but_those_between_services(seed):
         for one in (world, moved(world, {"cart": offset}))
     )
     assert after == before
-
-
-@pytest.mark.parametrize("seed", SEEDS[:24])
-@pytest.mark.thorough(every=3)
-def test_the_tallies_of_parts_add_up_to_those_of_the_whole(seed):
-    def without_rows(tally):
-        return [
-            (k, one._replace(worst=one.worst._replace(rows=()), rank=one.rank[:-1]))
-            for k, one in tally.items()
-        ]
-
-    world, parts = world_of(seed), [World() for _ in range(3)]
-    for span in world.spans:
-        parts[span.trace[0] % 3].spans.append(span)
-    of_parts = [tallies(part) for part in parts if part.spans]
-    for rule, whole in tallies(world).items():
-        if rule not in ACROSS_TRACES:
-            added = add_tallies(part[rule] for part in of_parts)
-            assert (rule, without_rows(added)) == (rule, without_rows(whole))
 
 
 @given(tables())

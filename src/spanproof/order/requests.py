@@ -9,16 +9,20 @@ all spans with equal resources. Spans without a start or an end take no part.
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Hashable
 from functools import cached_property
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.order.names import Names
+from spanproof.order.span_keys import SpanKeys
+from spanproof.order.timeline import Timeline
 from spanproof.table.calls import CallAttributes
 from spanproof.table.facts import has_end, parent_cycles
-from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
+from spanproof.table.grouping import mask_of, number_keys, rows_where
+from spanproof.table.hashes import hash_columns, id_words
 from spanproof.table.identity import NO_PARENT, Identity
 from spanproof.table.resources import same_resource
 from spanproof.table.texts import MASK, Style, Texts
@@ -26,6 +30,7 @@ from spanproof.vocabulary.attributes import SDK_LANGUAGE
 from spanproof.vocabulary.calls import SCOPE_KEYS
 from spanproof.vocabulary.otlp import SpanKind
 
+T = TypeVar("T")
 _DURATION_MAX_NS: Final = 2**55  # over a year: a wrong time, which products must not overflow on
 _LABEL_MAX: Final = 70
 _COLUMNS: Final = re.compile(r"(?<=^SELECT ).+?(?= FROM )", re.IGNORECASE)
@@ -51,7 +56,7 @@ def subtree_maxima(parent: Int32, values: Integers | Mask) -> Int64:
     return maxima
 
 
-class Requests:
+class Requests(Timeline):
     """The spans of a table as requests. Arrays are by row, and made when first asked for.
 
     timed   bool[n]   has a start and an end
@@ -60,9 +65,11 @@ class Requests:
 
     def __init__(self, identity: Identity, attributes: CallAttributes) -> None:
         self.identity, self.attributes, table = identity, attributes, identity.table
-        self.start = np.ascontiguousarray(table.numbers("spans", "start_time_unix_nano"))
-        self.end = np.ascontiguousarray(table.numbers("spans", "end_time_unix_nano"))
-        self.duration = self.end - self.start
+        super().__init__(
+            table.numbers("spans", "start_time_unix_nano"),
+            table.numbers("spans", "end_time_unix_nano"),
+            id_words(table, "spans", "span_id")[:, 0],
+        )
         self.timed = has_end(table) & (self.duration >= 0) & (self.duration < _DURATION_MAX_NS)
         parent = identity.parent
         usable = self.timed & (parent >= 0) & (parent_cycles(parent)[0] < 0)
@@ -70,9 +77,14 @@ class Requests:
             usable &= self.timed[parent.clip(0)]
         self.parent = np.where(usable, parent, np.int32(-1))
         self._kinds: dict[SpanKind, Mask] = {}
+        self._remembered: dict[tuple[object, ...], Any] = {}
 
-    def __len__(self) -> int:
-        return self.parent.size
+    def remember(self, compute: Callable[..., T], *arguments: Hashable) -> T:
+        """`compute(self, *arguments)`, once for all the steps that run on a whole recording."""
+        if (key := (compute, *arguments)) not in self._remembered:
+            self._remembered[key] = compute(self, *arguments)
+        result: T = self._remembered[key]
+        return result
 
     def of_kind(self, kind: SpanKind) -> Mask:
         """The timed spans of a kind; those without one count as INTERNAL, as OTLP allows."""
@@ -108,13 +120,8 @@ class Requests:
         return same_resource(self.identity.table, ignoring=SCOPE_KEYS)[self.identity.resource]
 
     @cached_property
-    def lifetimes(self) -> Int64:
-        """By process: the time from its first start to its last end."""
-        process, n = self.process[self.timed], int(self.process.max()) + 1
-        first, last = np.full(n, 2**63 - 1), np.zeros(n, np.int64)
-        np.minimum.at(first, process, self.start[self.timed])
-        np.maximum.at(last, process, self.end[self.timed])
-        return last - first
+    def keys(self) -> SpanKeys:
+        return SpanKeys(self.identity, self.process)
 
     @cached_property
     def local_parent(self) -> Int32:
@@ -138,12 +145,6 @@ class Requests:
         return self.attributes.name.templates(Style.NAME)
 
     @cached_property
-    def tiebreak(self) -> Int64:
-        """Orders spans that are equal in all else, whatever their rows and clocks."""
-        ids = self.identity.table.spans.column("span_id")
-        return np.frombuffer(ids.buffers()[1] or b"", np.int64)[ids.offset :][: len(ids)]
-
-    @cached_property
     def positions(self) -> Int64:
         """What identifies a span across the parts of an input."""
         return self.identity.table.positions
@@ -154,29 +155,24 @@ class Requests:
         callers = self.of_kind(SpanKind.CLIENT) & (self.n_children == 1)
         return rows_where(self.of_kind(SpanKind.SERVER) & self.under(callers))
 
-    def by_start(self, groups: Groups) -> Groups:
-        return groups.sort(self.start, self.end, self.tiebreak)
-
-    def by_end(self, groups: Groups) -> Groups:
-        return groups.sort(self.end, self.start, self.tiebreak)
-
-    def cover(self, groups: Groups) -> tuple[Int64, Int64]:
-        """Of groups by start: (by place, from when it alone covers time; the most in turn)."""
-        from spanproof.kernels.requests import cover
-
-        own_start, in_turn = np.empty(groups.rows.size, np.int64), np.empty(len(groups), np.int64)
-        cover(groups.bounds, groups.rows, self.start, self.end, own_start, in_turn)
-        return own_start, in_turn
-
     def endpoints(self, rows: Int32) -> Int32:
         """A number for each row's HTTP method and path, else its RPC method; −1 without either."""
+        http, method, path, service, rpc = self._addresses(rows)
+        first, second = np.where(http, (method.codes, path.codes), (service.codes, rpc.codes))
+        return np.where(second >= 0, number_keys(http.view(np.int8), first, second), np.int32(-1))
+
+    def hash_endpoints(self, rows: Int32) -> Int64:
+        """The same as a hash that all parts agree on, for rows that have an endpoint."""
+        http, *texts = self._addresses(rows)
+        method, path, service, rpc = map(self.keys.of_texts, texts)
+        return hash_columns(http.view(np.int8), *np.where(http, (method, path), (service, rpc)))
+
+    def _addresses(self, rows: Int32) -> tuple[Mask, Texts, Texts, Texts, Texts]:
+        """(whether it has both of the next two, HTTP method, path, RPC service, RPC method)."""
         attributes = self.attributes
-        place = attributes.path.take(rows).otherwise(attributes.url.take(rows))
-        path, method = place.templates(Style.PATH).codes, attributes.method.codes[rows]
-        http, rpc = (path >= 0) & (method >= 0), attributes.rpc_method.codes[rows]
-        first = np.where(http, method, attributes.rpc_service.codes[rows])
-        number = number_keys(http.view(np.int8), first, np.where(http, path, rpc))
-        return np.where(http | (rpc >= 0), number, np.int32(-1))
+        path = attributes.path.take(rows).otherwise(attributes.url.take(rows)).templates(Style.PATH)
+        method, rpc = attributes.method.take(rows), attributes.rpc_method.take(rows)
+        return method.present & path.present, method, path, attributes.rpc_service.take(rows), rpc
 
     def targets(self, rows: Int32) -> Int32:
         """A number for each row's method and whole URL, else endpoint, else statement, or −1."""

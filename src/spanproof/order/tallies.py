@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Integers, Numbers
+from spanproof.arrays import Int32, Integers, Mask, Numbers
 from spanproof.findings import ROWS_MAX, Code, Finding
 from spanproof.order.requests import Requests
 from spanproof.table.grouping import Groups
@@ -25,17 +25,20 @@ _HALF: Final = 2**22
 class Example(NamedTuple):
     """One case: the names of its group, its spans, and plain facts for sentences and evidence.
 
-    A rule gives `rows`; in a tally they are positions. `names` are texts of which the group counts the distinct ones.
+    A rule gives its spans as rows. In a tally they are positions.
     """
 
     key: tuple[str, ...]
     rows: Sequence[int] | Int32
     facts: dict[str, Any]
-    names: frozenset[str] = frozenset()
 
 
 class Total(NamedTuple):
-    """A group. `rank` orders worst cases; `language` is that of the SDK where the fix belongs."""
+    """A group of cases.
+
+    `rank` orders worst cases, and ends with the position of the span where the fix
+    belongs. `language` is that of this span's SDK.
+    """
 
     n_cases: int
     n_spans: int
@@ -44,14 +47,9 @@ class Total(NamedTuple):
     worst: Example
     language: str
 
-    @property
-    def names(self) -> frozenset[str]:
-        return self.worst.names
-
     def plus(self, other: Total) -> Total:
         worse = max(self, other, key=lambda total: (total.rank, total.worst.rows))
         return worse._replace(
-            worst=worse.worst._replace(names=self.names | other.names),
             n_cases=self.n_cases + other.n_cases,
             n_spans=self.n_spans + other.n_spans,
             cost_ns=self.cost_ns + other.cost_ns,
@@ -92,38 +90,51 @@ def tally(
     """
     if not spans.size:
         return {}
+
+    def locate(case: int) -> tuple[Example, str]:
+        example = describe(case)
+        positions = requests.positions[np.asarray(example.rows[:ROWS_MAX], np.intp)]
+        return example._replace(rows=tuple(positions.tolist())), requests.language(int(spans[case]))
+
     groups = Groups.by(np.arange(spans.size), *keys)
-    ranks = [np.asarray(size, np.int64) for size in sizes]
-    ranks += [requests.tiebreak[spans], requests.positions[spans]]
-    leading = np.ones(spans.size, np.bool_)
-    for rank in ranks:
-        values = np.where(leading, rank[groups.rows], np.iinfo(np.int64).min)
-        leading &= values == groups.max(values)[groups.number]
-    worst = groups.max(np.where(leading, groups.rows, -1)).tolist()
-    counts = groups.sizes if n_spans is None else groups.sum(n_spans[groups.rows])
-    costs = [0] * len(groups) if cost_ns is None else _sum_exactly(groups, cost_ns[groups.rows])
+    ranks = [*sizes, requests.tiebreak[spans], requests.positions[spans]]
+    return sum_cases(groups, ranks, locate, n_spans=n_spans, cost_ns=cost_ns)
+
+
+def sum_cases(
+    groups: Groups,
+    ranks: Sequence[Numbers],
+    describe: Callable[[int], tuple[Example, str]],
+    *,
+    n_cases: Numbers | None = None,
+    n_spans: Numbers | None = None,
+    cost_ns: Numbers | None = None,
+) -> Tally:
+    """Of grouped cases, each of which may stand for `n_cases`. `describe` also gives a language."""
+    if not len(groups):
+        return {}
+    cases = groups.sizes.tolist() if n_cases is None else _sum_exactly(groups, n_cases)
+    spans = cases if n_spans is None else _sum_exactly(groups, n_spans)
+    costs = [0] * len(groups) if cost_ns is None else _sum_exactly(groups, cost_ns)
     totals = (
-        Total(
-            n_cases,
-            int(n),
-            cost,
-            tuple(int(rank[case]) for rank in ranks),
-            _with_positions(requests, describe(case)),
-            requests.language(int(spans[case])),
-        )
-        for case, n_cases, n, cost in zip(worst, groups.sizes.tolist(), counts, costs, strict=True)
+        Total(cases[k], spans[k], costs[k], tuple(int(r[case]) for r in ranks), *describe(case))
+        for k, case in enumerate(find_worst(groups, ranks).tolist())
     )
     return add_tallies({total.worst.key: total} for total in totals)
 
 
-def _with_positions(requests: Requests, example: Example) -> Example:
-    rows = np.asarray(example.rows[:ROWS_MAX], np.intp)
-    return example._replace(rows=tuple(requests.positions[rows].tolist()))
+def find_worst(groups: Groups, ranks: Sequence[Numbers | Mask]) -> Int32:
+    """For each group, the row with the greatest ranks, which are by row; of equal ones the last."""
+    leading = np.ones(groups.rows.size, np.bool_)
+    for rank in ranks:
+        values = np.where(leading, rank[groups.rows].astype(np.int64), np.iinfo(np.int64).min)
+        leading &= values == groups.max(values)[groups.number]
+    return groups.max(np.where(leading, groups.rows, -1)).astype(np.int32)
 
 
 def _sum_exactly(groups: Groups, values: Numbers) -> list[int]:
-    """In two halves, since a rounded sum would depend on the parts."""
-    high, low = (groups.sum(half).tolist() for half in np.divmod(values, _HALF))
+    """Of values by row; in two halves, since a rounded sum would depend on the parts."""
+    high, low = (groups.sum(half).tolist() for half in np.divmod(values[groups.rows], _HALF))
     return [int(upper) * _HALF + int(lower) for upper, lower in zip(high, low, strict=True)]
 
 

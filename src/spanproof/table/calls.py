@@ -15,14 +15,16 @@ import numpy.typing as npt
 import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64, Integers, Mask, Numbers
+from spanproof.table.interning import Interner
 from spanproof.table.table import Table
-from spanproof.table.texts import MASK, Style, Texts, no_codes
+from spanproof.table.texts import MASK, Style, Texts, buffers_of, no_codes
 from spanproof.vocabulary import calls as names
 from spanproof.vocabulary.otlp import StatusCode, ValueType
 
 SERVER_ERROR: Final = 500
 WEBSOCKET: Final = 101
 _DIGITS_MAX: Final = 18  # of a text that is read as a number: always an int64
+_INT64_WIDTH: Final = 20  # characters, with a sign
 
 
 class CallAttributes:
@@ -47,17 +49,26 @@ class CallAttributes:
         ranks = np.array([key.startswith(prefixes) for key in self._keys], np.uint8)
         return self._find(ranks) >= 0
 
-    def identifiers(self, keys: tuple[str, ...], rows: Integers) -> Int64:
-        """For these rows a number that is equal where the values are; −1 where there is none."""
+    def identifiers(self, keys: tuple[str, ...], rows: Integers) -> Texts:
+        """For these rows: the text under the first of these keys, or the digits of its integer."""
+        if not rows.size:
+            return Texts(no_codes(0), self._strings.dictionary)
         places = self._places(keys)[rows]
         texts = Texts(self._codes(places), self._strings.dictionary)
         numbers, is_number = self._integers(places)
         if not is_number.any():
-            return texts.codes.astype(np.int64)
-        parsed = texts.evaluate(lambda text: _number(text) + 1) - 1
-        numbers, is_number = np.where(is_number, numbers, parsed), is_number | (parsed >= 0)
-        ranks = np.unique(numbers, return_inverse=True)[1] + len(texts.dictionary)
-        return np.where(is_number, ranks, texts.codes)
+            return texts
+        interner, known = Interner(text=False), np.full(len(texts.dictionary) + 1, -1, np.int32)
+        if (used := texts.used()).size:
+            ends, data = buffers_of(texts.dictionary)
+            known[used] = interner.codes(data, ends[used], ends[used + 1] - ends[used])
+        digits = numbers[is_number].astype(f"S{_INT64_WIDTH}").view(np.uint8)
+        at = np.arange(0, digits.size, _INT64_WIDTH, dtype=np.int32)
+        codes = known[texts.codes]
+        codes[is_number] = interner.codes(
+            digits, at, np.add.reduceat(digits > 0, at, dtype=np.int32)
+        )
+        return Texts(codes, interner.dictionary())
 
     def counts(self, keys: tuple[str, ...]) -> Int64:
         """int64[n]: the whole number under the first of these keys; negative for none."""

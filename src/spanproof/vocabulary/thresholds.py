@@ -63,6 +63,7 @@ class Thresholds:
         0.1, "maximum gap between tasks, as a share of their median duration"
     )
     id_names: int = _count(5, "span names that differ only in an id")
+    stretch_spans: int = _count(100_000, "approximate maximum of spans that are compared at once")
 
 
 DEFAULT_THRESHOLDS: Final = Thresholds()

@@ -5,7 +5,6 @@ Notes, never a verdict. Sound and complete for the names and kinds as recorded.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
 from typing import Final
 
 import numpy as np
@@ -15,15 +14,15 @@ from spanproof.findings.durations import plural
 from spanproof.order.requests import Requests, shorten
 from spanproof.order.tallies import Example, Tally, Total, tally
 from spanproof.recording import Recording
-from spanproof.table import views
-from spanproof.table.grouping import Groups, number_keys, rows_where
-from spanproof.table.texts import MASK
+from spanproof.recording.cases import Across, Found, apply_rules
+from spanproof.recording.steps import Steps
+from spanproof.table.grouping import rows_where
 from spanproof.topics.instrumentation.convention.codes import CODES
+from spanproof.topics.instrumentation.convention.ids import search_names
 from spanproof.vocabulary.dialects import SDK_OBJECTS
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import Thresholds
 
-_SHOWN: Final = 5
 _KINDS: Final = {
     "python": "kind=SpanKind.{}",
     "java": "setSpanKind(SpanKind.{})",
@@ -33,27 +32,24 @@ _KINDS: Final = {
 }
 
 
-def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+def analyse(limit: int | None) -> Steps[Judgement]:
     """A finding for each default name, each name with ids, and each pair of services."""
-    findings = findings_of(tallies(recording, is_whole=True), recording.thresholds)
-    return Judgement.of("convention", findings, limit, covered=recording.requests.coverage())
+    (tallies, covered, lacking), _limits = yield from search()
+    covered.pop("selected_traces", None)  # one trace shows names and kinds as well as many do
+    rules = {"unnamed": _unnamed, "ids": _ids, "kinds": _kinds}
+    findings = (word(total) for rule, word in rules.items() for total in tallies[rule].values())
+    return Judgement.of("convention", findings, limit, covered=covered, lacking=lacking)
 
 
-def tallies(recording: Recording, *, is_whole: bool = False) -> dict[str, Tally]:
-    """By rule; they add up over parts. Of the whole, names with too few ids are left out."""
-    requests = recording.requests
-    exported = recording.formats != {SDK_OBJECTS}  # a test's spans reach no backend
-    return {
-        "unnamed": _tally_unnamed(requests) if exported else {},
-        "ids": _tally_ids(requests, recording.thresholds.id_names if is_whole else 1),
-        "kinds": _tally_kinds(requests),
-    }
+def search() -> Steps[tuple[Found, Thresholds]]:
+    """The tally of each rule."""
+    return apply_rules(_tally_spans, [Across("ids", "ids in names", search_names)])
 
 
-def findings_of(tallies: Mapping[str, Tally], limits: Thresholds) -> Iterator[Finding]:
-    yield from map(_unnamed, tallies["unnamed"].values())
-    yield from (_ids(one) for one in tallies["ids"].values() if len(one.names) >= limits.id_names)
-    yield from map(_kinds, tallies["kinds"].values())
+def _tally_spans(part: Recording) -> dict[str, Tally]:
+    exported = part.formats != {SDK_OBJECTS}  # a test's spans reach no backend
+    unnamed = _tally_unnamed(part.requests) if exported else {}
+    return {"unnamed": unnamed, "kinds": _tally_kinds(part.requests)}
 
 
 def _tally_unnamed(requests: Requests) -> Tally:
@@ -65,34 +61,6 @@ def _tally_unnamed(requests: Requests) -> Tally:
         return Example((service,), [int(rows[case])], {"service": service})
 
     return tally(requests, rows, (identity.service[rows],), describe)
-
-
-def _tally_ids(requests: Requests, n_least: int) -> Tally:
-    name, operation, service = (
-        requests.attributes.name,
-        requests.operation,
-        requests.identity.service,
-    )
-    rows = rows_where(operation.matches(lambda text: MASK in text) & ~requests.attributes.own)
-    number = np.full(len(requests), -1, np.int32)
-    number[rows] = number_keys(service[rows], operation.codes[rows])
-    order = (requests.tiebreak,) * 3
-    named = Groups.by(rows, number[rows], name.codes[rows]).sort(*order).last  # a span a name
-    alike = Groups.numbered(named, number[named], int(number.max(initial=-1)) + 1).sort(*order)
-    rows = rows[alike.sizes[number[rows]] >= n_least]
-
-    def describe(case: int) -> Example:
-        members = alike.members(number[rows[case]])
-        row = int(members[-1])
-        facts = {
-            "service": requests.service(row),
-            "template": requests.template(row),
-            "example": name.at(row),
-        }
-        names = frozenset(views.taken(name.dictionary, name.codes[members]).to_pylist())
-        return Example((facts["service"], facts["template"]), members[::-1][:_SHOWN], facts, names)
-
-    return tally(requests, rows, (number[rows],), describe)
 
 
 def _tally_kinds(requests: Requests) -> Tally:
@@ -131,7 +99,7 @@ def _unnamed(total: Total) -> Finding:
 
 
 def _ids(total: Total) -> Finding:
-    facts, n = total.worst.facts, len(total.names)
+    facts, n = total.worst.facts, total.n_cases
     service = f" of {facts['service']}" if facts["service"] else ""
     message = f"{n:,} span names{service} differ only in an id: {shorten(facts['template'])}"
     evidence = {"names": n, "spans": total.n_spans}

@@ -15,7 +15,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Float64, Int32, Int64, Integers
-from spanproof.order.requests import Requests
+from spanproof.order.timeline import Timeline
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.vocabulary.thresholds import Thresholds
 
@@ -24,23 +24,40 @@ _BUSY: Final = 0.8  # share of the time around the calls from which a server cou
 _NEARBY: Final = 2  # mean durations of a request, on either side of a call
 
 
+class Processes(Timeline):
+    """Spans, each with the dense number of its process."""
+
+    def __init__(self, start: Int64, end: Int64, tiebreak: Int64, process: Int32) -> None:
+        super().__init__(start, end, tiebreak)
+        self.process = process
+
+    @cached_property
+    def lifetimes(self) -> Int64:
+        """By process: the time from its first start to its last end."""
+        n = int(self.process.max()) + 1
+        first, last = np.full(n, 2**63 - 1), np.zeros(n, np.int64)
+        np.minimum.at(first, self.process, self.start)
+        np.maximum.at(last, self.process, self.end)
+        return last - first
+
+
 class Handlers:
     """Groups of SERVER or CONSUMER spans, each of one process, and the time that they cover.
 
     That time is cut into *pieces*: for each span, from when no earlier one runs to its end.
     """
 
-    def __init__(self, requests: Requests, groups: Groups) -> None:
-        self.requests, self._groups = requests, groups
+    def __init__(self, times: Processes, groups: Groups) -> None:
+        self.times, self._groups = times, groups
 
     @cached_property
     def spans(self) -> Groups:
-        return self.requests.by_start(self._groups)
+        return self.times.by_start(self._groups)
 
     @cached_property
     def _cut(self) -> tuple[Groups, Int64]:
-        low = self.requests.cover(self.spans)[0]
-        has_piece = low < self.requests.end[self.spans.rows]
+        low = self.times.cover(self.spans)[0]
+        has_piece = low < self.times.end[self.spans.rows]
         return self.spans.only(has_piece), low[has_piece]
 
     @property
@@ -54,11 +71,11 @@ class Handlers:
 
     @cached_property
     def high(self) -> Int64:
-        return self.requests.end[self.pieces.rows]
+        return self.times.end[self.pieces.rows]
 
     @cached_property
     def process(self) -> Int32:
-        return self.requests.process[self.spans.first]
+        return self.times.process[self.spans.first]
 
     @cached_property
     def covered(self) -> Float64:
@@ -67,21 +84,21 @@ class Handlers:
     @cached_property
     def share(self) -> Float64:
         """Of the time from the process's first start to its last end."""
-        return self.covered / self.requests.lifetimes[self.process].clip(1)
+        return self.covered / self.times.lifetimes[self.process].clip(1)
 
     def around(self, group: Int32, rows: Int32) -> tuple[Int32, Int32]:
         """For each row: a span of its group that it starts in, and one that holds it; or −1."""
-        requests, pieces, start = self.requests, self.pieces, self.requests.start[rows]
+        times, pieces, start = self.times, self.pieces, self.times.start[rows]
         at = pieces.search(self.high, group, start + 1)
         inside, at = at < pieces.bounds[group + 1], at.clip(max=pieces.rows.size - 1)
         inside &= self.low[at] <= start
-        latest = pieces.rows[pieces.search(requests.start[pieces.rows], group, start + 1) - 1]
-        whole = inside & (requests.end[rows] <= requests.end[latest])
+        latest = pieces.rows[pieces.search(times.start[pieces.rows], group, start + 1) - 1]
+        whole = inside & (times.end[rows] <= times.end[latest])
         return np.where(inside, pieces.rows[at], -1), np.where(whole, latest, -1)
 
     def share_near(self, group: Int32, time: Int64) -> Float64:
         """The share of the time around each moment that its group covers."""
-        mean = self.spans.sum(self.requests.duration[self.spans.rows]) / self.spans.sizes
+        mean = self.spans.sum(self.times.duration[self.spans.rows]) / self.spans.sizes
         reach = (_NEARBY * mean[group]).astype(np.int64).clip(1)
         sums, until = np.append(0, np.cumsum(self.high - self.low)), []
         for moment in (time - reach, time + reach):
@@ -92,7 +109,7 @@ class Handlers:
 
     def share_beyond(self, group: Int32, length: Int64) -> Float64:
         """The share of its covered time in which a span of that length could begin and fit."""
-        duration = self.requests.duration
+        duration = self.times.duration
         spans = self.spans.sort(duration, duration, duration)
         first, last = spans.search(duration[spans.rows], group, length), spans.bounds[group + 1]
         sums = np.append(0, np.cumsum(duration[spans.rows]))  # may wrap; differences hold
@@ -120,12 +137,12 @@ def find_enclosed(
         return rows, rows
     around, holder = handlers.around(group, rows)
     # A server that is never idle while the calls are made is busy, however long it was silent.
-    near = alike.sum(handlers.share_near(group, handlers.requests.start[rows])) / alike.sizes
+    near = alike.sum(handlers.share_near(group, handlers.times.start[rows])) / alike.sizes
     share = handlers.share[group]
     if (busy := np.where(near >= _BUSY, near, 0)[alike.number]).any():
         serving = np.bincount(every.process, every.covered)[handlers.process[group]]
         share = np.maximum(share, busy * handlers.covered[group] / serving)
-    fitting = share * handlers.share_beyond(group, handlers.requests.duration[rows])
+    fitting = share * handlers.share_beyond(group, handlers.times.duration[rows])
     chance = np.minimum(
         _chance(alike, around, share, limits), _chance(alike, holder, fitting, limits)
     )
@@ -138,8 +155,8 @@ def _choose_groups(roots: Int32, label: Int32, handlers: Handlers, limits: Thres
     """By label: the group that holds enough of its roots and is least likely to; or −1."""
     from spanproof.kernels.requests import best_enclosures
 
-    requests, pieces = handlers.requests, handlers.pieces
-    start, process = requests.start[roots], requests.process
+    times, pieces = handlers.times, handlers.pieces
+    start, process = times.start[roots], times.process
     places = Groups.numbered(np.arange(roots.size), process[roots], int(process.max()) + 1)
     places = places.sort(start, start, start)
     low, high = (

@@ -5,37 +5,41 @@ Only a context lost between two services compares their clocks; all else holds f
 
 from __future__ import annotations
 
+from typing import Final
+
 from spanproof.findings import Judgement
 from spanproof.order.tallies import Tally
 from spanproof.recording import Recording
-from spanproof.topics.instrumentation.propagation import leaks, losses, orphans
+from spanproof.recording.cases import Across, Found, apply_rules
+from spanproof.recording.steps import Steps
+from spanproof.topics.instrumentation.propagation import leaks, losses, messages, orphans
 from spanproof.topics.instrumentation.propagation.sentences import findings_of
+from spanproof.vocabulary.thresholds import Thresholds
+
+_LOSSES: Final = (
+    Across("process", "context lost within a process", orphans.search_processes),
+    Across("call", "context lost between services", losses.search_calls),
+    Across("message", "context lost in messages", messages.search_messages),
+)
 
 
-def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+def analyse(limit: int | None) -> Steps[Judgement]:
     """A finding for each place where context is lost, and for each service that leaks it."""
-    found, n_crowded = _search(recording)
-    covered = recording.requests.coverage() | ({"crowded_roots": n_crowded} if n_crowded else {})
-    covered |= {"selected_traces": 1} if recording.trace else {}
-    findings = findings_of(found, recording.thresholds)
-    return Judgement.of("propagation", findings, limit, covered=covered)
+    (tallies, covered, lacking), limits = yield from search()
+    findings = findings_of(tallies, limits)
+    return Judgement.of("propagation", findings, limit, covered=covered, lacking=lacking)
 
 
-def tallies(recording: Recording) -> dict[str, Tally]:
-    """By the evidence's `how`. Leaks are found in one trace at a time, and add up over parts."""
-    return _search(recording)[0]
+def search() -> Steps[tuple[Found, Thresholds]]:
+    """A tally for each value of the evidence's `how`."""
+    return apply_rules(_tally_leaks, _LOSSES)
 
 
-def _search(recording: Recording) -> tuple[dict[str, Tally], int]:
-    """The tallies, and how many roots have too many possible callers to tell."""
-    requests, limits = recording.requests, recording.thresholds
+def _tally_leaks(part: Recording) -> dict[str, Tally]:
+    requests, limits = part.requests, part.thresholds
     adopted = leaks.find_adopted(requests)
-    at_calls, n_crowded = losses.tally_at_calls(requests, limits)
     return {
-        "process": orphans.tally_in_process(requests, limits),
-        "call": at_calls,
-        "message": losses.tally_at_messages(requests),
         "ended": leaks.tally_ended(requests, adopted, limits),
         "clients": leaks.tally_clients(requests, adopted),
         "chain": leaks.tally_chains(requests, limits),
-    }, n_crowded
+    }

@@ -1,28 +1,50 @@
-"""Context lost between services: a SERVER or CONSUMER span begins a trace of its own.
+"""Context lost between services: a SERVER span begins a trace of its own.
 
-Nothing records that, so it is inferred from several traces together: from the endpoint and times
-of a call, or from a message's id.
+Nothing records that, so it is inferred from the endpoints and times of calls in other traces. Calls
+and roots are paired within a stretch of their endpoint. Whether such pairs are usual is decided
+from the counts of all stretches, since among many stretches some would have them by chance.
 """
 
 from __future__ import annotations
 
 import re
-from typing import Final
+from collections import Counter
+from functools import partial
+from operator import add
+from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Float64, Int32, Mask
 from spanproof.order.requests import Requests
-from spanproof.order.tallies import Example, Tally, tally
+from spanproof.order.tallies import Tally, find_worst
+from spanproof.order.timeline import Timeline
+from spanproof.recording import Recording
+from spanproof.recording.cases import (
+    Description,
+    Facts,
+    describe_cases,
+    group_rows,
+    identify_spans,
+    number_rows,
+    stack_rows,
+    take_rows,
+    tally_rows,
+)
+from spanproof.recording.steps import Columns, Sent, Steps, reduce_groups, regroup, scatter
+from spanproof.recording.stretches import Members, Stretches, survey_groups
 from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
-from spanproof.table.identity import MISSING
+from spanproof.table.hashes import hash_columns
 from spanproof.table.texts import Style
-from spanproof.vocabulary import calls as names
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import Thresholds
 
 _CANDIDATES_MAX: Final = 16  # calls that begin shortly before a root; among more, any fit is chance
 _SEVERAL: Final = 3
+_ROOT: Final = 1  # the bits of a span's role: a root may be a proxy as well
+_CLIENT: Final = 2
+_PROXY: Final = 4
+_SERVICES: Final = ("caller_service", "root_service")
 _PROBE: Final = re.compile(
     r"/(?:health_?(?:check)?|ready|readiness|live|liveness|metrics|ping)z?/?(?:$|\?)"
     r"|/(?:health|actuator)/|^grpc\.health\.",
@@ -30,46 +52,40 @@ _PROBE: Final = re.compile(
 )
 
 
-def tally_at_calls(requests: Requests, limits: Thresholds) -> tuple[Tally, int]:
-    """SERVER roots that lie within a childless call of another service to their endpoint.
+class _Fits(NamedTuple):
+    """Calls that hold a root at their endpoint, and the roots that have too many calls to tell."""
 
-    And how many roots have too many such calls to tell.
-    """
-    is_server, service = requests.of_kind(SpanKind.SERVER), requests.identity.service
-    roots = rows_where(is_server & requests.roots)
-    if not roots.size:
-        return {}, 0
-    addressed = requests.attributes.method.present | requests.attributes.rpc_method.present
-    childless = (requests.n_children == 0) & requests.ordinary & addressed
-    clients = rows_where(requests.of_kind(SpanKind.CLIENT) & childless)
-    callers, callees, crowded = _pair(requests, clients, roots)
-    unpaired = roots[~mask_of(callees, len(requests))[roots]]
-    proxies = rows_where(is_server & childless)
-    proxies, behind, crowded_behind = _pair(
-        requests, proxies[~are_probes(requests, proxies)], unpaired
+    caller: Int32
+    root: Int32
+    crowded: Int32
+
+    @property
+    def are_pairs(self) -> Mask:
+        """Those whose call and root fit nothing else."""
+        caller, root = self.caller, self.root
+        return np.asarray((np.bincount(caller)[caller] == 1) & (np.bincount(root)[root] == 1))
+
+
+def search_calls() -> Steps[tuple[Tally, dict[str, int]]]:
+    """SERVER roots that lie within a childless call of another service to their endpoint."""
+    stretches = yield from survey_groups(_find_members, _have_foreign_callers)
+    if not stretches.wanted:
+        return {}, {}
+    rows, n_roots = yield from scatter(partial(_send_spans, stretches), add)
+    rows, n_crowded = yield from regroup(rows, _pair_roots, add)
+    cases, limits = (yield from reduce_groups(rows, _keep_usual, _add_cases)), stretches.limits
+    of_callee = np.array([n_roots[service] for service in cases["root_service"].tolist()])
+    enough = cases["n_pairs"] >= np.maximum(limits.lost_requests, limits.lost_share * of_callee)
+    cases = take_rows(cases, rows_where(enough | ~cases["proxy"]))
+    found = tally_rows(
+        cases | {"group": hash_columns(*(cases[name] for name in _SERVICES))},
+        lambda case: ((cases["position"][case], cases["root"][case]), {}),
+        sizes=(cases["duration"],),
+        n_cases=cases["n_pairs"],
     )
-    pair = number_keys(service[proxies], service[behind])
-    n_roots = np.bincount(service[roots] + 1)[service[behind] + 1]
-    usual = np.bincount(pair)[pair] >= np.maximum(limits.lost_requests, limits.lost_share * n_roots)
-    callers, callees = np.append(callers, proxies[usual]), np.append(callees, behind[usual])
-
-    def describe(case: int) -> Example:
-        caller, callee = int(callers[case]), int(callees[case])
-        facts = {
-            "service": requests.service(caller),
-            "operation": requests.label(caller),
-            "callee": requests.title(callee),
-            "new_trace_id": requests.trace_id(callee),
-            "proxy": bool(is_server[caller]),
-        }
-        key = (requests.service(caller), requests.service(callee))
-        return Example(key, [caller, callee], facts)
-
-    keys = service[callers], service[callees]
-    found = tally(requests, callers, keys, describe, sizes=(requests.duration[callees],))
-    undecided = mask_of(np.append(crowded, crowded_behind), len(requests))
-    undecided[callees] = False
-    return found, int(np.count_nonzero(undecided))
+    n_crowded -= int(cases["n_crowded"].sum())
+    found = yield from describe_cases(found, _describe_caller, (1, _describe_callee))
+    return found, {"crowded_roots": n_crowded} if n_crowded else {}
 
 
 def are_probes(requests: Requests, rows: Int32) -> Mask:
@@ -79,110 +95,159 @@ def are_probes(requests: Requests, rows: Int32) -> Mask:
     return path.matches(_PROBE.search) | attributes.rpc_service.take(rows).matches(_PROBE.search)
 
 
-def _pair(requests: Requests, callers: Int32, roots: Int32) -> tuple[Int32, Int32, Int32]:
-    """The callers and roots that fit each other and nothing else; the roots with too many."""
+def _find_members(requests: Requests) -> Members:
+    is_server, service = requests.of_kind(SpanKind.SERVER), requests.identity.service
+    addressed = requests.attributes.method.present | requests.attributes.rpc_method.present
+    childless = (requests.n_children == 0) & requests.ordinary & addressed
+    role = (is_server & requests.roots & addressed) * np.int8(_ROOT)
+    role[requests.of_kind(SpanKind.CLIENT) & childless] = _CLIENT
+    proxies = rows_where(is_server & childless)
+    role[proxies[~are_probes(requests, proxies)]] |= _PROXY
+    rows = rows_where(role > 0)
+    endpoint = requests.endpoints(rows)
+    rows, endpoint = rows[endpoint >= 0], endpoint[endpoint >= 0]
+
+    def survey(some: Int32) -> Columns:
+        group, services = requests.hash_endpoints(some), requests.keys.of_services(some)
+        return {"group": group, "service": services, "role": role[some]}
+
+    number = number_keys(endpoint, service[rows], role[rows])
+    return Members.of(rows, number, requests.start, survey)
+
+
+def _have_foreign_callers(endpoints: Groups, classes: Columns, _limits: Thresholds) -> Mask:
+    role, service = classes["role"][endpoints.rows], classes["service"][endpoints.rows]
+    both = (endpoints.sum(role & _ROOT) > 0) & (endpoints.sum(role > _ROOT) > 0)
+    return np.asarray(both & (endpoints.max(service) != -endpoints.max(-service)))
+
+
+def _send_spans(stretches: Stretches, part: Recording) -> Sent:
+    """Also counts the SERVER roots of each service."""
+    requests = part.requests
+    members, stretch = stretches.select(requests.remember(_find_members))
+    rows = members.rows
+    columns = take_rows(members.classes, members.number) | identify_spans(requests, rows)
+    columns |= {"start": requests.start[rows], "end": requests.end[rows], "stretch": stretch}
+    columns["trace"] = requests.keys.of_traces(rows)
+    service = requests.keys.of_services(
+        rows_where(requests.of_kind(SpanKind.SERVER) & requests.roots)
+    )
+    roots = group_rows(service)
+    n_roots = dict(zip(service[roots.first].tolist(), roots.sizes.tolist(), strict=True))
+    return Sent(stretch, columns, Counter(n_roots))
+
+
+def _pair_roots(rows: Columns) -> Sent:
+    """Counts of fits, sent by endpoint, and how many roots were crowded. Clients come first."""
+    roots, crowded = rows_where(rows["role"] & _ROOT > 0), np.zeros(rows["role"].size, np.bool_)
+    spans, stretch = Timeline(rows["start"], rows["end"], rows["id"]), number_rows(rows["stretch"])
+    tables = []
+    for role in (_CLIENT, _PROXY):
+        callers = rows_where(rows["role"] & role > 0)
+        fits = _find_fits(spans, rows, stretch, callers, roots)
+        crowded[fits.crowded] = True
+        alike, counts = _count_fits(rows, fits, crowded)
+        counts = stack_rows(counts, _count_side(rows, callers, 0), _count_side(rows, roots, 1))
+        counts["proxy"] = np.full(counts["group"].size, role == _PROXY)
+        tables.append(counts)
+        usual = alike.keep(_are_usual(counts, "stretch")[: len(alike)]).rows
+        roots = roots[~mask_of(fits.root[usual[fits.are_pairs[usual]]], len(spans))[roots]]
+    counts = stack_rows(*tables)
+    return Sent(counts["group"], counts, int(np.count_nonzero(crowded)))
+
+
+def _find_fits(
+    spans: Timeline, rows: Columns, stretch: Int32, callers: Int32, roots: Int32
+) -> _Fits:
     if not callers.size or not roots.size:
-        return callers[:0], roots[:0], roots[:0]
-    endpoint = np.full(len(requests), -1, np.int32)
-    both = np.concatenate([callers, roots])
-    endpoint[both] = requests.endpoints(both)
-    n_endpoints = int(endpoint.max()) + 1
-    callers, roots = callers[endpoint[callers] >= 0], roots[endpoint[roots] >= 0]
-    calls = requests.by_start(Groups.numbered(callers, endpoint[callers], n_endpoints))
+        return _Fits(callers[:0], roots[:0], roots[:0])
+    calls = spans.by_start(Groups.numbered(callers, stretch[callers], int(stretch.max()) + 1))
     # A caller lasts at most twice as long as the root, so it starts at most that long before it.
-    starts, start = requests.start[calls.rows], requests.start[roots]
-    low = calls.search(starts, endpoint[roots], start - requests.duration[roots])
-    n = calls.search(starts, endpoint[roots], start + 1) - low
-    identity, service = requests.identity, requests.identity.service
+    starts, start = spans.start[calls.rows], spans.start[roots]
+    low = calls.search(starts, stretch[roots], start - spans.duration[roots])
+    n = calls.search(starts, stretch[roots], start + 1) - low
+    service, trace = rows["service"], rows["trace"]
     # Calls of the root's own service are no candidates: among them alone, nothing is left open.
     services = service[calls.rows]
     changes = np.concatenate([[0], np.cumsum(services[1:] != services[:-1])])
     many = np.flatnonzero(n > _CANDIDATES_MAX)
     first, last = low[many], low[many] + n[many] - 1
-    crowded = roots[
-        many[(changes[first] != changes[last]) | (services[first] != service[roots[many]])]
-    ]
+    foreign = (changes[first] != changes[last]) | (services[first] != service[roots[many]])
     n[many] = 0
     root = np.repeat(roots, n)
     caller = calls.rows[np.repeat(low - (np.cumsum(n) - n), n) + np.arange(root.size)]
-    fits = requests.end[caller] >= requests.end[root]
-    fits &= requests.duration[caller] <= 2 * requests.duration[root]
-    fits &= (service[caller] != service[root]) & (identity.trace[caller] != identity.trace[root])
-    caller, root = caller[fits], root[fits]
-    chosen = (np.bincount(caller)[caller] == 1) & (np.bincount(root)[root] == 1)
-    chosen &= _are_usual(service, endpoint, (callers, roots), (caller, root))
-    return caller[chosen], root[chosen], crowded
+    fits = spans.end[caller] >= spans.end[root]
+    fits &= spans.duration[caller] <= 2 * spans.duration[root]
+    fits &= (service[caller] != service[root]) & (trace[caller] != trace[root])
+    return _Fits(caller[fits], root[fits], roots[many[foreign]])
 
 
-def _are_usual(
-    service: Int32, endpoint: Int32, every: tuple[Int32, Int32], fits: tuple[Int32, Int32]
-) -> Mask:
-    """Fits at endpoints where a third of both sides have one; among several, half of either.
+def _count_fits(rows: Columns, fits: _Fits, crowded: Mask) -> tuple[Groups, Columns]:
+    """The fits by stretch and pair of services; for each group, its counts and its worst pair."""
+    caller, root, are_pairs, service = fits.caller, fits.root, fits.are_pairs, rows["service"]
+    alike = group_rows(rows["stretch"][root], service[caller], service[root])
+    duration = rows["end"][root] - rows["start"][root]
+    worst = find_worst(alike, [are_pairs, duration, rows["id"][caller], rows["position"][caller]])
+    return alike, {
+        **{name: rows[name][caller[worst]] for name in ("group", "stretch", "id", "position")},
+        "caller_service": service[caller[worst]],
+        "root_service": service[root[worst]],
+        "root": rows["position"][root[worst]],
+        "duration": duration[worst],
+        "n_fits": alike.sizes,
+        "n_fitting_0": alike.count_distinct(caller[alike.rows]),
+        "n_fitting_1": alike.count_distinct(root[alike.rows]),
+        "n_pairs": alike.sum(are_pairs[alike.rows]),
+        "n_crowded": alike.sum((are_pairs & crowded[root])[alike.rows]),
+    }
+
+
+def _count_side(rows: Columns, spans: Int32, side: int) -> Columns:
+    """The callers (side 0) or the roots (side 1), by stretch and service."""
+    alike = group_rows(rows["stretch"][spans], rows["service"][spans])
+    first = spans[alike.first]
+    counts = {_SERVICES[side]: rows["service"][first], f"n_all_{side}": alike.sizes}
+    return counts | {name: rows[name][first] for name in ("group", "stretch")}
+
+
+def _are_usual(counts: Columns, place: str) -> Mask:
+    """Fits where a third of both sides have one; among several, half of either.
 
     Among many calls to an untraced host's `/`, a few enclose another service's `/` by chance.
+    `place` is the column within whose values the counts are added up.
     """
-    caller, root = fits
-    pairs = Groups.by(np.arange(caller.size), service[caller], service[root], endpoint[root])
-    shares = []
-    for rows, fitting in zip(every, fits, strict=True):
-        number = np.zeros(service.size, np.int32)
-        number[rows] = number_keys(service[rows], endpoint[rows])
-        n_all = np.bincount(number[rows])[number[fitting[pairs.first]]]
-        shares.append(pairs.count_distinct(fitting[pairs.rows]) / n_all)
-    usual = np.minimum(*shares) >= 1 / 3
-    usual |= (pairs.sizes >= _SEVERAL) & (np.maximum(*shares) >= 1 / 2)
-    return mask_of(pairs.keep(usual).rows, caller.size)
+
+    def add_up(name: str, *by: str) -> Float64:
+        number = number_rows(*(counts[key] for key in (place, "proxy", *by)))
+        return np.asarray(np.bincount(number, counts[name])[number], np.float64)
+
+    shares = [
+        add_up(f"n_fitting_{side}", *_SERVICES) / add_up(f"n_all_{side}", service).clip(1)
+        for side, service in enumerate(_SERVICES)
+    ]
+    several = (add_up("n_fits", *_SERVICES) >= _SEVERAL) & (np.maximum(*shares) >= 1 / 2)
+    return np.asarray((np.minimum(*shares) >= 1 / 3) | several)
 
 
-def tally_at_messages(requests: Requests) -> Tally:
-    """Consumers of a message that one other trace produced, with no parent or link to it."""
-    attributes, identity = requests.attributes, requests.identity
-    consumes, produces = requests.of_kind(SpanKind.CONSUMER), requests.of_kind(SpanKind.PRODUCER)
-    if not consumes.any() or not produces.any():
-        return {}
-    destination = attributes.texts(names.DESTINATION)
-    rows = rows_where((consumes | produces) & destination.present & (identity.trace >= 0))
-    source = np.full(len(requests), -1, np.int32)  # by row: its message's producer
-    for naming in ((names.PARTITION, names.OFFSET), (names.MESSAGE_ID,)):
-        values = [attributes.identifiers(keys, rows) for keys in naming]
-        named = np.all([value >= 0 for value in values], axis=0)
-        keyed = Groups.by(rows[named], destination.codes[rows[named]], *(v[named] for v in values))
-        sent = produces[keyed.rows]
-        unique = keyed.count_distinct(np.where(sent, identity.trace[keyed.rows], -1)) == 1
-        producer = keyed.sort(produces.astype(np.int64), requests.tiebreak, requests.tiebreak).last
-        known = unique[keyed.number] & ~sent
-        source[keyed.rows[known]] = producer[keyed.number[known]]
-    partition = np.full(len(requests), -1)
-    partition[rows] = attributes.identifiers(names.PARTITION, rows)
-    same = (partition == partition[source]) | (np.minimum(partition, partition[source]) < 0)
-    consumers = rows_where((source >= 0) & same)
-    # A service may write several spans for one message; it is enough that one is connected.
-    handled = Groups.by(consumers, source[consumers], identity.service[consumers])
-    connected = _are_connected(requests, handled.rows, source[handled.rows])
-    consumers = handled.keep(handled.sum(connected) == 0).rows
-
-    def describe(case: int) -> Example:
-        consumer, producer = int(consumers[case]), int(source[consumers[case]])
-        facts = {
-            "service": requests.service(consumer),
-            "operation": requests.label(consumer),
-            "destination": destination.at(consumer),
-            "producer": requests.title(producer),
-            "new_trace_id": requests.trace_id(consumer),
-        }
-        return Example((facts["service"], facts["destination"]), [producer, consumer], facts)
-
-    keys = identity.service[consumers], destination.codes[consumers]
-    return tally(requests, consumers, keys, describe)
+def _keep_usual(counts: Columns) -> Columns:
+    usual = _are_usual(counts, "group") & (counts["n_pairs"] > 0)
+    return _add_cases(take_rows(counts, rows_where(usual)))
 
 
-def _are_connected(requests: Requests, consumers: Int32, producers: Int32) -> Mask:
-    """In one trace; or the consumer's trace has a link to the other, or lacks spans or links."""
-    identity, table = requests.identity, requests.identity.table
-    trace, other = identity.trace[consumers], identity.trace[producers]
-    linking = identity.trace[table.numbers("links", "parent_id")]
-    pair = number_keys(np.append(linking, trace), np.append(identity.link_trace, other))
-    linked = mask_of(pair[: linking.size], pair.size)[pair[linking.size :]]
-    partial = (identity.parent == MISSING) | (table.numbers("spans", "dropped_links_count") > 0)
-    incomplete = mask_of(identity.trace[partial], int(identity.trace.max()) + 2)
-    return np.asarray((trace == other) | linked | incomplete[trace])
+def _add_cases(*tables: Columns) -> Columns:
+    """A row for each pair of services and kind of caller: the worst pair, with the sums of all."""
+    cases = stack_rows(*tables)
+    alike = group_rows(*(cases[name] for name in ("proxy", *_SERVICES)))
+    worst = find_worst(alike, [cases["duration"], cases["id"], cases["position"]])
+    sums = {name: alike.sum(cases[name][alike.rows]) for name in ("n_pairs", "n_crowded")}
+    return take_rows(cases, worst) | sums
+
+
+def _describe_caller(requests: Requests, caller: int, _facts: Facts) -> Description:
+    service, is_proxy = requests.service(caller), bool(requests.of_kind(SpanKind.SERVER)[caller])
+    return (service,), {"service": service, "operation": requests.label(caller), "proxy": is_proxy}
+
+
+def _describe_callee(requests: Requests, root: int, _facts: Facts) -> Description:
+    facts = {"callee": requests.title(root), "new_trace_id": requests.trace_id(root)}
+    return (requests.service(root),), facts

@@ -2,70 +2,189 @@
 
 Where the wait is *inside* the spans, they overlap but end one service time after the k-th before
 them. Where it is *before* them, at most k run at once and each starts as another ends. What the
-servers are (a lock, connections, threads) is not in the data.
+servers are (a lock, connections, threads) is not in the data. A *line* is the spans of one
+process, name and kind.
 """
 
 from __future__ import annotations
 
-from typing import Final
+from functools import partial
+from operator import or_
+from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.order.requests import Requests, shorten, subtree_maxima
-from spanproof.order.tallies import Example, Tally, tally
-from spanproof.table.grouping import Groups, rows_where
+from spanproof.order.tallies import Example, Tally, find_worst, merge_tallies, tally
+from spanproof.order.timeline import Timeline
+from spanproof.recording import Recording
+from spanproof.recording.cases import (
+    Description,
+    Facts,
+    describe_cases,
+    group_rows,
+    identify_spans,
+    sort_rows,
+    take_rows,
+    tally_rows,
+)
+from spanproof.recording.steps import Columns, Sent, Steps, reduce_groups, scatter
+from spanproof.recording.stretches import Members, Stretches, survey_groups
+from spanproof.table.grouping import Groups, number_keys, rows_where
+from spanproof.table.hashes import hash_columns
 from spanproof.topics.speed.patterns.scene import Scene
+from spanproof.vocabulary.thresholds import Thresholds
 
 _SHOWN: Final = 8  # spans that end one after another, the last of which waited longest
 _AT_ONCE: Final = 1.5  # tasks on average, at least
 
 
-def tally_queues(scene: Scene) -> Tally:
-    """By service, name and kind. A case is a process; its cost, the time that its spans waited."""
-    requests, limits = scene.requests, scene.limits
+class _Measured(NamedTuple):
+    """The cases among some queues, the queues of idle spans, and whether any calls another."""
+
+    cases: Tally
+    idle: frozenset[int]
+    has_callers: bool
+
+    def plus(self, other: _Measured) -> _Measured:
+        cases, idle = merge_tallies(self.cases, other.cases), self.idle | other.idle
+        return _Measured(cases, idle, self.has_callers or other.has_callers)
+
+
+def search_queues() -> Steps[tuple[Tally, dict[str, int]]]:
+    """By service, name and kind. A case is a stretch of a line; its cost, the time spent waiting.
+
+    All spans send their times, and only those of queues are asked for more.
+    """
+    stretches = yield from survey_groups(_find_lines, _are_long_enough)
+    if not stretches.wanted:
+        return {}, {}
+    rows, _ = yield from scatter(partial(_send_times, stretches))
+    servers = yield from reduce_groups(rows, partial(_find_queues, stretches.limits), or_)
+    while servers:
+        rows, _ = yield from scatter(partial(_send_queues, stretches, servers))
+        measured = yield from reduce_groups(rows, partial(_measure, servers), _Measured.plus)
+        if not (measured.idle and measured.has_callers):
+            return (yield from describe_cases(measured.cases, _describe_queue)), {}
+        # The callers of idle spans are the deepest queue after all.
+        servers = {key: k for key, k in servers.items() if key not in measured.idle}
+    return {}, {}
+
+
+def _kinds(requests: Requests, rows: Int32) -> Integers:
+    return requests.identity.table.numbers("spans", "kind")[rows].clip(0, 6)
+
+
+def _hash_operations(requests: Requests, owners: Int64, rows: Int32) -> Int64:
+    name = requests.keys.of_texts(requests.operation.take(rows))
+    return hash_columns(owners, name, _kinds(requests, rows))
+
+
+def _find_lines(requests: Requests) -> Members:
+    def survey(some: Int32) -> Columns:
+        return {"group": _hash_operations(requests, requests.keys.of_processes(some), some)}
+
     rows = rows_where(requests.ordinary & (requests.duration > 0))
-    kind = requests.identity.table.numbers("spans", "kind").clip(0, 6)
-    lines = Groups.by(rows, requests.process[rows], requests.operation.codes[rows], kind[rows])
-    lines = requests.by_end(lines.keep(lines.sizes >= limits.queue_spans))
-    lines = lines.keep(_wait_at_one_server(scene, lines))
+    keys = requests.process[rows], requests.operation.codes[rows], _kinds(requests, rows)
+    return Members.of(rows, number_keys(*keys), requests.end, survey)
+
+
+def _are_long_enough(lines: Groups, classes: Columns, limits: Thresholds) -> Mask:
+    return lines.sum(classes["n"][lines.rows]) >= limits.queue_spans
+
+
+def _send_times(stretches: Stretches, part: Recording) -> Sent:
+    requests = part.requests
+    members, stretch = stretches.select(requests.remember(_find_lines))
+    start, end = requests.start[members.rows], requests.end[members.rows]
+    return Sent(stretch, {"stretch": stretch, "start": start, "end": end})
+
+
+def _find_queues(limits: Thresholds, rows: Columns) -> dict[int, int]:
+    """The number of servers, for each stretch that looks like a queue."""
+    # It makes no difference here how spans with equal times are ordered.
+    spans = Timeline(rows["start"], rows["end"], np.arange(rows["end"].size))
+    lines = group_rows(rows["stretch"])
+    lines = spans.by_end(lines.keep(lines.sizes >= limits.queue_spans))
+    lines = lines.keep(_wait_at_one_server(spans, lines, limits))
     if not len(lines):
         return {}
     # As if every span found a server free: that keeps every queue, and spares the others a sort.
-    lines = lines.keep(_count_servers(scene, lines, np.zeros(lines.rows.size, np.int32)) > 0)
-    servers = _count_servers(scene, lines, _occupancy(requests, lines)[0][lines.rows])
-    lines, servers = lines.keep(servers > 0), servers[servers > 0]
-    chosen = 2 * lines.sum(scene.are_idle(lines.rows)) < lines.sizes
-    lines, servers = lines.keep(chosen), servers[chosen]
-    chosen = ~_call_another(requests, lines, _waits(requests, lines, servers) > 0)
-    lines, servers = lines.keep(chosen), servers[chosen]
-    if not len(lines):
-        return {}
-    waits = _waits(requests, lines, servers)
-    child = _find_waiting_children(requests, lines, waits)
-    cost, n_waiting = lines.sum(waits), lines.sum(waits > 0)
+    lines = lines.keep(
+        _count_servers(spans, lines, np.zeros(lines.rows.size, np.int32), limits) > 0
+    )
+    servers = _count_servers(spans, lines, _occupancy(spans, lines)[0][lines.rows], limits)
+    keys = rows["stretch"][lines.first[servers > 0]]
+    return dict(zip(keys.tolist(), servers[servers > 0].tolist(), strict=True))
 
-    def describe(line: int) -> Example:
-        rows, own = lines.members(line), waits[lines.bounds[line] : lines.bounds[line + 1]]
-        at = int(own.argmax())
-        row = int(rows[at])
-        facts = {
-            "how": "inside",
-            "service": requests.service(row),
-            "operation": shorten(requests.template(row)),
-            "example": requests.label(row),
+
+def _send_queues(stretches: Stretches, servers: dict[int, int], part: Recording) -> Sent:
+    requests = part.requests
+    members, stretch = stretches.select(requests.remember(_find_lines))
+    queues = np.array(sorted(servers), np.int64)
+    chosen = np.append(queues, -1)[np.searchsorted(queues, stretch)] == stretch
+    rows, stretch = members.rows[chosen], stretch[chosen]
+    columns = identify_spans(requests, rows) | {
+        "stretch": stretch,
+        "start": requests.start[rows],
+        "end": requests.end[rows],
+        "group": _hash_operations(requests, requests.keys.of_services(rows), rows),
+        "idle": Scene(requests, part.thresholds).are_idle(rows),
+        "calls_another": _call_another(requests, rows, members.number[chosen]),
+    }
+    return Sent(stretch, columns)
+
+
+def _measure(servers_of: dict[int, int], rows: Columns) -> _Measured:
+    rows = sort_rows(rows)
+    spans = Timeline(rows["start"], rows["end"], rows["id"])
+    lines = spans.by_end(group_rows(rows["stretch"]))
+    keys = rows["stretch"][lines.first]
+    servers = np.array([servers_of[key] for key in keys.tolist()], np.int32)
+    waits = _waits(spans, lines, servers)
+    idle = 2 * lines.sum(rows["idle"][lines.rows]) >= lines.sizes
+    n_waiting, cost = lines.sum(waits > 0), lines.sum(waits)
+    callers = ~idle & (2 * lines.sum(rows["calls_another"][lines.rows] & (waits > 0)) >= n_waiting)
+    places = Groups(np.arange(waits.size, dtype=np.int32), lines.bounds)
+    chosen = rows_where(~idle & ~callers)
+    longest = find_worst(places, [waits, -places.rows])[chosen]
+
+    def describe(case: int) -> tuple[Int64, Facts]:
+        line, at = int(chosen[case]), int(longest[case])
+        own = places.members(line)[waits[places.members(line)] > 0]
+        shown = lines.rows[max(at + 1 - _SHOWN, lines.bounds[line]) : at + 1][::-1]
+        return rows["position"][shown], {
             "servers": int(servers[line]),
-            "wait_ns": int(own[at]),
-            "served_ns": int(np.median((requests.duration[rows] - own)[own > 0])),
+            "wait_ns": int(waits[at]),
+            "served_ns": int(np.median(spans.duration[lines.rows[own]] - waits[own])),
         }
-        if child[row] >= 0:
-            facts["waits_in"] = requests.title(int(child[row]))
-        key = (requests.service(row), requests.template(row), str(kind[row]))
-        return Example(key, rows[max(at + 1 - _SHOWN, 0) : at + 1][::-1], facts)
 
-    first = lines.first
-    keys = requests.identity.service[first], requests.operation.codes[first], kind[first]
-    return tally(requests, first, keys, describe, sizes=(cost,), n_spans=n_waiting, cost_ns=cost)
+    cases, cost = take_rows(rows, lines.rows[longest]), cost[chosen]
+    found = tally_rows(cases, describe, sizes=(cost,), n_spans=n_waiting[chosen], cost_ns=cost)
+    return _Measured(found, frozenset(keys[idle].tolist()), bool(callers.any()))
+
+
+def _describe_queue(requests: Requests, row: int, measures: Facts) -> Description:
+    service, template = requests.service(row), requests.template(row)
+    facts = {
+        "how": "inside",
+        "service": service,
+        "operation": shorten(template),
+        "example": requests.label(row),
+        **measures,
+    }
+    # The only child with over half of the wait, even if all of the work is there too.
+    children = requests.remember(_group_children).members(row)
+    chosen = requests.duration[children] > requests.duration[row] - measures["wait_ns"] // 2
+    if (children := children[chosen & (requests.end[children] <= requests.end[row])]).size == 1:
+        facts["waits_in"] = requests.title(int(children[0]))
+    return (service, template, str(_kinds(requests, np.array([row], np.int32))[0])), facts
+
+
+def _group_children(requests: Requests) -> Groups:
+    rows = rows_where(requests.parent >= 0)
+    return Groups.numbered(rows, requests.parent[rows], len(requests))
 
 
 def tally_pools(scene: Scene) -> Tally:
@@ -116,66 +235,51 @@ def tally_pools(scene: Scene) -> Tally:
     return tally(requests, first, keys, describe, sizes=(lost,), n_spans=tasks.sizes, cost_ns=cost)
 
 
-def _find_waiting_children(requests: Requests, lines: Groups, waits: Int64) -> Int32:
-    """By row: the only child with over half of its wait, even if all work is there too; or −1."""
-    wait = np.zeros(len(requests), np.int64)
-    wait[lines.rows] = waits
-    rows = rows_where(requests.under(wait > 0))
-    parents = requests.parent[rows]
-    chosen = requests.duration[rows] > requests.duration[parents] - wait[parents] // 2
-    chosen &= requests.end[rows] <= requests.end[parents]
-    child = np.full(len(requests), -1, np.int32)
-    child[parents[chosen]] = rows[chosen]
-    child[np.bincount(parents[chosen], minlength=len(requests)) > 1] = -1
-    return child
-
-
-def _wait_at_one_server(scene: Scene, lines: Groups) -> Mask:
+def _wait_at_one_server(spans: Timeline, lines: Groups, limits: Thresholds) -> Mask:
     """Lines that wait long enough for k = 1. With more servers they would wait less."""
-    start, end = scene.requests.start[lines.rows], scene.requests.end[lines.rows]
+    start, end = spans.start[lines.rows], spans.end[lines.rows]
     waits = np.roll(end, 1) - start
     waits[lines.bounds[:-1]] = 0
-    return lines.sum(waits.clip(0)) >= scene.limits.queue_wait_share * lines.sum(end - start)
+    return lines.sum(waits.clip(0)) >= limits.queue_wait_share * lines.sum(end - start)
 
 
-def _waits(requests: Requests, lines: Groups, servers: Int32) -> Int64:
+def _waits(spans: Timeline, lines: Groups, servers: Int32) -> Int64:
     """By place: the time from the span's start to the end of the k-th before it, or 0."""
     ahead = np.arange(lines.rows.size, dtype=np.int32) - np.repeat(servers, lines.sizes)
-    waits = requests.end[lines.rows[ahead.clip(0)]] - requests.start[lines.rows]
+    waits = spans.end[lines.rows[ahead.clip(0)]] - spans.start[lines.rows]
     waits[(waits < 0) | (ahead < np.repeat(lines.bounds[:-1], lines.sizes))] = 0
     return waits
 
 
-def _occupancy(requests: Requests, groups: Groups) -> tuple[Int32, Int64]:
+def _occupancy(spans: Timeline, groups: Groups) -> tuple[Int32, Int64]:
     """By row: (how many of its group run when it starts; the time since one ended, or −1)."""
     from spanproof.kernels.requests import occupancy
 
-    running, since = np.zeros(len(requests), np.int32), np.zeros(len(requests), np.int64)
-    orders = requests.by_start(groups).rows, requests.by_end(groups).rows
-    occupancy(groups.bounds, *orders, requests.start, requests.end, running, since)
+    running, since = np.zeros(len(spans), np.int32), np.zeros(len(spans), np.int64)
+    orders = spans.by_start(groups).rows, spans.by_end(groups).rows
+    occupancy(groups.bounds, *orders, spans.start, spans.end, running, since)
     return running, since
 
 
-def _count_servers(scene: Scene, lines: Groups, running: Int32) -> Int32:
+def _count_servers(spans: Timeline, lines: Groups, running: Int32, given: Thresholds) -> Int32:
     from spanproof.kernels.requests import count_servers
 
-    requests, given = scene.requests, scene.limits
     limits = [given.queue_waiting, given.queue_wait_share, given.queue_steady_share]
     limits += [given.queue_factor, given.queue_servers]
     rows, servers, m = lines.rows, np.zeros(len(lines), np.int32), lines.rows.size
-    columns = requests.start[rows], requests.end[rows], running
+    columns = spans.start[rows], spans.end[rows], running
     scratch = (np.empty(m + 1, dtype) for dtype in (np.int32, np.int64, np.int64, np.int32))
     count_servers(lines.bounds, *columns, np.array(limits, np.float64), *scratch, servers)
     return servers
 
 
-def _call_another(requests: Requests, lines: Groups, waiting: Mask) -> Mask:
-    """Lines in which most spans that wait have a span of another line below them."""
-    if len(lines) < 2:
-        return np.zeros(len(lines), np.bool_)
-    above = np.zeros(lines.rows.size, np.bool_)
-    for numbers in (lines.number + 1, len(lines) - lines.number):  # a greater one, or a lesser
+def _call_another(requests: Requests, rows: Int32, line: Int32) -> Mask:
+    """For these spans of queues: whether a span of another line's queue lies below them."""
+    above = np.zeros(rows.size, np.bool_)
+    if not rows.size or line.min() == line.max():
+        return above
+    for numbers in (line + 1, line.max() + 1 - line):  # a greater one, or a lesser
         values = np.zeros(len(requests), np.int64)
-        values[lines.rows] = numbers
-        above |= subtree_maxima(requests.parent, values)[lines.rows] > numbers
-    return 2 * lines.sum(above & waiting) >= lines.sum(waiting)
+        values[rows] = numbers
+        above |= subtree_maxima(requests.parent, values)[rows] > numbers
+    return above

@@ -132,12 +132,21 @@ def _find_nesting(scene: Scene, runs: Groups, layers: list[Int32]) -> _Nesting:
     pairs = Groups.by(np.arange(above.size), runs.number[above], aim[below])
     spread = pairs.count_distinct(above[pairs.rows]) >= 2
     pairs = pairs.keep(spread & (pairs.sizes >= scene.limits.retry_nested))
-    inner = Groups(rows[below[pairs.rows]], pairs.bounds)
-    inner = inner.sort(requests.process.astype(np.int64), requests.start, requests.tiebreak)
-    order = np.lexsort((inner.max(requests.tiebreak[inner.rows]), inner.sizes))
+    inner = _sort_by_process(requests, Groups(rows[below[pairs.rows]], pairs.bounds))
+    order = np.lexsort((inner.first, inner.max(requests.tiebreak[inner.rows]), inner.sizes))
     worst = np.full(len(runs), -1, np.int32)
     worst[runs.number[above[pairs.first]][order]] = order  # the last one written stays
     return _Nesting(inner, worst)
+
+
+def _sort_by_process(requests: Requests, groups: Groups) -> Groups:
+    """Then by start. Processes are in the order of their spans' ids, which parts agree on."""
+    rows, tiebreak = groups.rows, requests.tiebreak[groups.rows]
+    alike = Groups.by(np.arange(rows.size), groups.number, requests.process[rows])
+    process = np.empty(rows.size, np.int64)
+    process[alike.rows] = alike.max(tiebreak[alike.rows])[alike.number]
+    order = np.lexsort((rows, tiebreak, requests.start[rows], process, groups.number))
+    return Groups(rows[order], groups.bounds)
 
 
 def _median_pauses(requests: Requests, runs: Groups) -> Float64:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import cached_property
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -30,9 +29,10 @@ class Scene:
             return np.zeros(0, np.bool_)
         from spanproof.topics.speed.critical.paths import paths_below
 
-        entry, parent = self.requests.entry, self._local_calls.parent
+        calls = self.requests.remember(_find_local_calls)
+        entry, parent = self.requests.entry, calls.parent
         is_asked = mask_of(entry[rows], entry.size)
-        charged = paths_below(self._local_calls, rows_where(is_asked)).on_path
+        charged = paths_below(calls, rows_where(is_asked)).on_path
         spans = rows_where(is_asked[entry])  # of these requests, which are few as a rule
         above = np.where(parent[spans] >= 0, np.searchsorted(spans, parent[spans]), -1)
         waited_for = subtree_maxima(above.astype(np.int32), charged[spans])
@@ -40,17 +40,17 @@ class Scene:
 
     def are_idle(self, rows: Int32) -> Mask:
         """For these rows: whether they only wait for a client, a message or a stream."""
-        return self._idle[rows] if rows.size else np.zeros(0, np.bool_)
+        return self.requests.remember(_find_idle)[rows] if rows.size else np.zeros(0, np.bool_)
 
-    @cached_property
-    def _local_calls(self) -> Calls:
-        from spanproof.topics.speed.critical.calls import calls_of
 
-        calls = calls_of(self.requests.identity)
-        return replace(calls, parent=np.where(self.requests.local_parent >= 0, calls.parent, -1))
+def _find_local_calls(requests: Requests) -> Calls:
+    from spanproof.topics.speed.critical.calls import calls_of
 
-    @cached_property
-    def _idle(self) -> Mask:
-        from spanproof.topics.speed.critical.waits import waits_of
+    calls = calls_of(requests.identity)
+    return replace(calls, parent=np.where(requests.local_parent >= 0, calls.parent, -1))
 
-        return np.asarray(waits_of(self._local_calls).reason >= 0)
+
+def _find_idle(requests: Requests) -> Mask:
+    from spanproof.topics.speed.critical.waits import waits_of
+
+    return np.asarray(waits_of(requests.remember(_find_local_calls)).reason >= 0)

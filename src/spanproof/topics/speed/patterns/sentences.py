@@ -54,7 +54,7 @@ _POOLS: Final = {
 
 def findings_of(tallies: Mapping[str, Tally]) -> list[Finding]:
     """Warnings first, then by cost."""
-    findings = [_RULES[rule](total) for rule, tally in tallies.items() for total in tally.values()]
+    findings = [word(total) for rule, word in _RULES.items() for total in tallies[rule].values()]
     return sorted(findings, key=lambda one: (-one.severity, -one.evidence.get("cost_ns", 0)))
 
 

@@ -1,0 +1,78 @@
+"""Keys: numbers for texts, services, processes and traces that all parts of an input agree on.
+
+In a part they are hashes. A whole recording has nobody to agree with, and uses the codes that it
+has already. So a key may be compared for equality, but its value must not decide anything.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Integers
+from spanproof.table import views
+from spanproof.table.batches import offsets
+from spanproof.table.hashes import hash_columns, hash_texts, id_words
+from spanproof.table.identity import Identity
+from spanproof.table.resources import attribute_codes
+from spanproof.table.texts import Texts
+from spanproof.vocabulary.attributes import SERVICE_NAME
+from spanproof.vocabulary.calls import SCOPE_KEYS
+
+
+class SpanKeys:
+    """`process` numbers the processes, by row."""
+
+    def __init__(self, identity: Identity, process: Int32) -> None:
+        self._identity, self._table, self._process = identity, identity.table, process
+        self._is_whole = identity.table.part is None
+
+    def of_texts(self, texts: Texts) -> Int64:
+        """−1 where there is no text. Only keys from one dictionary can be compared."""
+        if self._is_whole:
+            return texts.codes.astype(np.int64)
+        used, keys = texts.used(), np.full(len(texts.dictionary) + 1, -1)
+        keys[used] = hash_texts(views.taken(texts.dictionary, used).to_pylist())
+        return keys[texts.codes]
+
+    def of_services(self, rows: Integers) -> Int64:
+        if self._is_whole:
+            return self._identity.service[rows].astype(np.int64)
+        return self._services[self._identity.resource[rows]]
+
+    def of_processes(self, rows: Integers) -> Int64:
+        if self._is_whole:
+            return self._process[rows].astype(np.int64)
+        return self._processes[self._identity.resource[rows]]
+
+    def of_traces(self, rows: Integers) -> Int64:
+        if self._is_whole:
+            return self._identity.trace[rows].astype(np.int64)
+        return hash_columns(*id_words(self._table, "spans", "trace_id")[rows].T)
+
+    def of_linked_traces(self) -> Int64:
+        """By link: the key of the trace that it points to."""
+        if self._is_whole:
+            return self._identity.link_trace.astype(np.int64)
+        return hash_columns(*id_words(self._table, "links", "trace_id").T)
+
+    @cached_property
+    def _services(self) -> Int64:
+        return hash_texts(map(repr, self._table.attribute("resources", SERVICE_NAME)))
+
+    @cached_property
+    def _processes(self) -> Int64:
+        """By resource: a hash of its schema and of its attributes in their order."""
+        table, batch = self._table, "resource_attributes"
+        codes = attribute_codes(table, batch)
+        examples = np.zeros(int(codes.max(initial=-1)) + 1, np.intp)
+        examples[codes] = np.arange(codes.size)
+        distinct = views.taken(table.resource_attributes, examples).drop_columns("parent_id")
+        hashes = hash_texts(map(repr, zip(*map(views.listed, distinct.columns), strict=True)))
+        of_scope = Texts(*table.codes(batch, "key")).matches(lambda key: key.startswith(SCOPE_KEYS))
+        owners = table.numbers(batch, "parent_id")[~of_scope]
+        nth = np.arange(owners.size) - offsets(owners, table.resources.num_rows)[owners]
+        sums = self.of_texts(Texts(*table.codes("resources", "schema_url")))
+        np.add.at(sums, owners, hash_columns(hashes[codes[~of_scope]], nth))
+        return hash_columns(sums)
