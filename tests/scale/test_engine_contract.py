@@ -6,15 +6,23 @@ from functools import partial
 
 import pytest
 from tests.support import engine_works as works
+from tests.support.spark import needs_spark
 
 from spanproof.errors import TraceError
 from spanproof.scale.engine import Stage
 from spanproof.scale.local import Budget, LocalEngine, workers
+from spanproof.scale.spark.engine import spark_engine
+
+SPARK = pytest.param("spark", marks=[needs_spark, pytest.mark.thorough])
 
 
-@pytest.fixture(scope="module", params=["local", "local-forked", "local-spawned"])
+@pytest.fixture(scope="module", params=["local", "local-forked", "local-spawned", SPARK])
 def engine(request, tmp_path_factory):
     """One engine for all tests, which therefore use channels of their own."""
+    if request.param == "spark":
+        with spark_engine() as spark:
+            yield spark
+        return
     with pytest.MonkeyPatch.context() as patch:
         if request.param == "local-spawned":
             patch.setattr(workers, "can_fork", lambda: False)

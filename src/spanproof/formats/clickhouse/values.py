@@ -26,6 +26,7 @@ from spanproof.table import views
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.dialects import Dialect
 
+_WIDENED_UINT64: Final = pa.decimal128(20, 0)  # by Spark
 _TIME: Final = "a time (2026-01-31 09:30:00.123456789)"
 _SECONDS: Final = re.compile(r"([0-9]{1,10})(?:\.([0-9]{1,9}))?")
 _UNITS: Final = {  # by Arrow's name: the digits that a finer fraction has at least
@@ -74,7 +75,7 @@ class Column:
         """Its bytes, if it holds text."""
         if _is_text(self.array.type):
             return Slices.of(self.array)
-        if pa.types.is_integer(self.array.type):
+        if pa.types.is_integer(kind := self.array.type) or kind == _WIDENED_UINT64:
             return Slices.of(self.array.cast(pa.string()))
         self.refuse(views.valid(self.array), wanted)
         return Slices.of(pa.nulls(len(self.array), pa.large_binary()))
