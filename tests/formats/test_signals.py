@@ -394,3 +394,10 @@ def test_other_records_that_resemble_a_span_are_none(tmp_path: Path) -> None:
         assert len(one_record(tmp_path, fixed64(1, 1) + odd).logs) == 1
     like_ids = text(1, "n" * 16) + text(2, "d" * 8)
     assert len(one_record(tmp_path, like_ids + block(7, number(2, 1))).metrics) == 1
+
+
+def test_a_note_is_counted_once_in_a_stream_of_several_signals(tmp_path: Path) -> None:
+    span, record = fixed64(7, 1) + number(77, 1), number(2, 9)
+    messages = [block(1, block(2, block(2, content))) for content in (span, record)]
+    (path := tmp_path / "mixed.pb").write_bytes(b"".join(len(m).to_bytes(4) + m for m in messages))
+    assert read_file(str(path)).notes == {"unknown_field": 1}

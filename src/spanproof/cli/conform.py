@@ -48,7 +48,11 @@ def parser() -> argparse.ArgumentParser:
         _EPILOG,
     )
     parser.add_argument(
-        "paths", nargs="+", metavar="PATH", help="traces (a file, directory, glob, or -), or cases"
+        "paths",
+        nargs="+",
+        type=options.input_path,
+        metavar="PATH",
+        help="traces (a file, directory, glob, or -), or cases",
     )
     parser.add_argument(
         "--spec",

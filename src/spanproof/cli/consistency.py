@@ -56,6 +56,7 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "paths",
         nargs="+",
+        type=options.input_path,
         metavar="FILE",
         help="a history file or a Jepsen store directory; - is standard input",
     )

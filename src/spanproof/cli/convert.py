@@ -38,7 +38,12 @@ def parser() -> argparse.ArgumentParser:
         _EPILOG,
     )
     options.add_paths(parser, "IN")
-    last = parser.add_argument("out", metavar="OUT", help="the file to write; - is standard output")
+    last = parser.add_argument(
+        "out",
+        type=options.input_path,
+        metavar="OUT",
+        help="the file to write; - is standard output",
+    )
     last.required = False  # -o may name it instead
     options.add_output_file(
         parser, "write to FILE; every positional argument is then an input", None

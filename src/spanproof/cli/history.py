@@ -38,6 +38,7 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "paths",
         nargs="+",
+        type=options.input_path,
         metavar="FILE",
         help="a file of traces or histories; - is standard input",
     )

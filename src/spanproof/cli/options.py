@@ -156,8 +156,21 @@ def report_config(args: argparse.Namespace) -> None:
 
 def add_paths(parser: argparse.ArgumentParser, metavar: str = "PATH") -> None:
     parser.add_argument(
-        "paths", nargs="+", metavar=metavar, help="a file, directory or glob; - is standard input"
+        "paths",
+        nargs="+",
+        type=input_path,
+        metavar=metavar,
+        help="a file, directory or glob; - is standard input",
     )
+
+
+def input_path(text: str) -> str:
+    """The argument; of a URI, the secrets are hidden from whatever prints it."""
+    if "://" not in text:
+        return text
+    from spanproof.formats.storage import locate
+
+    return locate(text)
 
 
 def add_trace(parser: argparse._ActionsContainer) -> None:
@@ -174,6 +187,7 @@ def add_files_and_trace(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "operands",
         nargs="+",
+        type=input_path,
         metavar="FILE",
         help="a file, directory or glob; - is standard input. A trace id may follow the files",
     )
@@ -188,7 +202,7 @@ def split_files_and_trace(args: argparse.Namespace) -> tuple[list[str], str]:
     from spanproof.errors import UsageError
 
     *paths, last = args.operands
-    is_path = last == "-" or Path(last).exists() or bool(glob(last))  # noqa: PTH207 - a user's pattern
+    is_path = last == "-" or "://" in last or Path(last).exists() or bool(glob(last))  # noqa: PTH207 - a user's pattern
     if not paths or (is_path and not set(last) <= set(hexdigits)):
         return args.operands, args.trace
     if args.trace and last not in ("", args.trace):

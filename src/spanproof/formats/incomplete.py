@@ -22,12 +22,13 @@ from spanproof.errors import TraceError
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.formats.answers import first_message
-from spanproof.formats.json_values import Members, opened
+from spanproof.formats.json_values import Members, Text, opened
 
 _AROUND: Final = (
     "result", "responses", "rawResponse", "response", "docs", "results", "series", "frames",
     "schema", "data", "targets", "snapshot",
 )  # fmt: skip
+INCOMPLETE: Final = "the answer is incomplete: "
 _DEPTH_MAX: Final = 8
 _SMALL: Final = 2**16  # bytes of a member that is decoded
 _SEARCH_FLAGS: Final = {
@@ -42,12 +43,20 @@ _NOTES: Final = {"hit": "more_hits", "row": "more_rows"}
 
 def incomplete(reason: str, place: str = "") -> TraceError:
     """What stands among the parts that were left out."""
-    return TraceError(f"the answer is incomplete: {reason}", place)
+    return TraceError(INCOMPLETE + reason, place)
 
 
 def tempo_partial(message: str) -> str:
     """The reason, for Tempo's status PARTIAL."""
     return "Tempo returned a partial trace" + (f': "{printable(message)}"' if message else "")
+
+
+def find_gaps(data: Any, notes: Counter[str]) -> list[TraceError]:
+    """What the answers in a JSON text lack, as `Answers.gaps` gives it."""
+    answers = Answers()
+    for line, document in Text(data).documents():
+        answers.add(document, line)
+    return answers.gaps(notes)
 
 
 class Answers:

@@ -32,7 +32,7 @@ from spanproof.formats.recognition import (
     recognise,
     server_log,
 )
-from spanproof.formats.source import MAX_BYTES, Source, open_source, source_of
+from spanproof.formats.source import MAX_BYTES, Source, locate, open_source, source_of
 from spanproof.table import Table
 from spanproof.table.batches import Batches
 from spanproof.table.identity import raw_ids
@@ -80,7 +80,7 @@ class Reading:
             table=held.traces,
             metrics=held.metrics,
             logs=held.logs,
-            signals=_signals(held),
+            signals=count_signals(held),
         )
 
     @property
@@ -128,21 +128,21 @@ def read_file(path: str, how: How = AS_USUAL) -> Reading:
     """
     try:
         source = open_source(path, max_bytes=how.max_bytes, keep_going=how.keep_going)
-        return _read(source, "", how)
+        return read_source(source, "", how)
     except TraceError as error:
-        raise error.within(path) from None
+        raise error.within(str(locate(path))) from None
 
 
 def read_bytes(path: str, content: bytes, how: How = AS_USUAL, name: str = "") -> Reading:
     """As `read_file`, of a file that is in memory; `name` is its format's, if that is known."""
     try:
         source = source_of(path, content, max_bytes=how.max_bytes, keep_going=how.keep_going)
-        return _read(source, name, how)
+        return read_source(source, name, how)
     except TraceError as error:
         raise error.within(path) from None
 
 
-def _read(source: Source, name: str, how: How) -> Reading:
+def read_source(source: Source, name: str, how: How) -> Reading:
     """As it stands; else the traces within it; else, with `keep_going`, what can be read."""
     _remove_hole(source, how)
     asked = {"lines": how.monitor, "consensus-log": how.log_map, LOG: how.log_regex}
@@ -188,15 +188,17 @@ def _read_answers(source: Source, name: str, how: How) -> Reading:
     head = source.data[:_HEAD].tobytes()
     if not name.startswith(_ANSWERED) and b'"trace"' not in head and b'"batches"' not in head:
         return _read_as(source, name, how)
-    from spanproof.formats.incomplete import Answers
-    from spanproof.formats.json_values import Text
+    from spanproof.formats.incomplete import find_gaps
 
-    answers, notes = Answers(), Counter[str]()
-    for line, document in Text(source.data).documents():
-        answers.add(document, line)
-    gaps = [gap.within(source.path) for gap in answers.gaps(notes)]
+    notes = Counter[str]()
+    gaps = [gap.within(source.path) for gap in find_gaps(source.data, notes)]
     read = _read_as(source, name, how)
     return replace(read, notes=read.notes + notes, left_out=(*read.left_out, *gaps))
+
+
+def read_document(source: Source, how: How) -> Reading:
+    """OTLP/JSON as it stands, without looking for traces within other text."""
+    return _read_answers(source, "otlp-json", how)
 
 
 def _is_json(name: str) -> bool:
@@ -248,7 +250,7 @@ def _otlp_protobuf(source: Source, name: str, how: How) -> Reading:
 
     wire = frames.cut(source.data, name, max_bytes=how.max_bytes, keep_going=how.keep_going)
     wires = apart(without_envelope(wire) if name == frames.SINGLE else wire)
-    return _decoded(source, name, wires, how)
+    return read_wires(source, name, wires, how)
 
 
 def _remove_bom(source: Source) -> None:
@@ -272,7 +274,7 @@ def _otlp_json(source: Source, name: str, how: How) -> Reading:
             known |= {error.args for error in wire.left_out}
             wires[signal] = wire
     name = name if name != "otlp-json" else "otlp-jsonl" if lines else name
-    read = _decoded(source, name, wires, how)
+    read = read_wires(source, name, wires, how)
     parents = raw_ids(read.table, "spans", "parent_span_id")
     if not (zeros := {row: text for row, text in parents.items() if set(text) == set(b"0")}):
         return read
@@ -286,7 +288,9 @@ def _jaeger(source: Source, name: str, how: How) -> Reading:
     from spanproof.formats.foreign import in_microseconds
     from spanproof.formats.jaeger.reader import FORMAT, to_wire
 
-    read = _decoded(source, name, {"traces": to_wire(source.data, keep_going=how.keep_going)}, how)
+    read = read_wires(
+        source, name, {"traces": to_wire(source.data, keep_going=how.keep_going)}, how
+    )
     return replace(read, table=in_microseconds(read.table)) if name == FORMAT else read
 
 
@@ -294,7 +298,9 @@ def _zipkin(source: Source, name: str, how: How) -> Reading:
     from spanproof.formats.foreign import in_microseconds
     from spanproof.formats.zipkin.reader import marked, to_wire
 
-    read = _decoded(source, name, {"traces": to_wire(source.data, keep_going=how.keep_going)}, how)
+    read = read_wires(
+        source, name, {"traces": to_wire(source.data, keep_going=how.keep_going)}, how
+    )
     return replace(read, table=in_microseconds(marked(read.table)))
 
 
@@ -302,14 +308,14 @@ def _console(source: Source, name: str, how: How) -> Reading:
     from spanproof.formats.consoles.reader import to_wire
 
     wire = to_wire(source.data, name, keep_going=how.keep_going)
-    return _decoded(source, name, {"traces": wire}, how)
+    return read_wires(source, name, {"traces": wire}, how)
 
 
 def _translated(source: Source, name: str, how: How) -> Reading:
     """By `to_wire` of the folder that has the format's name."""
     reader = import_module(f"spanproof.formats.{name.removesuffix('-json')}.reader")
     wire = reader.to_wire(source.data, keep_going=how.keep_going)
-    return _decoded(source, name, {"traces": wire}, how)
+    return read_wires(source, name, {"traces": wire}, how)
 
 
 def _clickhouse(source: Source, name: str, how: How) -> Reading:
@@ -319,7 +325,7 @@ def _clickhouse(source: Source, name: str, how: How) -> Reading:
     _remove_bom(source)
     log = blocks.Log(how.keep_going)
     if name == layout.PARQUET:
-        rows = blocks.of_parquet(source.data, log, how.max_bytes or MAX_BYTES)
+        rows = blocks.of_parquet(BytesIO(source.data.tobytes()), log, how.max_bytes or MAX_BYTES)
     else:
         rows = (blocks.of_csv if name == layout.CSV else blocks.of_json)(source.data, log)
     read = _reading(source, name, {}, Mixed(traces=table_of(rows)))
@@ -328,14 +334,14 @@ def _clickhouse(source: Source, name: str, how: How) -> Reading:
 
 
 def _sdk(source: Source, name: str, how: How) -> Reading:
-    return _decoded(source, name, {"traces": Wire.of([source.data.tobytes()])}, how)
+    return read_wires(source, name, {"traces": Wire.of([source.data.tobytes()])}, how)
 
 
 def _clock_log(source: Source, name: str, how: How) -> Reading:
     from spanproof.formats.clock_logs.reader import to_wire
 
     wire = to_wire(source.data, how.log_regex, keep_going=how.keep_going, max_bytes=how.max_bytes)
-    return _decoded(source, name, {"traces": wire}, how)
+    return read_wires(source, name, {"traces": wire}, how)
 
 
 def _parquet(source: Source, name: str, how: How) -> Reading:
@@ -343,9 +349,9 @@ def _parquet(source: Source, name: str, how: How) -> Reading:
     from spanproof.formats.parquet.file import read_mixed
     from spanproof.formats.parquet.others import column_names
 
-    if layout.looks_like(column_names(source.data)):
+    if layout.looks_like(column_names(file := BytesIO(source.data.tobytes()))):
         return _clickhouse(source, layout.PARQUET, how)
-    held = read_mixed(BytesIO(source.data.tobytes()), max_bytes=how.max_bytes or MAX_BYTES)
+    held = read_mixed(file, max_bytes=how.max_bytes or MAX_BYTES)
     return _reading(source, name, {}, held)
 
 
@@ -401,7 +407,7 @@ READERS: Final[dict[str, Callable[[Source, str, How], Reading]]] = {
 """By how the name begins that `recognise` gives, or `printed/`."""
 
 
-def _decoded(source: Source, name: str, wires: dict[str, Wire], how: How) -> Reading:
+def read_wires(source: Source, name: str, wires: dict[str, Wire], how: How) -> Reading:
     """The tables of the messages; behind the traces, the spans that log records announce."""
     source.data = np.zeros(0, np.uint8)  # the text is no longer needed
     announced = Table.empty()
@@ -436,12 +442,12 @@ def _reading(source: Source, name: str, wires: dict[str, Wire], held: Mixed) -> 
         metrics=held.metrics,
         logs=held.logs,
         notes=sum((wire.notes for wire in wires.values()), source.notes + Counter()),
-        signals=_signals(held),
+        signals=count_signals(held),
         left_out=tuple(e.within(source.path) for e in (*source.left_out, *left_out)),
     )
 
 
-def _signals(held: Mixed) -> Counter[str]:
+def count_signals(held: Mixed) -> Counter[str]:
     """How much there is beside traces."""
     return +Counter(
         metrics=len(held.metrics), data_points=held.metrics.n_points, log_records=len(held.logs)

@@ -48,14 +48,24 @@ class Source:
 
 
 def open_source(path: str, *, max_bytes: int | None = None, keep_going: bool = False) -> Source:
-    """Read a file, or standard input for "-", and unpack gzip or zstd.
+    """Read a file, a URI, or standard input for "-", and unpack gzip or zstd.
 
     `max_bytes` bounds the unpacked size; by default 1 GiB, and for packed input 250 times
     its size where that is less (but never less than 32 MiB). With `keep_going`, of data that
     breaks off what came before is kept. Raises TraceError, LimitError with the offset in the
     stored file, UsageError where there is no such file.
     """
-    return _unpacked(path, _stored(path, max_bytes or MAX_BYTES), max_bytes, keep_going=keep_going)
+    stored = _stored(path := locate(path), max_bytes or MAX_BYTES)
+    return _unpacked(str(path), stored, max_bytes, keep_going=keep_going)
+
+
+def locate(path: str) -> str:
+    """The path; if it names object storage, as a `Uri`, whose text has no secrets."""
+    if "://" not in path:
+        return path
+    from spanproof.formats import storage
+
+    return storage.locate(path)
 
 
 def read_unpacked(path: str) -> bytes:
@@ -73,24 +83,30 @@ def source_of(
 ) -> Source:
     """The same of a file that is in memory."""
     if len(content) > (limit := max_bytes or MAX_BYTES):
-        raise _too_large(f"{len(content):,} bytes", limit)
+        raise over_limit(f"{len(content):,} bytes", limit)
     return _unpacked(name, np.frombuffer(content, np.uint8), max_bytes, keep_going=keep_going)
 
 
 def _unpacked(path: str, stored: Bytes, max_bytes: int | None, *, keep_going: bool) -> Source:
     source = Source(path=path, data=stored, compression="", stored_bytes=stored.size)
-    head = stored[:4].tobytes()
-    if head[:2] == _GZIP:
-        source.compression = "gzip"
-        pieces = partial(_gunzip, stored, source.notes)
-    elif head == _ZSTD or (head[1:] == _SKIPPABLE and 0x50 <= head[0] <= 0x5F):
-        source.compression = "zstd"
+    source.compression = compression_of(stored[:4].tobytes())
+    if source.compression == "gzip":
+        raw = stored.data
+        pieces = partial(gunzip, lambda at, n: bytes(raw[at : at + n]), stored.size, source.notes)
+    elif source.compression == "zstd":
         pieces = partial(unzstd, stored)
     else:
         return source
     broken = source.left_out if keep_going else None
     source.data = _kept(pieces, allowance(stored.size, max_bytes), max_bytes is not None, broken)
     return source
+
+
+def compression_of(head: bytes) -> str:
+    """The compression that a file's first four bytes show: "gzip", "zstd" or ""."""
+    if head[:2] == _GZIP:
+        return "gzip"
+    return "zstd" if head == _ZSTD or (head[1:] == _SKIPPABLE and 0x50 <= head[0] <= 0x5F) else ""
 
 
 @contextmanager
@@ -110,6 +126,8 @@ def _piped(path: str, data: Bytes) -> Bytes:
 def _stored(path: str, limit: int) -> Bytes:
     if path and path in _pipes:
         return _pipes[path]
+    if "://" in path and (fetched := _fetch(path, limit)) is not None:
+        return fetched
     try:
         if path == "-":
             return _piped(path, _read(sys.stdin.buffer, limit))
@@ -117,7 +135,7 @@ def _stored(path: str, limit: int) -> Bytes:
         if named.is_file():
             size = named.stat().st_size
             if size > limit:
-                raise _too_large(f"a file of {size:,} bytes", limit)
+                raise over_limit(f"a file of {size:,} bytes", limit)
             data = np.fromfile(path, np.uint8, count=size + 1)  # asks for that much memory
             if data.size <= size:
                 return data
@@ -134,14 +152,25 @@ def _stored(path: str, limit: int) -> Bytes:
         raise UsageError(f"{path!r}: {error}", "check the path") from None
 
 
+def _fetch(path: str, limit: int) -> Bytes | None:
+    """None for a local file."""
+    from spanproof.formats.storage import Uri, read_object, stamp_of
+
+    if not isinstance(path, Uri):
+        return None
+    if (size := stamp_of(path)[0]) > limit:
+        raise over_limit(f"a file of {size:,} bytes", limit)
+    return np.frombuffer(read_object(path, size), np.uint8)
+
+
 def _read(file: IO[bytes], limit: int) -> Bytes:
     data = file.read(limit + 1)
     if len(data) > limit:
-        raise _too_large("more input", limit)
+        raise over_limit("more input", limit)
     return np.frombuffer(data, np.uint8)
 
 
-def _too_large(what: str, limit: int) -> LimitError:
+def over_limit(what: str, limit: int) -> LimitError:
     return LimitError(
         f"{what}, over the limit of {limit:,} bytes", "byte 0", "--max-bytes N raises the limit"
     )
@@ -173,9 +202,9 @@ def _kept(
     return np.frombuffer(kept, np.uint8)
 
 
-def allowance(stored: int, limit: int | None) -> int:
+def allowance(stored: int, limit: int | None, most: int = MAX_BYTES) -> int:
     """How many bytes may come of so many stored ones: the limit, where one was named."""
-    return limit or min(MAX_BYTES, max(_RATIO_FROM, RATIO_MAX * stored))
+    return limit or min(most, max(_RATIO_FROM, RATIO_MAX * stored))
 
 
 def _measure(pieces: Iterator[tuple[bytes, int]], allowed: int, *, explicit: bool) -> None:
@@ -184,12 +213,17 @@ def _measure(pieces: Iterator[tuple[bytes, int]], allowed: int, *, explicit: boo
     for piece, at in _until_broken(pieces):
         total += len(piece)
         if total > allowed:
-            ratio = "" if explicit else f", {total // max(at, 1):,} times what was read so far"
-            raise LimitError(
-                f"unpacks to over {allowed:,} bytes{ratio}",
-                f"byte {at}",
-                "--max-bytes N lets it unpack to N bytes, if you trust the file",
-            )
+            raise unpacks_too_far(allowed, total, at, explicit=explicit)
+
+
+def unpacks_too_far(allowed: int, total: int, at: int, *, explicit: bool) -> LimitError:
+    """The error for `total` bytes that came of the first `at` stored ones."""
+    ratio = "" if explicit else f", {total // max(at, 1):,} times what was read so far"
+    return LimitError(
+        f"unpacks to over {allowed:,} bytes{ratio}",
+        f"byte {at}",
+        "--max-bytes N lets it unpack to N bytes, if you trust the file",
+    )
 
 
 def _until_broken(pieces: Iterator[tuple[bytes, int]]) -> Iterator[tuple[bytes, int]]:
@@ -202,28 +236,29 @@ def _until_broken(pieces: Iterator[tuple[bytes, int]]) -> Iterator[tuple[bytes, 
         return
 
 
-def _gunzip(stored: Bytes, notes: Counter[str]) -> Iterator[tuple[bytes, int]]:
+def gunzip(
+    read: Callable[[int, int], bytes], size: int, notes: Counter[str]
+) -> Iterator[tuple[bytes, int]]:
     """(piece, offset reached in the file); several members are one stream, as gzip has it."""
-    raw = memoryview(stored)  # type: ignore[arg-type] # arrays are buffers from 3.12 on for mypy
     at = 0
-    while at < len(raw):
-        if at and bytes(raw[at : at + 2]) != _GZIP:
-            notes["trailing_bytes"] = len(raw) - at
+    while at < size:
+        if at and read(at, 2) != _GZIP:
+            notes["trailing_bytes"] = size - at
             return
         unpack = zlib.decompressobj(wbits=31)
         begin = at
         try:
             while not unpack.eof:
-                rest = unpack.unconsumed_tail or bytes(raw[at : at + _MEMBER_CHUNK])
+                rest = unpack.unconsumed_tail or read(at, _MEMBER_CHUNK)
                 if not rest:
-                    raise TraceError("gzip data cut off", f"byte {len(raw)}", _AGAIN)
+                    raise TraceError("gzip data cut off", f"byte {size}", _AGAIN)
                 fresh = not unpack.unconsumed_tail
                 piece = unpack.decompress(rest, _CHUNK)
                 at += len(rest) if fresh else 0
                 if piece:
                     yield piece, at
         except zlib.error as error:
-            place = at if "check" not in str(error) else max(begin, len(raw) - 8)
+            place = at if "check" not in str(error) else max(begin, size - 8)
             raise TraceError(f"broken gzip data ({error})", f"byte {place}", _AGAIN) from None
         at -= len(unpack.unused_data)
 
@@ -232,11 +267,17 @@ def unzstd(stored: Bytes) -> Iterator[tuple[bytes, int]]:
     """(piece, offset reached in the file) of one or more zstd frames."""
     import pyarrow as pa
 
-    raw = pa.BufferReader(pa.py_buffer(stored))
+    return unzstd_file(pa.BufferReader(pa.py_buffer(stored)), stored.size)
+
+
+def unzstd_file(raw: IO[bytes], size: int) -> Iterator[tuple[bytes, int]]:
+    """The same of an open file of that size, which it closes."""
+    import pyarrow as pa
+
     try:
         with pa.CompressedInputStream(raw, "zstd") as stream:
             while piece := stream.read(_CHUNK):
                 yield piece, raw.tell()
     except OSError as error:
-        at = min(raw.tell(), stored.size) if not raw.closed else stored.size
+        at = min(raw.tell(), size) if not raw.closed else size
         raise TraceError(f"broken or cut off zstd data ({error})", f"byte {at}", _AGAIN) from None

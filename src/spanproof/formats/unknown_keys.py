@@ -6,6 +6,7 @@ field that was not read, and the input is then not whole. Refuses to know any fo
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
@@ -20,10 +21,11 @@ from spanproof.formats.otlp.wire import Wire
 Shape = Mapping[str, "Shape | None"]
 """The keys of an object; under each, those of the object or list of objects that it holds."""
 
-OTHERS: Final = "…"  # stands for all names beyond `_NAMES_MAX`
-_NAMES_MAX: Final = 32
+OTHERS: Final = "…"  # stands for all names beyond `NAMES_MAX`
+NAMES_MAX: Final = 32
 _LENGTH_MAX: Final = 40
 _LIKENESS_MIN: Final = 0.8
+_MISSPELT: Final = r"(?s)unknown key '(.*)' \(([0-9,]+) times?\): did you mean '(.*)'\?"
 
 
 def shape(plain: Iterable[str], **nested: Shape) -> Shape:
@@ -59,7 +61,7 @@ class UnknownKeys:
         """Count a key; `meant` is the one that it is a misspelling of."""
         if meant or not self._open_format:
             entry = name[:_LENGTH_MAX], meant
-            has_room = entry in self._counts or len(self._counts) < _NAMES_MAX
+            has_room = entry in self._counts or len(self._counts) < NAMES_MAX
             self._counts[entry if has_room else (OTHERS, meant)] += n
 
     def find(self, fields: Mapping[str, Any], known: Shape) -> None:
@@ -77,8 +79,25 @@ class UnknownKeys:
         """The messages, with a note for each unknown key, and each misspelt one as left out."""
         for (name, meant), n in self._counts.items():
             if meant:
-                found = f"unknown key '{printable(name)}' ({plural(n, 'time')})"
-                wire.left_out.append(TraceError(f"{found}: did you mean '{meant}'?"))
+                wire.left_out.append(report_misspelt(printable(name), meant, n))
             else:
                 wire.notes[UNKNOWN_KEY + name] += n
         return wire
+
+
+def report_misspelt(name: str, meant: str, n: int) -> TraceError:
+    """What is left out for a key that was misspelt n times."""
+    return TraceError(f"unknown key '{name}' ({plural(n, 'time')}): did you mean '{meant}'?")
+
+
+def count_misspelt(
+    errors: Iterable[TraceError],
+) -> tuple[Counter[tuple[str, str]], list[TraceError]]:
+    """(what `report_misspelt` reported, added up by name and meant key; the other errors)."""
+    counts, others = Counter[tuple[str, str]](), []
+    for error in errors:
+        if not error.place and (parts := re.fullmatch(_MISSPELT, error.found)):
+            counts[parts[1], parts[3]] += int(parts[2].replace(",", ""))
+        else:
+            others.append(error)
+    return counts, others

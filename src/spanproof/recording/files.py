@@ -14,6 +14,7 @@ from typing import Final, TypeGuard, TypeVar
 from spanproof.errors import NotATraceError, SpanproofError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.readers import Reading, read_file
+from spanproof.formats.source import locate
 from spanproof.table import Table
 
 _WARNINGS_MAX: Final = 5  # for one file
@@ -21,7 +22,7 @@ _WARNINGS_MAX: Final = 5  # for one file
 T = TypeVar("T")
 OnePath = str | os.PathLike[str]
 Paths = OnePath | Iterable[OnePath]
-"""One path (a file, a directory, a glob, "-") or several."""
+"""One path (a file, a directory, a glob, any of these as a URI, "-") or several."""
 
 
 def plainly_paths(source: object) -> TypeGuard[Paths]:
@@ -57,13 +58,13 @@ def each_alone(paths: Paths, ask: Callable[[str], T]) -> Iterator[T | TraceError
             is_other = found and isinstance(error, NotATraceError)
             n_skipped += is_other
             if not is_other or n_skipped == len(files):
-                yield error if error.path else error.within(path)
+                yield error if error.path else error.within(str(path))
 
 
 def refuse_prose(path: str, *, found: bool) -> None:
     """The example in a README is no part of the run that lies beside it."""
     if found and path.lower().endswith(".md"):
-        raise NotATraceError("not a trace: Markdown", "", "name the file to read it", path)
+        raise NotATraceError("not a trace: Markdown", "", "name the file to read it", str(path))
 
 
 def list_files(paths: Paths) -> list[tuple[str, bool]]:
@@ -72,23 +73,29 @@ def list_files(paths: Paths) -> list[tuple[str, bool]]:
     several = list(paths) if isinstance(paths, Iterable) and not isinstance(paths, str) else [paths]
     if strange := [one for one in several if not isinstance(one, str | os.PathLike)]:
         raise UsageError(f"expected a path, not {type(strange[0]).__name__}", "name files")
-    names = [os.fspath(one) for one in several]
+    names = [locate(os.fspath(one)) for one in several]
     if not all(names) or not names:
         raise UsageError("no file is named", "name a file, a directory, a glob, or -")
     for path in names:
-        named = Path(path)
-        if path == "-" or not (named.is_dir() or has_magic(path)) or named.is_file():
-            files.append((path, False))
-            continue
-        if named.is_dir():
-            found = [str(p) for p in sorted(named.rglob("*")) if _visible(p, named)]
-        else:
-            matched = glob(path, recursive=True)  # noqa: PTH207 - Path.glob takes no absolute one
-            found = sorted(p for p in matched if Path(p).is_file())
-        if not found:
+        if not (found := _find(path)):
             raise UsageError(f"{path}: no files", "name a file, a directory with files, or a glob")
-        files += [(file, True) for file in found]
+        files += found
     return files
+
+
+def _find(path: str) -> list[tuple[str, bool]]:
+    if "://" in path:
+        from spanproof.formats.storage import Uri, list_objects
+
+        if isinstance(path, Uri):
+            return list_objects(path)
+    named = Path(path)
+    if path == "-" or not (named.is_dir() or has_magic(path)) or named.is_file():
+        return [(path, False)]
+    if named.is_dir():
+        return [(str(p), True) for p in sorted(named.rglob("*")) if _visible(p, named)]
+    matched = glob(path, recursive=True)  # noqa: PTH207 - Path.glob takes no absolute one
+    return [(p, True) for p in sorted(matched) if Path(p).is_file()]
 
 
 def _visible(path: Path, root: Path) -> bool:
@@ -183,11 +190,13 @@ def _attempts(files: Sequence[tuple[str, bool]], how: How) -> Generator[Reading 
 
 def _nothing(path: str, error: TraceError | None) -> Reading:
     """A file of which nothing was read: broken, or (no error) something else than traces."""
+    from spanproof.formats.storage import stamp_of
+
     return Reading(
-        path=path,
+        path=str(path),
         format="",
         compression="",
-        stored_bytes=Path(path).stat().st_size if path != "-" else 0,
+        stored_bytes=stamp_of(path)[0] if path != "-" else 0,
         table=Table.empty(),
         notes=Counter() if error else Counter({"not_a_trace": 1}),
         left_out=(error,) if error else (),

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Final
 
 from spanproof.errors import SpanproofError
-from spanproof.formats.sampling import estimate_expansion
 from spanproof.recording.files import Paths, expand
 
 _SAMPLED_FROM: Final = 2**20  # smaller input is not opened
@@ -22,8 +21,7 @@ def estimate_table_bytes(paths: Paths) -> int:
     Standard input, pipes and what cannot be opened count as empty: it raises nothing.
     """
     try:
-        files = [Path(path) for path in expand(paths) if path != "-"]
-        return estimate_from_sizes((str(f), f.stat().st_size) for f in files if f.is_file())
+        return estimate_from_sizes((path, _size_of(path)) for path in expand(paths) if path != "-")
     except (SpanproofError, OSError, ValueError):
         return 0
 
@@ -37,6 +35,16 @@ def estimate_from_sizes(files: Iterable[tuple[str, int]]) -> int:
     total, expansion = 0.0, _UNSAMPLED_EXPANSION
     for rank, (size, largest) in enumerate(groups):
         if size >= _SAMPLED_FROM and rank < _SAMPLES_MAX:
+            from spanproof.formats.sampling import estimate_expansion
+
             expansion = estimate_expansion(largest)
         total += size * expansion
     return int(total)
+
+
+def _size_of(path: str) -> int:
+    if "://" not in path:
+        return Path(path).stat().st_size if Path(path).is_file() else 0
+    from spanproof.formats.storage import stamp_of
+
+    return stamp_of(path)[0]

@@ -2,17 +2,42 @@
 
 from __future__ import annotations
 
+import os
+import sys
+import zlib
 from collections.abc import Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
+from itertools import groupby
 from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final, NamedTuple
 
-from spanproof.errors import TraceError
+from spanproof.errors import TraceError, UsageError
 from spanproof.formats.how import How
-from spanproof.formats.readers import Reading, read_file
+from spanproof.formats.pieces.content import Room
+from spanproof.formats.pieces.reading import read_share
+from spanproof.formats.pieces.shares import PIECES_PER_SHARE, Share, plan_shares
+from spanproof.formats.pieces.summary import Ending, join_shares
+from spanproof.formats.readers import Reading
+from spanproof.formats.source import over_limit
+from spanproof.formats.storage import Uri, stamp_of
 from spanproof.recording.files import Paths, conclude, list_files, may_skip, refuse_prose
-from spanproof.recording.sizes import estimate_table_bytes
+from spanproof.recording.sizes import estimate_from_sizes
 from spanproof.scale.engine import Task
 from spanproof.table import Table
+
+_REMOTE_CUTS_MAX: Final = 64  # files; finding where to cut one may fetch all of it
+_PARQUET_RATIO: Final = 16  # a file so much smaller than a share may still unpack to several
+
+
+class _File(NamedTuple):
+    """`path` is where it is read. `stamp` is its size, and what else shows a change."""
+
+    name: str
+    found: bool
+    path: str
+    stamp: tuple[int, int]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -21,45 +46,95 @@ class _Skipped(Reading):
 
 
 class FileFeed:
-    """A `Feed` of files. `piece_bytes` is about how much table one reading may hold.
+    """A `Feed` of files, folders, globs and URIs. A reading has about `piece_bytes` of table.
 
-    Standard input and pipes are copied into the directory `spool`.
+    Standard input and pipes are copied at once into the directory `spool`, which also takes the
+    temporary files of reading; by default they go to the system's. Raises UsageError.
     """
 
     reads: tuple[str, ...] = ()
 
     def __init__(self, paths: Paths, how: How, piece_bytes: int, spool: str | None = None) -> None:
-        self._files, self._how = list_files(paths), how
-        self.input_numbers = range(len(self._files))
-        self.table_bytes = estimate_table_bytes([path for path, _found in self._files])
+        self._how, self._room = how, Room.of(piece_bytes, spool)
+        self._temporary: TemporaryDirectory[str] | None = None
+        self._files = [self._locate(i, *file) for i, file in enumerate(list_files(paths))]
+        total = sum(file.stamp[0] for file in self._files)
+        plans = [self._plan(file, total) for file in self._files]
+        self._shares = [share for shares in plans for share in shares]
+        self.input_numbers = [i for i, shares in enumerate(plans) for _share in shares]
+        self.table_bytes = estimate_from_sizes((file.path, file.stamp[0]) for file in self._files)
 
     def __getstate__(self) -> dict[str, object]:
-        return {**vars(self), "_how": replace(self._how, told=None, warn=None)}
+        return {**vars(self), "_how": self._options, "_temporary": None}
+
+    @property
+    def _options(self) -> How:
+        return replace(self._how, told=None, warn=None)
 
     @property
     def fingerprint(self) -> str:
-        """A text that differs if the files or the options do."""
-        stats = [(path, Path(path).stat()) for path, _found in self._files if Path(path).exists()]
-        files = [(path, stat.st_size, stat.st_mtime_ns) for path, stat in stats]
-        return repr((files, replace(self._how, told=None, warn=None)))
+        """A text without secrets that differs if the files, the options or the tasks do."""
+        files = [(file.name, file.found, file.stamp) for file in self._files]
+        endpoints = sorted({file.path.query for file in self._files if isinstance(file.path, Uri)})
+        where = zlib.crc32(repr(endpoints).encode())
+        return repr((files, where, self._options, self._room.target, self._room.limit))
+
+    def _locate(self, number: int, path: str, found: bool) -> _File:
+        try:
+            if path != "-" and (isinstance(path, Uri) or Path(path).is_file()):
+                return _File(str(path), found, path, stamp_of(path))
+            return _File(path, found, *self._spool(number, path))
+        except (OSError, ValueError) as error:
+            where = getattr(error, "filename", None) or ("standard input" if path == "-" else path)
+            reason = getattr(error, "strerror", None) or error
+            raise UsageError(f"{where}: {reason}", "check the path") from None
+
+    def _spool(self, number: int, path: str) -> tuple[str, tuple[int, int]]:
+        """Copy what can be read only once. Returns (the copy, (its size, its checksum))."""
+        size = checksum = 0
+        with nullcontext(sys.stdin.buffer) if path == "-" else Path(path).open("rb") as pipe:
+            if self._room.folder is None and self._temporary is None:
+                self._temporary = TemporaryDirectory(prefix="spanproof-")
+            folder = self._temporary.name if self._temporary else self._room.folder
+            copy = os.path.abspath(f"{folder}/input-{number}")  # noqa: PTH100 - a text is wanted
+            with Path(copy).open("wb") as out:
+                while chunk := pipe.read(2**20):
+                    size, checksum = size + out.write(chunk), zlib.crc32(chunk, checksum)
+                    if (most := self._how.max_bytes) and size > most:
+                        raise over_limit("more input", most).within(path)
+        return copy, (size, checksum)
+
+    def _plan(self, file: _File, total: int) -> list[Share]:
+        size, share_bytes = file.stamp[0], PIECES_PER_SHARE * self._room.target
+        is_one_of_many = isinstance(file.path, Uri) and size * _REMOTE_CUTS_MAX < total
+        is_prose = file.found and file.name.lower().endswith(".md")
+        if size * _PARQUET_RATIO <= share_bytes or is_one_of_many or is_prose:
+            return [Share()]
+        return plan_shares(file.path, self._how, self._room)
 
     def read(self, task: Task) -> Iterator[Reading]:
-        path, found = self._files[task.number]
+        file, share = self._files[self.input_numbers[task.number]], self._shares[task.number]
         try:
-            refuse_prose(path, found=found)
-            yield read_file(path, self._how)
+            refuse_prose(file.name, found=file.found)
+            yield from read_share(file.name, file.path, share, self._how, self._room)
         except TraceError as error:
-            if not may_skip(error, self._how, found=found):
+            if share.format or not may_skip(error, self._how, found=file.found):
                 raise
+            empty = Table.empty()
             yield _Skipped(
-                path=path,
-                format="",
-                compression="",
-                stored_bytes=0,
-                table=Table.empty(),
-                error=error,
+                path=file.name, format="", compression="", stored_bytes=0, table=empty, error=error
             )
 
     def join(self, readings: Sequence[Sequence[Reading]]) -> list[Reading]:
-        results = [one.error if isinstance(one, _Skipped) else one for (one,) in readings]
-        return conclude(self._files, results, self._how)
+        by_input = groupby(zip(self.input_numbers, readings, strict=True), lambda task: task[0])
+        results = [_join([own[-1] for _number, own in tasks]) for _input, tasks in by_input]
+        files = [(f.path if f.path == f.name else f.name, f.found) for f in self._files]
+        return conclude(files, results, self._how)
+
+
+def _join(last: list[Reading]) -> Reading | TraceError:
+    """What a file gave, from the last reading of each of its tasks."""
+    if isinstance(last[0], _Skipped):
+        return last[0].error
+    endings = [reading for reading in last if isinstance(reading, Ending)]
+    return join_shares(endings) if endings else last[0]

@@ -11,10 +11,10 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from itertools import groupby
-from typing import Any, Final
+from typing import IO, Any, Final, NamedTuple, NoReturn
 
 import numpy as np
 import pyarrow as pa
@@ -27,7 +27,8 @@ from spanproof.formats.clickhouse.slices import Members, Slices
 from spanproof.formats.incomplete import Answers
 from spanproof.formats.json_values import Text
 from spanproof.formats.otlp.json_reader import KEEP_GOING
-from spanproof.formats.parquet.others import batches_in, column_names
+from spanproof.formats.parquet.file import check_size
+from spanproof.formats.parquet.others import batches_in, column_names, list_groups
 from spanproof.kernels import cells
 from spanproof.table import views
 
@@ -102,7 +103,12 @@ def require(names: Container[str]) -> None:
 
 def of_csv(data: Bytes, log: Log) -> Iterator[Block]:
     """Empty rows, the row of types and repeated headers are skipped. O(bytes)."""
-    head = data[:_HEAD].tobytes()
+    return of_csv_windows(lambda at, size: data[at : at + size], data.size + 1, log)
+
+
+def of_csv_windows(read: Callable[[int, int], Bytes], size: int, log: Log) -> Iterator[Block]:
+    """The same of a text that `read(offset, size)` gives. The size grows until it holds a block."""
+    head = read(0, max(size, _HEAD))[:_HEAD].tobytes()
     header = layout.header_of(head)
     if header is None:
         raise TraceError("a table without a header", "line 1", "export it as CSVWithNames")
@@ -112,8 +118,9 @@ def of_csv(data: Bytes, log: Log) -> Iterator[Block]:
     log.notes["other_lines"] += len(re.findall(rb"(?m)^.*[A-Za-z0-9]", head[: header.start]))
     is_csv = header.separator != "\t" or bool(_QUOTED_CELL.search(head, header.start))
     width = len(header.names)
-    state = np.array([header.end + 1, head.count(b"\n", 0, header.end) + 2], np.int64)
-    while state[cells.STATE_AT] < data.size:
+    at, line = header.end + 1, head.count(b"\n", 0, header.end) + 2
+    while (data := read(at, size)).size:
+        state = np.array([0, line], np.int64)
         room = _CELLS // width
         starts, ends = np.zeros((2, room * width), np.int64)
         kinds, (counts, lines) = np.zeros(room * width, np.uint8), np.zeros((2, room), np.int64)
@@ -121,6 +128,10 @@ def of_csv(data: Bytes, log: Log) -> Iterator[Block]:
         n = cells.cut_rows(
             data, separator, is_csv, width, starts, ends, kinds, counts, lines, state
         )
+        if data.size == size and state[cells.STATE_AT] >= size - size // 8:  # a row may be cut
+            size += size // 2 + 1
+            continue
+        at, line = at + int(state[cells.STATE_AT]), int(state[cells.STATE_LINE])
         block = Block(log, lines[:n], np.zeros(n, np.int64))
         yield _csv_block(block, Slices(data, starts, ends, kinds)[: n * width], counts[:n], header)
 
@@ -157,53 +168,102 @@ def _csv_column(name: str, column: Slices) -> pa.Array:
 # -- JSON
 
 
+class Rows(NamedTuple):
+    """Rows of JSON, their places, and the names of their columns if they are lists."""
+
+    places: Block
+    texts: Slices
+    names: list[str]
+
+
 def of_json(data: Bytes, log: Log) -> Iterator[Block]:
     """A row a line, after a line of names or not; or lists of rows, bare or under `data`."""
     documents, lines = _documents(data)
-    block = Block(log, lines, np.zeros_like(lines))
-    first = documents[:1].members()
-    if first.broken.any():
-        text = Text(data)
-        text.value(text.whole)  # says where
-        raise TraceError("JSON that holds no rows", "byte 0", "export them as JSONEachRow")
-    if layout.looks_like(_words(first.keys)):
-        yield from _json_blocks(block, documents, [])
-    elif layout.looks_like(names := _words(first.values[first.values.kinds == cells.ESCAPED])):
-        yield from _json_blocks(block[1:], documents[1:], names)
-    else:
-        lists = (_json_list(block[i : i + 1], documents[i : i + 1]) for i in range(len(documents)))
-        for names, alike in groupby(lists, key=lambda each: each[2]):  # small answers share blocks
-            places, rows, _names = zip(*alike, strict=True)
-            lines = np.concatenate([place.lines for place in places])
-            numbers = np.concatenate([place.numbers for place in places])
-            yield from _json_blocks(Block(log, lines, numbers), Slices.concat(rows), names)
+    if documents[:1].members().broken.any():
+        refuse_json(data)
+    return of_rows(RowFinder(log).find(documents, lines))
+
+
+def refuse_json(data: Bytes) -> NoReturn:
+    """Raise TraceError for a text that is no list or object."""
+    text = Text(data)
+    text.value(text.whole)  # says where
+    raise TraceError("JSON that holds no rows", "byte 0", "export them as JSONEachRow")
+
+
+class RowFinder:
+    """Finds the rows in a file's documents. The first one shows whether each is a row itself."""
+
+    def __init__(self, log: Log) -> None:
+        self._log, self._is_first = log, True
+        self._names: list[str] | None = None  # of the columns, if each document is a row
+
+    def find(self, documents: Slices, lines: Int64) -> Iterator[Rows]:
+        """The rows of the next documents, which stand in these lines."""
+        block = Block(self._log, lines, np.zeros_like(lines))
+        if self._is_first and lines.size:
+            first, self._is_first = documents[:1].members(), False
+            names = _words(first.values[first.values.kinds == cells.ESCAPED])
+            if layout.looks_like(_words(first.keys)):
+                self._names = []
+            elif layout.looks_like(names):
+                self._names, block, documents = names, block[1:], documents[1:]
+        if self._names is not None:
+            yield Rows(block, documents, self._names)
+            return
+        yield from (_json_list(block[i : i + 1], documents[i : i + 1]) for i in range(lines.size))
+
+
+def of_rows(found: Iterable[Rows]) -> Iterator[Block]:
+    """Blocks of ROWS rows, however the rows come: small answers share blocks."""
+    for _names, alike in groupby(found, key=lambda rows: rows.names):
+        waiting, n = [], 0
+        for rows in alike:
+            at = 0
+            while at < len(rows.texts):
+                some = slice(at, at + ROWS - n)
+                waiting.append(Rows(rows.places[some], rows.texts[some], rows.names))
+                at, n = some.stop, n + len(waiting[-1].texts)
+                if n == ROWS:
+                    yield from _json_blocks(waiting)
+                    n = 0
+        yield from _json_blocks(waiting)
 
 
 def _documents(data: Bytes) -> tuple[Slices, Int64]:
     """The lines that are not blank, with their numbers, if the first is a value; else the whole."""
+    lines, numbers = cut_lines(data)
+    if numbers.size > 1 and not lines[:1].members().broken[0]:
+        return lines, numbers
+    return as_document(data), np.zeros(1, np.int64)
+
+
+def cut_lines(data: Bytes) -> tuple[Slices, Int64]:
+    """The lines that are not blank, and their numbers."""
     step = 2**24
     breaks = [np.flatnonzero(data[i : i + step] == 10) + i for i in range(0, data.size, step)]
     ends = np.concatenate([*breaks, [data.size]])
     lines = Slices.between(data, np.concatenate([[0], ends[:-1] + 1]), ends)
     numbers = np.flatnonzero((lines.starts < lines.ends) & ~lines.are(b"\r"))
-    if numbers.size > 1 and not lines[numbers[:1]].members().broken[0]:
-        return lines[numbers], numbers + 1
-    return Slices.between(data, np.zeros(1, np.int64), ends[-1:]), np.zeros(1, np.int64)
+    return lines[numbers], numbers + 1
+
+
+def as_document(data: Bytes) -> Slices:
+    return Slices.between(data, np.zeros(1, np.int64), np.array([data.size], np.int64))
 
 
 def _words(slices: Slices) -> list[str]:
     return [word.decode(errors="replace") for word in slices[:_HEAD].column().to_pylist()]
 
 
-def _json_list(place: Block, document: Slices) -> tuple[Block, Slices, list[str]]:
-    """The places of a document's rows, the rows, and the names of their columns if it has any."""
+def _json_list(place: Block, document: Slices) -> Rows:
     members, names = _opened(place, document), list[str]()
     keys = _words(members.keys)
     rows = members.values
     if any(keys):
         parts = {key: members.values[i : i + 1] for i, key in enumerate(keys)}
         if "data" not in parts:
-            return place, document, []
+            return Rows(place, document, [])
         rows = _opened(place, parts["data"]).values
         if "meta" in parts:
             meta = _opened(place, parts["meta"]).values.members().columns(("name",), [])
@@ -215,7 +275,7 @@ def _json_list(place: Block, document: Slices) -> tuple[Block, Slices, list[str]
         if total and re.fullmatch(r"[0-9]{1,18}", total[0]):
             place.log.answers.add_rows(int(total[0]), len(rows))
     block = Block(place.log, np.repeat(place.lines, len(rows)), np.arange(1, len(rows) + 1))
-    return block, rows, names
+    return Rows(block, rows, names)
 
 
 def _opened(block: Block, values: Slices) -> Members:
@@ -224,12 +284,20 @@ def _opened(block: Block, values: Slices) -> Members:
     return members
 
 
-def _json_blocks(places: Block, rows: Slices, names: list[str]) -> Iterator[Block]:
-    for at in range(0, len(rows), ROWS):
-        block = _json_block(places[at : at + ROWS], rows[at : at + ROWS], names)
-        if len(block):
-            require(block.columns)
-            yield block
+def _json_blocks(waiting: list[Rows]) -> Iterator[Block]:
+    """The block of these rows, unless it is empty. Empties the list."""
+    if not waiting:
+        return
+    lines = np.concatenate([rows.places.lines for rows in waiting])
+    numbers = np.concatenate([rows.places.numbers for rows in waiting])
+    places, names = Block(waiting[0].places.log, lines, numbers), waiting[0].names
+    texts = Slices.concat([rows.texts for rows in waiting])
+    waiting.clear()
+    block = _json_block(places, texts, names)
+    del texts
+    if len(block):
+        require(block.columns)
+        yield block
 
 
 def _json_block(block: Block, rows: Slices, names: list[str]) -> Block:
@@ -251,12 +319,17 @@ def _json_block(block: Block, rows: Slices, names: list[str]) -> Block:
 # -- Parquet
 
 
-def of_parquet(data: Bytes, log: Log, max_bytes: int) -> Iterator[Block]:
-    """Columns of the types that the file has."""
-    require(names := column_names(data))
-    at = 1
+def of_parquet(
+    file: IO[bytes], log: Log, max_bytes: int, groups: range | None = None
+) -> Iterator[Block]:
+    """Columns of the types that the file has; of some row groups, or of all."""
+    require(names := column_names(file))
+    sizes = list_groups(file)
+    groups = range(len(sizes)) if groups is None else groups
+    check_size(sizes[groups.start : groups.stop], max_bytes)
+    at = 1 + sum(size.n_rows for size in sizes[: groups.start])
     wanted = [name for name in layout.COLUMNS if name in names]
-    for batch in batches_in(data, wanted, ROWS, max_bytes):
+    for batch in batches_in(file, wanted, groups, ROWS, max_bytes):
         numbers = np.arange(at, at + batch.num_rows)
         columns = dict(zip(batch.schema.names, batch.columns, strict=True))
         yield Block(log, np.zeros_like(numbers), numbers, columns)

@@ -42,7 +42,15 @@ class Slices:
 
     @classmethod
     def concat(cls, parts: Sequence[Slices]) -> Slices:
-        """Pieces of the same text, one part behind the other."""
+        """One part behind the other. Parts of different texts are copied, and none may be empty."""
+        if any(part.data is not parts[0].data for part in parts):
+            bounds = [(int(part.starts.min()), int(part.ends.max())) for part in parts]
+            data = np.concatenate([p.data[a:b] for p, (a, b) in zip(parts, bounds, strict=True)])
+            shifts = np.cumsum([b - a for a, b in bounds]) - [b for _a, b in bounds]
+            parts = [
+                cls(data, part.starts + shift, part.ends + shift, part.kinds)
+                for part, shift in zip(parts, shifts, strict=True)
+            ]
         arrays = zip(*((part.starts, part.ends, part.kinds) for part in parts), strict=True)
         return cls(parts[0].data, *map(np.concatenate, arrays))
 

@@ -113,14 +113,9 @@ def cut(data: Bytes, framing: str, *, max_bytes: int | None, keep_going: bool) -
     while at < data.size:
         size, begin = length(data, at)
         if begin < 0 or size > data.size - begin:
-            error = TraceError(
-                "the stream is cut off within a message",
-                f"byte {at}",
-                "--keep-going checks the messages before it",
-            )
             if not keep_going:
-                raise error
-            left_out.append(error)
+                raise cut_off(at)
+            left_out.append(cut_off(at))
             break
         starts.append(begin)
         ends.append(begin + size)
@@ -133,6 +128,19 @@ def cut(data: Bytes, framing: str, *, max_bytes: int | None, keep_going: bool) -
         starts=np.array(starts, np.int64),
         ends=np.array(ends, np.int64),
         left_out=left_out,
+    )
+
+
+def cut_off(at: int) -> TraceError:
+    """The error for a frame that begins there, and ends beyond the file."""
+    hint = "--keep-going checks the messages before it"
+    return TraceError("the stream is cut off within a message", f"byte {at}", hint)
+
+
+def unpacks_too_far(allowed: int, at: int) -> LimitError:
+    """The error for the compressed frame with which they exceed what is allowed."""
+    return LimitError(
+        f"unpacks to over {allowed:,} bytes", f"byte {at}", "--max-bytes N allows more"
     )
 
 
@@ -171,9 +179,7 @@ def _unpacked(
             del whole[before:]
             continue
         if len(whole) > allowed:
-            raise LimitError(
-                f"unpacks to over {allowed:,} bytes", f"byte {start}", "--max-bytes N allows more"
-            )
+            raise unpacks_too_far(allowed, start)
         bounds.append((before, len(whole)))
     return Wire(
         data=np.frombuffer(whole, np.uint8),

@@ -248,12 +248,12 @@ def is_lines(data: Bytes) -> bool:
     second = _content(data, end)
     if second == data.size:
         return False
-    if (data[first] == 0x7B or data[second] in b"{[") and _is_value(data[first:end]):
+    if (data[first] == 0x7B or data[second] in b"{[") and is_value(data[first:end]):
         return True
     if data[second] not in b"{[" or data[second - 1] != 0x0A:  # indented: a part of the first value
         return False
     end = _find_byte(data, 0x0A, second)
-    return _is_value(data[second:end]) and not _is_value(data)
+    return is_value(data[second:end]) and not is_value(data)
 
 
 def _content(data: Bytes, start: int) -> int:
@@ -266,7 +266,8 @@ def _content(data: Bytes, start: int) -> int:
     return data.size
 
 
-def _is_value(text: Bytes) -> bool:
+def is_value(text: Bytes) -> bool:
+    """Whether the text is one JSON value."""
     from spanproof.kernels import json_otlp as k
 
     return _Reader(text, k.SCAN).run() == k.DONE

@@ -107,7 +107,7 @@ def collect(
     """
     plan = layout(signal)
     columns = Columns(plan)
-    starts, ends = wire.starts, wire.ends
+    given, starts, ends = wire, wire.starts, wire.ends
     message, together = 0, False
     position = int(starts[0]) if starts.size else 0
     room = ROOM_BYTES if bounded else 2**63
@@ -140,6 +140,9 @@ def collect(
             if not keep_going or wire.ours:
                 raise error from None
             starts, ends, gone = _without(wire.data, starts, ends, message, position, inside)
+            if given.numbers is not None:  # the broken message became two
+                broken = int(np.searchsorted(starts[message:], gone[0], "right")) + message - 1
+                given.numbers = np.insert(given.numbers, broken, given.numbers[broken])
             wire.left_out.append(
                 TraceError(f"{told}: left out bytes {gone[0]} to {gone[1]}", error.place)
             )

@@ -8,6 +8,7 @@ traces; so is a span with a field of the wrong wire type, whose other fields sho
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import islice
@@ -53,6 +54,7 @@ def apart(wire: Wire) -> dict[str, Wire]:
                 starts=wire.starts[mine],
                 ends=wire.ends[mine],
                 numbers=mine if mine.size < len(signals) else None,
+                notes=wire.notes if signal == "traces" else Counter(),
                 left_out=wire.left_out if signal == "traces" else [],
             )
     return found

@@ -6,14 +6,13 @@ Refuses to know what the columns mean.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
+from typing import IO, Final
 
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats.parquet.file import check_size, measure_groups
+from spanproof.formats.parquet.file import RowGroup, measure_groups
 from spanproof.formats.parquet.footer import FORMAT
 from spanproof.formats.parquet.rows import as_trace_errors
 from spanproof.table import views
@@ -22,33 +21,41 @@ from spanproof.table import views
 _WITHOUT_EXTENSIONS: Final = (
     {"arrow_extensions_enabled": False} if int(pa.__version__.partition(".")[0]) >= 21 else {}
 )
+_HINT: Final = "export it again"
 _REPEATS: Final = 8  # times the limit that all texts may be, since only a batch is held at once
 
 
-def column_names(data: Bytes) -> list[str]:
+def column_names(file: IO[bytes]) -> list[str]:
     """None where the file is broken, or is our own."""
     try:
         with as_trace_errors():
-            schema = pq.read_schema(pa.BufferReader(pa.py_buffer(data)))
+            schema = pq.read_schema(file)
             return [] if FORMAT in (schema.metadata or {}) else list(schema.names)
     except TraceError:
         return []
 
 
+def list_groups(file: IO[bytes]) -> list[RowGroup]:
+    """The sizes of the row groups, with all columns. Raises TraceError."""
+    with as_trace_errors(_HINT):
+        metadata = pq.read_metadata(file)
+        return measure_groups(metadata, range(metadata.num_columns))
+
+
 def batches_in(
-    data: Bytes, columns: list[str], n_rows: int, max_bytes: int
+    file: IO[bytes], columns: list[str], groups: range, n_rows: int, max_bytes: int
 ) -> Iterator[pa.RecordBatch]:
-    """So many rows at a time, texts as dictionaries. Raises TraceError and LimitError.
+    """So many rows of these groups at a time, texts as dictionaries. Raises TraceError, LimitError.
 
     A text that recurs is stored once, and is far more once each row has it: that is measured.
     """
-    with as_trace_errors("export it again"):
-        file = pa.BufferReader(pa.py_buffer(data))
+    with as_trace_errors(_HINT):
         metadata, total = pq.read_metadata(file), 0
         leaves = list(range(metadata.num_columns))
-        check_size(measure_groups(metadata, leaves), max_bytes)
-        parquet = pq.ParquetFile(file, read_dictionary=leaves, **_WITHOUT_EXTENSIONS)
-        for group in range(metadata.num_row_groups):  # a nested dictionary is of one group
+        parquet = pq.ParquetFile(
+            file, read_dictionary=leaves, buffer_size=2**16, pre_buffer=False, **_WITHOUT_EXTENSIONS
+        )
+        for group in groups:  # a nested dictionary is of one group
             for batch in parquet.iter_batches(n_rows, [group], columns, use_threads=False):
                 batch.validate(full=True)
                 total += (size := sum(map(_text_bytes, batch.columns)))
