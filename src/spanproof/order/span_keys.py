@@ -11,13 +11,11 @@ from functools import cached_property
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers
+from spanproof.order.roundness import hash_resources, hash_services
 from spanproof.table import views
-from spanproof.table.batches import offsets
 from spanproof.table.hashes import hash_columns, hash_texts, id_words
 from spanproof.table.identity import Identity
-from spanproof.table.resources import attribute_codes
 from spanproof.table.texts import Texts
-from spanproof.vocabulary.attributes import SERVICE_NAME
 from spanproof.vocabulary.calls import SCOPE_KEYS
 
 
@@ -59,20 +57,14 @@ class SpanKeys:
 
     @cached_property
     def _services(self) -> Int64:
-        return hash_texts(map(repr, self._table.attribute("resources", SERVICE_NAME)))
+        return hash_services(self._table)
 
     @cached_property
     def _processes(self) -> Int64:
-        """By resource: a hash of its schema and of its attributes in their order."""
-        table, batch = self._table, "resource_attributes"
-        codes = attribute_codes(table, batch)
-        examples = np.zeros(int(codes.max(initial=-1)) + 1, np.intp)
-        examples[codes] = np.arange(codes.size)
-        distinct = views.taken(table.resource_attributes, examples).drop_columns("parent_id")
-        hashes = hash_texts(map(repr, zip(*map(views.listed, distinct.columns), strict=True)))
-        of_scope = Texts(*table.codes(batch, "key")).matches(lambda key: key.startswith(SCOPE_KEYS))
-        owners = table.numbers(batch, "parent_id")[~of_scope]
-        nth = np.arange(owners.size) - offsets(owners, table.resources.num_rows)[owners]
-        sums = self.of_texts(Texts(*table.codes("resources", "schema_url")))
-        np.add.at(sums, owners, hash_columns(hashes[codes[~of_scope]], nth))
-        return hash_columns(sums)
+        table, keys = self._table, Texts(*self._table.codes("resource_attributes", "key"))
+        kept = np.flatnonzero(~keys.matches(lambda key: key.startswith(SCOPE_KEYS)))
+        if kept.size < keys.codes.size:
+            table = table.replacing(
+                resource_attributes=views.taken(table.resource_attributes, kept)
+            )
+        return hash_resources(table)

@@ -103,7 +103,8 @@ def _send_times(stretches: Stretches, part: Recording) -> Sent:
 
 def _find_queues(limits: Thresholds, rows: Columns) -> dict[int, int]:
     """The number of servers, for each stretch that looks like a queue."""
-    # It makes no difference here how spans with equal times are ordered.
+    # NumPy sorts faster than `by_end`. The order of equal spans makes no difference here.
+    rows = take_rows(rows, np.argsort(rows["end"]))
     spans = Timeline(rows["start"], rows["end"], np.arange(rows["end"].size))
     lines = group_rows(rows["stretch"])
     lines = spans.by_end(lines.keep(lines.sizes >= limits.queue_spans))
