@@ -80,7 +80,7 @@ class Stretches(NamedTuple):
         keys = group[members.number]
         return members, hash_columns(keys, self._count_cuts_before(members)) if self.cuts else keys
 
-    def count(self, groups: Int64) -> Int32:
+    def count_in(self, groups: Int64) -> Int32:
         """How many stretches each of these groups has."""
         return np.array([len(self.cuts.get(key, ())) + 1 for key in groups.tolist()], np.int32)
 

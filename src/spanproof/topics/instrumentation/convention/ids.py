@@ -52,7 +52,8 @@ def _send_names(part: Recording) -> Sent:
     named = Groups.by(rows, requests.identity.service[rows], name.codes[rows])
     rows = find_worst(named, [requests.tiebreak])
     group = hash_columns(keys.of_services(rows), keys.of_texts(operation.take(rows)))
-    columns = identify_spans(requests, rows) | {"group": group, "n_spans": named.sizes}
+    columns = identify_spans(requests, rows)
+    columns |= {"group": group, "n_spans": named.sizes}
     columns["name"] = hash_columns(group, keys.of_texts(name.take(rows)))
     return Sent(columns["name"], columns, part.thresholds)
 

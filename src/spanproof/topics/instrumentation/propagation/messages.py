@@ -65,7 +65,7 @@ def _send_messages(part: Recording) -> Sent:
     for nth, naming in enumerate(_NAMINGS):
         named = np.all([values[keys] >= 0 for keys in naming], axis=0)
         own, number = rows[named], np.full(np.count_nonzero(named), nth, np.int8)
-        columns = {
+        columns: Columns = {
             "message": hash_columns(number, queue[named], *(values[k][named] for k in naming)),
             "naming": number,
             "produces": produces[own],

@@ -112,7 +112,7 @@ def _send_spans(stretches: Stretches, part: Recording) -> Sent:
     of_roots |= {
         "group": hash_columns(requests.keys.of_services(rows[roots]), of_roots["name"]),
         "target": _hash_targets(requests, rows[roots]),
-        "n_stretches": stretches.count(members.classes["group"])[members.number[roots]],
+        "n_stretches": stretches.count_in(members.classes["group"])[members.number[roots]],
     }
     alike = group_rows(stretch)
     lifetimes = narrow(alike.first, _LIFETIME) | {
