@@ -86,10 +86,10 @@ def _make_feed(
     if how.monitor is not None:  # a reader only asks whether there is one
         how = replace(how, monitor="")
     if not plainly_paths(source):
-        return HeldFeed(readings_of(source, False, how)), None  # type: ignore[arg-type] # Recording has made a Document of all else
+        return HeldFeed(readings_of(source, False, how)), None
     if has_pipes(source):
         return FileFeed(source, how, piece_bytes, _make_spool(choice, stack)), None
-    feed = FileFeed(source, how, piece_bytes)
+    feed = FileFeed(source, how, piece_bytes, choice.spill)  # its files there have no names
     if how.monitor is not None or how.log_map:  # their files may have changed
         return feed, None
     return feed, f"{Path.cwd()} {feed.fingerprint}"

@@ -26,7 +26,7 @@ STALE_DAYS: Final = 3
 _NAME: Final = r"spanproof-[0-9a-f]{24}-[0-9a-f]+"
 _LOCK: Final = "lock"
 _SLOTS: Final = 16  # runs with the same key at the same time that can be resumed
-_FULL: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
+FULL: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 _ELSEWHERE: Final = "use --spill DIR to put the temporary files elsewhere"
 
 
@@ -102,7 +102,7 @@ class Directory(NamedTuple):
             yield
         except OSError as error:
             parent = Path(self.path).parent
-            if error.errno not in _FULL:
+            if error.errno not in FULL:
                 raise _unusable(str(parent), error) from None
             written = format_size(sum(map(self.measure, self.list_names())))
             raise LimitError(

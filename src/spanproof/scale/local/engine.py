@@ -19,7 +19,6 @@ from typing import Any, Final, NamedTuple, Self
 import numpy as np
 import pyarrow as pa
 
-from spanproof import __version__
 from spanproof.scale import machine
 from spanproof.scale.engine import Stage
 from spanproof.scale.local.allocators import Tidier
@@ -94,7 +93,8 @@ class LocalEngine:
         self.n_workers, self.task_bytes = budget.n_workers, budget.task_bytes
         self._parent = find_parent(spill)
         self._progress, self._notify, self._can_resume = progress, notify, key is not None
-        versions = (__version__, sys.version, np.__version__, pa.__version__, os.geteuid())
+        own = sys.modules["spanproof"].__version__  # the root imports the layers above this one
+        versions = (own, sys.version, np.__version__, pa.__version__, os.geteuid())
         self._chain = sha256(ascii((versions, key or os.urandom(16))).encode())
         self._n_stages, self._tidier = 0, Tidier()
         self._channels: dict[str, _Channel] = {}

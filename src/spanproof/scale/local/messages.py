@@ -42,7 +42,7 @@ class Inbox(NamedTuple):
     """The messages for one task. `stage` names the sender's files."""
 
     stage: str
-    index: Index
+    entries: Index
     is_inherited: bool  # from a run that was killed, perhaps by a loss of power
 
 
@@ -83,12 +83,12 @@ class FileTask:
         self._failure: SpanproofError | None = None
 
     def size(self, channel: str) -> int:
-        return int(self._inboxes[channel].index["size"].sum())
+        return int(self._inboxes[channel].entries["size"].sum())
 
     def receive(self, channel: str) -> Iterator[pa.Buffer]:
         inbox, codec = self._inboxes[channel], pa.Codec(_CODEC)
         try:
-            for sender, entries in groupby(inbox.index.tolist(), lambda entry: entry[1]):
+            for sender, entries in groupby(inbox.entries.tolist(), lambda entry: entry[1]):
                 with self._directory.open(name_file(inbox.stage, sender, channel), "rb") as file:
                     for _to, _sender, offset, n_stored, size, checksum in entries:
                         stored = _read_at(file.fileno(), offset, n_stored)

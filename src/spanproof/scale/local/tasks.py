@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from spanproof.errors import LimitError
 from spanproof.scale.local.allocators import Tidier
-from spanproof.scale.local.directory import Directory
+from spanproof.scale.local.directory import FULL, Directory
 from spanproof.scale.local.messages import FileTask, Inbox
 
 LESS_MEMORY: Final = "free some memory or give a smaller --memory; if you gave --parts, raise it"
@@ -55,6 +55,11 @@ class Runner:
     def run(self, assignment: Assignment) -> None:
         try:
             self._run(assignment.stage, assignment.number, assignment.inboxes)
+        except OSError as error:
+            if error.errno not in FULL:
+                raise
+            with self._directory.explaining_errors():  # the temporary file of a reader
+                raise
         except MemoryError:
             raise LimitError(
                 "a task of the local engine ran out of memory", "", LESS_MEMORY
