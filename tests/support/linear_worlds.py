@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import random
+from copy import deepcopy
+
 from tests.oracles.linearizable import Cell, Illegal
 
 from spanproof.history import Operation
@@ -22,6 +25,7 @@ KINDS = [
     "semaphore",
     "multi-register",
 ]
+TAKES_A_VALUE = ("write", "enq", "push", "insert")
 INITIAL = {kind: OBJECTS[kind].initial for kind in KINDS}
 
 
@@ -51,6 +55,30 @@ def operations(r, kind, n, unknown=0.2, fault=0.3):
             end = begin
         made.append(Operation(f, arg, ret, begin, end, i))
     r.shuffle(made)
+    return made
+
+
+def correct(chance: random.Random, kind: str, *, unique: bool) -> list[Operation]:
+    """Three clients take turns at one object; some calls overlap, some get no answer."""
+    cell, made = Cell(kind, OBJECTS[kind].initial), []
+    for i in range(1, 11):
+        f = chance.choice(list(OBJECTS[kind].functions))
+        arg = argument(chance, kind, f)
+        if unique and f.startswith(TAKES_A_VALUE):
+            arg = i
+        elif unique and f in {"cas", "put"}:
+            arg = [chance.randrange(i) if f == "cas" else arg[0], i if f == "cas" else str(i)]
+        before = deepcopy(cell)
+        try:
+            ret = cell.do(f, arg)
+        except Illegal:
+            cell = before
+            continue
+        times = 10 * i - chance.choice([0, 12]), 10 * i + chance.choice([1, 12])
+        if chance.random() < 0.1:
+            made.append(Operation(f, arg, None, times[0], None, 10 + i, "info"))
+        else:
+            made.append(Operation(f, arg, ret, *times, i % 3))
     return made
 
 

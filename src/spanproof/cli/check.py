@@ -40,6 +40,12 @@ def parser() -> argparse.ArgumentParser:
     )
     options.add_paths(parser)
     options.add_trace(parser)
+    parser.add_argument(
+        "--missing",
+        choices=("before", "after", "both"),
+        help="the input is a window of a longer run, and spans on that side of it may be missing; "
+        "what they can explain is unknown instead of an error",
+    )
     options.add_config(parser, "--names")
     output = options.add_output(
         parser, FORMATS, "ndjson checks each file separately, one report per line", color=True
@@ -218,7 +224,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
         raise UsageError("--sort orders the lines that a monitor reads", "add --monitor NAME")
     with options.reading(args, *paths) as how, ExitStack() as stack:
         how["warn"] = None  # the report names what was skipped
-        how["monitor"], how["sort"] = args.monitor, args.sort
+        how["monitor"], how["sort"], how["missing"] = args.monitor, args.sort, args.missing
         if ".py" in (args.monitor or ""):
             from spanproof.cli.loading import loaded, owned
             from spanproof.topics.monitors.monitor import Monitor

@@ -52,6 +52,8 @@ class Doubts:
         self._after_ends()
         self._after_starts()
         self._after_holds()
+        if records.is_window:  # without numbers, nothing shows what lies outside
+            self._unsure |= ~np.isin(steps["task"], steps["task"][steps["seq"] > 0])
         self.stretch = self._after_gaps()
 
     def _after_signals(self, token: Int64) -> None:

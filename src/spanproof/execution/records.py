@@ -65,10 +65,12 @@ class Records:
     start, end  int64[n]  Unix time in ns; an event has no length; an open span ends at 0
     process     int32[n]  the life of a process: row of `lives` and of `instances`, their names
     offers                what the selects that still wait would take
+    is_window             operations may be missing without a trace, where none are numbered
     """
 
-    def __init__(self, identity: Identity) -> None:
+    def __init__(self, identity: Identity, *, is_window: bool = False) -> None:
         self.table = table = identity.table
+        self.is_window = is_window
         self._identity = identity
         kinds = _kinds(table, "spans", _KINDS), _kinds(table, "events", EVENTS)
         if not kinds[0].size and not kinds[1].size:

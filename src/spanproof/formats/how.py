@@ -6,6 +6,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final, TypedDict
 
+from spanproof.errors import UsageError
+from spanproof.vocabulary.windows import SIDES, Missing
+
 
 class Options(TypedDict, total=False):
     """Every function that reads files takes these keyword arguments.
@@ -19,6 +22,8 @@ class Options(TypedDict, total=False):
       maps their lines to events.
     - `monitor`: read the files as plain lines, for this `Monitor` or the built-in monitor of this
       name. With `sort`, the lines are sorted by time.
+    - `missing`: the input is a window of a longer run, and spans "before" it, "after" it or on
+      "both" sides may be missing. What they can explain is unknown instead of an error.
     - `told`: a function that is called with short progress messages.
     - `warn`: a function that is called with a message for each skipped part of a file.
     """
@@ -29,6 +34,7 @@ class Options(TypedDict, total=False):
     log_map: str | None
     monitor: object
     sort: bool
+    missing: Missing | None
     told: Callable[[str], None] | None
     warn: Callable[[str], None] | None
 
@@ -43,8 +49,15 @@ class How:
     log_map: str | None = None
     monitor: object = None
     sort: bool = False
+    missing: Missing | None = None
     told: Callable[[str], None] | None = None
     warn: Callable[[str], None] | None = None
+
+    def __post_init__(self) -> None:
+        if self.missing is not None and self.missing not in SIDES:
+            raise UsageError(
+                f"missing cannot be {self.missing!r:.40}", f"choose from {', '.join(SIDES)}"
+            )
 
     def progress(self, what: str) -> None:
         if self.told is not None:

@@ -28,6 +28,7 @@ from spanproof.vocabulary.consensus import (
     halves_of,
     voters_text,
 )
+from spanproof.vocabulary.windows import NO_EDGES, Edges
 
 STORED: Final = ("kind", "node", *COLUMNS, "cause", "place", "time")
 Row = tuple[int, int, int, int, int, int, int, int, int, int]
@@ -60,6 +61,7 @@ class Journal:
     wrote all rows, so that the order holds between nodes too. `from_log`: its writer may have
     left out any kind of event. `doubts`: by kind, why such events may be missing or misread.
     `cluster`: its name, where a log has several. `alias`: another name of its only node.
+    `edges`: where events may be missing. `is_numbered`: each node counts its events, so gaps show.
     """
 
     kind: Int64
@@ -87,6 +89,8 @@ class Journal:
     doubts: Mapping[Kind, str] = field(default_factory=dict)
     cluster: str = ""
     alias: str = ""
+    edges: Edges = NO_EDGES
+    is_numbered: bool = False
     paths: Mapping[int, str] = field(default_factory=dict)  # by node, if each has its own file
 
     def __len__(self) -> int:

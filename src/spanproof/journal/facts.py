@@ -92,6 +92,8 @@ class Acceptors:
         self.are_known = (
             any(node >= 0 for _row, _kind, node, *_ in changes) or len(self.everybody) > 2
         )
+        if any(journal.edges):  # other acceptors, or another change of them, may lie outside
+            self.are_known &= bool(since) and self._firsts[-1] <= 0
 
     def of(self, slot: int) -> frozenset[int]:
         return self._sets[max(bisect_right(self._firsts, slot) - 1, 0)]

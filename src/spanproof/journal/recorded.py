@@ -288,6 +288,7 @@ def _journal(cluster: _Cluster, declared: Any, answers: Any, ordered: Any, doubt
         doubts=_NO_PANICS if is_by_hand else _parse_doubts(doubts),
         summaries=summaries,
         is_summed_up=bool(cluster.declared) and not numbers,
+        is_numbered=bool(numbers),
         flaws=cluster.flaws,
     )
 

@@ -20,7 +20,7 @@ from spanproof.formats.readers import Reading
 from spanproof.order import Order, build
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.vouched import NOTHING, Vouched
-from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed
+from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed, doubt_beginning
 from spanproof.recording.contents import Circles, Contents, Document, Held, InColumns, readings_of
 from spanproof.recording.files import plainly_paths
 from spanproof.recording.inputs import Input
@@ -35,6 +35,7 @@ from spanproof.table.metrics import Metrics
 from spanproof.table.mixed import Mixed
 from spanproof.vocabulary.attributes import SEQ
 from spanproof.vocabulary.thresholds import DEFAULT_THRESHOLDS, Thresholds
+from spanproof.vocabulary.windows import Edges
 
 if TYPE_CHECKING:
     from spanproof.execution import Execution
@@ -116,6 +117,10 @@ class Recording:
         """Internal: the same contents, with what else a caller knows beyond the data."""
         vouched = self.vouched if vouched == NOTHING else vouched
         threads = self.threads if threads == NOTHING_KNOWN else threads
+        if threads.complete and self.is_window:
+            raise UsageError(
+                "a window is not a complete recording", "remove --missing or --recording complete"
+            )
         same = (vouched, threads) == (self.vouched, self.threads)
         return self if same else self._with(self._contents, vouched, threads)
 
@@ -134,6 +139,28 @@ class Recording:
         if "mappings" in vars(self):
             other.mappings = self.mappings
         return other
+
+    # -- the recording as a window of a longer run
+
+    @property
+    def has_past(self) -> bool:
+        """Whether spans before it may be missing, as the option `missing` says."""
+        return self.edges.has_past
+
+    @property
+    def has_future(self) -> bool:
+        """Whether spans after it may be missing, as the option `missing` says."""
+        return self.edges.has_future
+
+    @property
+    def edges(self) -> Edges:
+        """Internal: both of those."""
+        return Edges.of(self.how.missing)
+
+    @property
+    def is_window(self) -> bool:
+        """Internal: either of those."""
+        return self.how.missing is not None
 
     # -- the recording as a part of a larger input
 
@@ -323,7 +350,7 @@ class Recording:
         """Internal: the spans and events of threads, locks, channels and actors, as columns."""
         from spanproof.execution.records import Records
 
-        return Records(self.identity)
+        return Records(self.identity, is_window=self.is_window)
 
     @property
     def has_several_runs(self) -> bool:
@@ -349,6 +376,8 @@ class Recording:
         There is one pair for each event file. The execution derived from spans has the path "".
         """
         found = self.event_files
+        if self.has_past:
+            found = [(path, doubt_beginning(execution)) for path, execution in found]
         if len(self.spans) or not found:
             from spanproof.execution.recorded import execution_of
 
@@ -398,8 +427,9 @@ class Recording:
         from spanproof.history.recorded import histories
         from spanproof.history.recorded.accesses import accesses
 
-        found = histories(self.identity, self.mappings, coarse_ns=self.resolution_ns)
-        shared = accesses(self.identity)
+        identity, edges = self.identity, self.edges
+        found = histories(identity, self.mappings, coarse_ns=self.resolution_ns, edges=edges)
+        shared = accesses(identity, is_window=self.is_window)
         return tuple(found) if shared is None else (*found, shared)
 
 

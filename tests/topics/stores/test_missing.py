@@ -3,23 +3,19 @@
 from __future__ import annotations
 
 import random
-from copy import deepcopy
 from dataclasses import replace
 
 import pytest
-from tests.oracles.linearizable import Cell, Illegal
 from tests.support import linear_worlds
 from tests.support.jepsen_events import calls, edn, history
 from tests.support.version_worlds import world
 
 import spanproof
 from spanproof import Verdict
-from spanproof.history import History, Operation, history_of, transactions_of
+from spanproof.history import History, history_of, transactions_of
 from spanproof.history.operations import Assumed
-from spanproof.vocabulary.consistency import OBJECTS
 
 ROUNDS = 25
-TAKES_A_VALUE = ("write", "enq", "push", "insert")
 
 
 def violated(found, **options) -> set[str]:
@@ -31,36 +27,12 @@ def as_of_a_trace(found):
     return replace(found, complete=False, assumed=found.assumed | {Assumed.NO_REPEATS})
 
 
-def correct(chance: random.Random, kind: str, *, unique: bool) -> list[Operation]:
-    """Three clients take turns at one object; some calls overlap, some get no answer."""
-    cell, made = Cell(kind, OBJECTS[kind].initial), []
-    for i in range(1, 11):
-        f = chance.choice(list(OBJECTS[kind].functions))
-        arg = linear_worlds.argument(chance, kind, f)
-        if unique and f.startswith(TAKES_A_VALUE):
-            arg = i
-        elif unique and f in {"cas", "put"}:
-            arg = [chance.randrange(i) if f == "cas" else arg[0], i if f == "cas" else str(i)]
-        before = deepcopy(cell)
-        try:
-            ret = cell.do(f, arg)
-        except Illegal:
-            cell = before
-            continue
-        times = 10 * i - chance.choice([0, 12]), 10 * i + chance.choice([1, 12])
-        if chance.random() < 0.1:
-            made.append(Operation(f, arg, None, times[0], None, 10 + i, "info"))
-        else:
-            made.append(Operation(f, arg, ret, *times, i % 3))
-    return made
-
-
 @pytest.mark.parametrize("kind", linear_worlds.KINDS)
 def test_what_is_left_of_correct_operations_violates_nothing(kind):
     accused = 0
     for seed in range(ROUNDS):
         chance, unique = random.Random(seed), seed % 2 == 0
-        whole = correct(chance, kind, unique=unique)
+        whole = linear_worlds.correct(chance, kind, unique=unique)
         left = history_of(kind, [op for op in whole if chance.random() < 0.65])
         assert not violated(history_of(kind, whole)), seed
         assert not violated(left, complete=False, settling=0), seed

@@ -7,6 +7,7 @@ before everything. An atomic access counts as its write. Refuses to know races.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
@@ -29,8 +30,11 @@ UNKNOWN_CHANGE: Final = "accesses of variables that were changed in an unknown w
 _READ, _WRITE = 0, 1
 
 
-def accesses(identity: Identity) -> Recorded | None:
-    """Every access whose value was recorded; None where there is none. O(n log n)."""
+def accesses(identity: Identity, *, is_window: bool = False) -> Recorded | None:
+    """Every access whose value was recorded; None where there is none. O(n log n).
+
+    Variables get the same values again and again, so in a window no value is taken to be unique.
+    """
     records = Records(identity)
     if not len(records) or not (records.codes(names.MEMORY_VALUE) >= 0).any():
         return None
@@ -54,7 +58,7 @@ def accesses(identity: Identity) -> Recorded | None:
     return Recorded(
         name=NAME,
         of_one_process=True,
-        history=history,
+        history=replace(history, assumed=frozenset()) if is_window else history,
         spans=len(identity.table),
         left_out=left({NO_VALUE: span[value < 0], UNKNOWN_CHANGE: span[unknown & (value >= 0)]}),
     )

@@ -11,12 +11,15 @@ from typing import NamedTuple
 import numpy as np
 
 from spanproof.arrays import Bytes, Int64, Mask
-from spanproof.history.operations import Outcome
+from spanproof.history.operations import NEVER, Outcome
 from spanproof.history.recorded.mapping import Grouping, Mapping
 from spanproof.history.recorded.outcomes import ends
 from spanproof.history.recorded.places import Places
 from spanproof.history.recorded.requests import Asked
 from spanproof.history.recorded.selection import asking
+from spanproof.table.identity import MISSING
+from spanproof.table.resources import same_resource
+from spanproof.vocabulary.windows import Edges
 
 OPERATION, BEGIN, COMMIT, ABORT = range(4)
 
@@ -29,6 +32,7 @@ class Groups(NamedTuple):
     begin    int64[t]  earliest start …
     end      int64[t]  … and latest end of its spans
     outcome  uint8[t]  `Outcome`
+    marks    uint8[t]  which of BEGIN, COMMIT and ABORT it has, as bits
     """
 
     of: Int64
@@ -36,6 +40,7 @@ class Groups(NamedTuple):
     begin: Int64
     end: Int64
     outcome: Bytes
+    marks: Bytes
 
 
 def groups(places: Places, mapping: Mapping, asked: Asked) -> Groups:
@@ -65,7 +70,9 @@ def groups(places: Places, mapping: Mapping, asked: Asked) -> Groups:
         begin=np.full(known.size, np.iinfo(np.int64).max),
         end=np.full(known.size, np.iinfo(np.int64).min),
         outcome=np.zeros(known.size, np.uint8),
+        marks=np.zeros(known.size, np.uint8),
     )
+    np.bitwise_or.at(found.marks, of[asked.row.size :], 1 << mark[marks])
     np.minimum.at(found.row, of, row)
     np.minimum.at(found.begin, of, begin)
     np.maximum.at(found.end, of, last)
@@ -78,6 +85,29 @@ def groups(places: Places, mapping: Mapping, asked: Asked) -> Groups:
         found.row[of[told]] = row[told]
         found.outcome[of[told]] = done[row[told]] if kind == COMMIT else Outcome.FAIL
     return _with_operations(found)
+
+
+def find_cut(places: Places, mapping: Mapping, asked: Asked, found: Groups, edges: Edges) -> Mask:
+    """bool[t]: transactions of a window that may have operations outside it.
+
+    An operation without a BEGIN is a transaction of its own only if none of its earlier siblings
+    is missing. None is if its parent began after another operation of its process had ended.
+    """
+    rule, row = mapping.transaction or Grouping(), asked.row
+    begun = (found.marks & (1 << BEGIN) != 0)[found.of]
+    cut = np.zeros(found.row.size, np.bool_)
+    if rule.id:
+        ended = (found.marks >= (1 << COMMIT))[found.of] | bool(rule.commit)
+        is_open = (edges.has_past & ~begun) | (edges.has_future & ~ended)
+        cut[found.of[is_open & (places.names(rule.id)[0][row] >= 0)]] = True
+    elif rule.begin:
+        parent, resource = places.identity.parent[row], places.identity.resource[row]
+        process = same_resource(places.table)[resource]
+        first_end = np.full(int(process.max(initial=0)) + 1, NEVER)
+        np.minimum.at(first_end, process, np.where(places.end[row] > 0, places.end[row], NEVER))
+        early = (parent >= 0) & (places.start[np.maximum(parent, 0)] <= first_end[process])
+        cut[found.of[~begun & ((parent == MISSING) | (edges.has_past & early))]] = True
+    return cut
 
 
 def _between(places: Places, row: Int64, begin: Int64, kind: Bytes) -> tuple[Int64, Mask]:
@@ -99,4 +129,4 @@ def _between(places: Places, row: Int64, begin: Int64, kind: Bytes) -> tuple[Int
 def _with_operations(found: Groups) -> Groups:
     """Without the groups that are nothing but a BEGIN and a COMMIT."""
     used, of = np.unique(found.of, return_inverse=True)
-    return Groups(of, found.row[used], found.begin[used], found.end[used], found.outcome[used])
+    return Groups(of, *(column[used] for column in found[1:]))

@@ -19,8 +19,10 @@ from spanproof.history.recorded.requests import NO_ANSWERS
 from spanproof.history.recorded.selection import selected
 from spanproof.history.recorded.transaction_spans import told_whole, whole
 from spanproof.history.recorded.transactions import transactions
+from spanproof.history.windows import mark_as_window
 from spanproof.table.identity import Identity
 from spanproof.vocabulary import consistency as names
+from spanproof.vocabulary.windows import NO_EDGES, Edges
 
 
 def histories(
@@ -29,23 +31,33 @@ def histories(
     *,
     initial: Any = ...,
     coarse_ns: Int64 | None = None,
+    edges: Edges = NO_EDGES,
 ) -> list[Recorded]:
     """A history for each mapping; without one, whatever the spans say of themselves, else the
     first of the usual mappings that finds operations.
 
     `initial`: what every object holds at first, if the spans do not say it. `coarse_ns`: how
-    coarse the times of each span are, if not exact. O(n log n) each, for n spans.
+    coarse the times of each span are, if not exact. `edges`: where spans may be missing.
+    O(n log n) each, for n spans.
     """
-    places = Places(identity, coarse_ns)
+    found = _read(Places(identity, coarse_ns), mappings, initial, edges)
+    if any(edges):
+        return [replace(each, history=mark_as_window(each.history)) for each in found]
+    return found
+
+
+def _read(
+    places: Places, mappings: Sequence[Mapping], initial: Any, edges: Edges
+) -> list[Recorded]:
     if mappings:
-        return [replace(_history(places, each), found_at=each.found_at) for each in mappings]
+        return [replace(_history(places, each, edges), found_at=each.found_at) for each in mappings]
     own = told(places)
     if initial is not ...:
         own = [(replace(mapping, initial=initial), rows) for mapping, rows in own]
     if own:
         return list(_read_own(Excerpt.of_all(places.identity), places, own))
     for mapping in CONVENTIONS:
-        found = _history(places, replace(mapping, initial=initial))
+        found = _history(places, replace(mapping, initial=initial), edges)
         if len(found.history) or {*found.lacking} - {NO_ANSWERS}:
             return [found]
     return []
@@ -77,9 +89,10 @@ def concerns(identity: Identity, mappings: Sequence[Mapping]) -> bool:
     return any(selected(places, mapping).rows.any() for mapping in mappings)
 
 
-def _history(places: Places, mapping: Mapping) -> Recorded:
-    of_transactions = mapping.transaction is not None or _of_transactions(mapping.object)
-    return (transactions if of_transactions else operations)(places, mapping)
+def _history(places: Places, mapping: Mapping, edges: Edges) -> Recorded:
+    if mapping.transaction is not None or _of_transactions(mapping.object):
+        return transactions(places, mapping, edges)
+    return operations(places, mapping)
 
 
 def _of_transactions(kind: str) -> bool:

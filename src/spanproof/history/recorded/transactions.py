@@ -7,23 +7,29 @@ from typing import Any, Final
 import numpy as np
 
 from spanproof.arrays import Int64
+from spanproof.findings.durations import plural
 from spanproof.history.operations import Outcome
 from spanproof.history.recorded.answer import Recorded
-from spanproof.history.recorded.groups import Groups, groups
+from spanproof.history.recorded.groups import Groups, find_cut, groups
 from spanproof.history.recorded.mapping import Mapping
 from spanproof.history.recorded.places import Places
 from spanproof.history.recorded.requests import Asked, Gathered, gathered
 from spanproof.history.recorded.sessions import Sessions, left_alone, sessions
 from spanproof.history.transaction_building import Transaction, transactions_of
+from spanproof.vocabulary.windows import NO_EDGES, Edges
 
 _WORDS: Final = {outcome: outcome.name.lower() for outcome in Outcome}
 
 
-def transactions(places: Places, mapping: Mapping) -> Recorded:
+def transactions(places: Places, mapping: Mapping, edges: Edges = NO_EDGES) -> Recorded:
     """The transactions that the spans tell, by session and start. O(n log n) for n spans."""
     found = gathered(places, mapping)
     asked = found.asked.keep(np.flatnonzero(found.asked.outcome != Outcome.FAIL))
-    whole = groups(places, mapping, asked)
+    whole, lacking = groups(places, mapping, asked), found.lacking
+    if any(edges) and (cut := find_cut(places, mapping, asked, whole, edges)).any():
+        asked = asked.keep(np.flatnonzero(~cut[whole.of]))
+        whole = groups(places, mapping, asked)
+        lacking += (f"{plural(int(cut.sum()), 'transaction')} may lie partly outside the window",)
     who = sessions(places, mapping, whole.row, whole.begin, whole.end)
     unknown = np.flatnonzero(whole.outcome == Outcome.INFO)
     alone = left_alone(who.process, unknown, whole.begin, who.names)
@@ -43,7 +49,7 @@ def transactions(places: Places, mapping: Mapping) -> Recorded:
         spans=len(places),
         left_out=found.left_out,
         notes=found.notes,
-        lacking=found.lacking,
+        lacking=lacking,
         overlaps=place[who.overlaps],
         level=mapping.level,
         clock=mapping.clock,

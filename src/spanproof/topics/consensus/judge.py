@@ -57,7 +57,8 @@ def _judge_clusters(
     by_code: defaultdict[str, list[Judgement]] = defaultdict(list)
     ordered = []
     several = len(recording.inputs) > 1
-    for path, journal in journals:
+    for path, whole in journals:
+        journal = replace(whole, edges=recording.edges) if recording.is_window else whole
         found: list[tuple[int, Finding]] = []
         for one in properties(journal, complete=recording.threads.complete, limit=limit):
             by_code[one.code].append(judgement(journal, one, path if several else ""))

@@ -37,6 +37,8 @@ def judge(journal: Journal, breaches: Breaches) -> None:
     for row, kind, node, number, slot, peer, mark, value in journal.rows(*FAMILIES["paxos"]):
         if kind == Kind.VALUE_PROPOSED:
             paxos.proposed.add(value)
+        elif kind == Kind.PREPARE_SENT:
+            paxos.prepared.add(number)
         elif kind == Kind.PROMISE_GIVEN:
             paxos.answered(row, node, number, slot, mark)
         elif kind == Kind.ACCEPTANCE_REPORTED:
@@ -57,6 +59,7 @@ class _Paxos:
     def __init__(self, journal: Journal, breaches: Breaches) -> None:
         self._journal, self._breaches, self._acceptors = journal, breaches, Acceptors(journal)
         self.proposed: set[int] = set()
+        self.prepared: set[int] = set()
         self.promises: defaultdict[tuple[int, int], dict[int, int]] = defaultdict(dict)
         self._highest: dict[
             tuple[int, int], int
@@ -143,6 +146,7 @@ class _Paxos:
             journal.value[at] == value and journal.mark[at] >= least for at in named
         ):
             return
+        is_whole = not journal.edges.has_past or number in self.prepared  # with all its reports
         highest = max(named, key=lambda at: journal.mark[at])
         said = (
             f"proposal {journal.proposal(number)} has the value {shown(journal, value)}, but its "
@@ -154,7 +158,7 @@ class _Paxos:
             row,
             highest,
             said,
-            certain=len(promised) == n and self._acceptors.are_known,
+            certain=len(promised) == n and self._acceptors.are_known and is_whole,
         )
 
     def accepted(self, row: int, node: int, number: int, slot: int, value: int) -> None:

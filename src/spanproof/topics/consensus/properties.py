@@ -26,6 +26,7 @@ from spanproof.topics.consensus import (
 from spanproof.topics.consensus.breaches import Breach, Breaches, Grade
 from spanproof.topics.consensus.codes import CODES
 from spanproof.vocabulary.consensus import EVENTS, Kind
+from spanproof.vocabulary.windows import OUTSIDE
 
 _JUDGES: Final = {
     "raft": raft,
@@ -92,7 +93,8 @@ def _property(found: Breaches, code: str, *, complete: bool) -> Property:
         lacking = found.doubts[code][0]
     elif Grade.IF_COMPLETE not in grades and (doubts := found.kept[code, Grade.IF_COMPLETE]):
         lacking = f"fails unless events are missing: {_located(journal, doubts[0])}; "
-        lacking += "the recording has gaps" if has_gaps else _IF_COMPLETE
+        gaps = "the recording has gaps" if has_gaps else _IF_COMPLETE
+        lacking += OUTSIDE if any(journal.edges) else gaps
     elif unseen := found.kept[code, Grade.UNSEEN]:
         lacking, missing = _located(journal, unseen[0]), (unseen[0].missing,)
     elif has_gaps and not flaws:

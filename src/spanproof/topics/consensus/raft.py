@@ -117,7 +117,8 @@ def _options(journal: Journal) -> int:
             options |= kernel.AT_ANSWER
         elif journal.in_one_order:
             options |= kernel.AT_RECEIPT
-    if journal.from_log and Kind.EVENTS_MISSING in journal.occurring:
+    hides_gaps = any(journal.edges) and journal.of_spans and not journal.is_numbered
+    if hides_gaps or (journal.from_log and Kind.EVENTS_MISSING in journal.occurring):
         options |= kernel.RESTARTS_MAY_BE_LOST
     elif not journal.of_spans and Kind.RESTARTED in journal.occurring:
         restarts = journal.node[journal.kind == Kind.RESTARTED]

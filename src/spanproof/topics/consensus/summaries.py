@@ -120,6 +120,7 @@ def _leaders_keep_entries(entries: list[_Entry], breaches: Breaches) -> None:
                 f"{before.span.index_} was committed in term {before.leader_term}"
             )
             rows, certain = (span.row, before.span.row), before.led >= before.span.term
+            certain &= not breaches.journal.edges.has_future  # a later election may still be open
             breaches.say("raft.leader_completeness", *rows, message, certain=certain, **about)
         earlier = written.setdefault((node, entry.leader_term, span.index_), span)
         if node and earlier.term != span.term:

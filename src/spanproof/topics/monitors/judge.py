@@ -19,6 +19,7 @@ from spanproof.recording import Recording
 from spanproof.topics.monitors.codes import CODES
 from spanproof.topics.monitors.monitor import Line, Monitor, Violation
 from spanproof.topics.monitors.shipped import MONITORS
+from spanproof.vocabulary.windows import Edges
 
 _QUOTED_MAX: Final = 80  # characters of a skipped line
 
@@ -60,7 +61,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         lacking = (
             f"cannot read {damaged.described('line')}; help: repair or remove the damaged lines"
         )
-    for violation, key, event in _violations(monitor, events, counts):
+    for violation, key, event in _violations(monitor, events, counts, recording.edges):
         what = f"{violation.kind}: {violation.message}" if violation.message else violation.kind
         said = f"key {key}: {what} (line {event.number})"
         evidence = {"event": event.number, "key": str(key), "kind": str(violation.kind)}
@@ -68,10 +69,9 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         if violation.certain or recording.threads.complete:
             findings.append(Finding.of(CODES, "monitor.violated", said, (), evidence))
         elif not lacking:
-            lacking = (
-                f"fails unless lines are missing: {said}; help: if no line is missing, add "
-                "--recording complete"
-            )
+            hint = "help: if no line is missing, add --recording complete"
+            hint = "lines outside the window can explain that" if recording.is_window else hint
+            lacking = f"fails unless lines are missing: {said}; {hint}"
     whole = Judgement.of(f"monitor.{monitor.name}", findings, limit)
     assumed = []
     if events and others.n:
@@ -128,8 +128,10 @@ def _time(event: _Event) -> list[tuple[int, str]]:
 
 
 def _violations(
-    monitor: Monitor, events: list[_Event], counts: Counter[str]
+    monitor: Monitor, events: list[_Event], counts: Counter[str], edges: Edges
 ) -> Iterator[tuple[Violation, Hashable, _Event]]:
+    init = (edges.has_past and monitor.resume) or monitor.init
+    is_known = not edges.has_past or monitor.resume is not None
     states: dict[Hashable, Any] = {}
     last: dict[Hashable, _Event] = {}
     for event in events:
@@ -137,18 +139,19 @@ def _violations(
             [event.line[monitor.key]] if isinstance(monitor.key, str) else monitor.key(event.line)
         ):
             if key not in states:
-                states[key] = monitor.init(key)
+                states[key] = init(key)
             last[key] = event
             after = monitor.step(states[key], event.line)
             if isinstance(after, Violation):
-                yield after, key, event
+                yield after if is_known else after._replace(certain=False), key, event
             else:
                 states[key] = after
     counts["keys"] = len(states)
     for key, state in states.items():
         ending: object = monitor.finish(state)
         if isinstance(ending, Violation):
-            yield ending, key, last[key]
+            is_end = is_known and not edges.has_future
+            yield ending if is_end else ending._replace(certain=False), key, last[key]
         elif ending is not None:
             raise UsageError(
                 f"`finish` of monitor {monitor.name} returned {ending!r:.40}",

@@ -38,6 +38,8 @@ class Monitor:
     - `finish`: `finish(state)` is called at the end of the log, and returns a `Violation` or None.
     - `claims`: a regular expression for the lines that `pattern` is expected to match. If `pattern`
       misses such a line, the monitor cannot pass.
+    - `resume`: `resume(key)` returns the state of a key whose earlier lines may be missing. Without
+      it, a violation in such a window makes the verdict unknown.
     """
 
     name: str
@@ -47,3 +49,4 @@ class Monitor:
     step: Callable[[Any, Line], Any]
     finish: Callable[[Any], Violation | None] = lambda _state: None
     claims: str | re.Pattern[str] | None = None
+    resume: Callable[[Any], Any] | None = None

@@ -14,6 +14,7 @@ from spanproof.topics.monitors.monitor import Line, Monitor, Violation
 _NUMBER: Final = r"-?\d{1,30}(?:\.\d{1,30})?"
 _WORD: Final = r"[^\s,;|\"]{1,200}"
 _BALANCE_MIN: Final = 10
+_PAST: Final = ""  # no event has this name: it stands for those that started before a window
 
 
 def _fields(*fields: str) -> str:
@@ -40,6 +41,8 @@ _STAMP: Final = r"(?=(?P<time>\d{4}-\d\d-\d\d[ T][\d:.]+)|)"
 class _Lock:
     holder: str | None = None
     pending: set[str] = field(default_factory=set)
+    has_past: bool = False  # requests may be missing
+    is_known: bool = True  # who holds it, if anybody
 
 
 def _lock_step(lock: _Lock, line: Line) -> _Lock | Violation:
@@ -47,10 +50,16 @@ def _lock_step(lock: _Lock, line: Line) -> _Lock | Violation:
     if line["MessageType"].upper() == "REQUEST":
         lock.pending.add(transaction)
         return lock
-    if transaction not in lock.pending:
-        return Violation("response_without_request", f"transaction {transaction} has no request")
-    succeeded = line["Result"].upper() == "SUCCESS"
-    if line["TransactionType"].upper() == "LOCK":
+    unasked = Violation("response_without_request", f"transaction {transaction} has no request")
+    if transaction not in lock.pending and not lock.has_past:
+        return unasked
+    succeeded, locks = (
+        line["Result"].upper() == "SUCCESS",
+        line["TransactionType"].upper() == "LOCK",
+    )
+    if not lock.is_known:
+        lock.holder, lock.is_known = client if succeeded and locks else None, succeeded
+    elif locks:
         if succeeded and lock.holder is not None:
             return Violation(
                 "granted_while_held",
@@ -70,6 +79,8 @@ def _lock_step(lock: _Lock, line: Line) -> _Lock | Violation:
                 "release_by_owner_refused", f"client {client} could not release its lock"
             )
         lock.holder = None if succeeded else lock.holder
+    if transaction not in lock.pending:
+        return unasked._replace(certain=False)
     lock.pending.discard(transaction)
     return lock
 
@@ -179,7 +190,10 @@ def _pairs_step(running: dict[str, bool], line: Line) -> dict[str, bool] | Viola
     if starts and event in running:
         return Violation("started_twice", f"event {event} started twice")
     if not starts and not running.get(event):
-        return Violation("ended_without_start", f"event {event} ended without having started")
+        certain = event in running or _PAST not in running
+        running.update({} if certain else {event: False})
+        message = f"event {event} ended without having started"
+        return Violation("ended_without_start", message, certain)
     running[event] = starts
     return running
 
@@ -202,6 +216,7 @@ MONITORS: Final = {
             claims=r"(?i)\bLockID=|\bTransactionType=(?:LOCK|RELEASE)\b",
             key="LockID",
             init=lambda _key: _Lock(),
+            resume=lambda _key: _Lock(has_past=True, is_known=False),
             step=_lock_step,
         ),
         Monitor(
@@ -213,18 +228,21 @@ MONITORS: Final = {
             claims=r"(?i)\bAccountID=|\bTransactionType=(?:WITHDRAW|CREATE_ACCOUNT)\b",
             key=_accounts,
             init=_Account,
+            resume=_Account,
             step=_bank_step,
         ),
         Monitor(
             name="increasing_per_key",
             pattern=_fields(_TIME, _KEY, f"(?P<value>{_NUMBER})"),
             claims=_SOME_FIELDS,
+            resume=lambda _key: None,
             step=_increasing_step,
         ),
         Monitor(
             name="alternating_per_key",
             pattern=_fields(_TIME, _KEY, f"(?P<value>{_NUMBER})"),
             claims=_SOME_FIELDS,
+            resume=lambda _key: None,
             step=_alternating_step,
         ),
         Monitor(
@@ -237,6 +255,7 @@ MONITORS: Final = {
                 _fields(_TIME, _KEY, f"(?P<node>{_WORD})", f"(?P<value>{_NUMBER})"),
             ),
             init=lambda _key: _Counts(),
+            resume=lambda _key: _Counts(),
             claims=_SOME_FIELDS,
             step=_counts_step,
             finish=_miscounted,
@@ -248,6 +267,7 @@ MONITORS: Final = {
                 _fields(_TIME, _KEY, "finished"),
             ),
             init=lambda _key: {},
+            resume=lambda _key: {_PAST: False},
             claims=_SOME_FIELDS,
             step=_pairs_step,
             finish=_unended,

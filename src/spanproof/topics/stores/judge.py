@@ -106,7 +106,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 
 
 def _read(recording: Recording, identity: Identity, coarse_ns: Int64) -> list[Recorded]:
-    return histories(identity, recording.mappings, coarse_ns=coarse_ns)
+    return histories(identity, recording.mappings, coarse_ns=coarse_ns, edges=recording.edges)
 
 
 def _probe(recorded: Recorded, timing: Timing, budget: Budget | None = None) -> dict[str, Answer]:

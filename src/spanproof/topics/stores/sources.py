@@ -20,12 +20,14 @@ from spanproof.errors import NotATraceError, UsageError
 from spanproof.findings.durations import plural
 from spanproof.formats.histories import read_histories
 from spanproof.formats.histories.jepsen_store import runs_in
+from spanproof.formats.how import How
 from spanproof.formats.source import pipes_kept
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.operations import Assumed
 from spanproof.history.recorded import Mapping, Recorded, histories
 from spanproof.history.recorded.reasons import describe_reason
 from spanproof.history.recorded.sessions import overlaps
+from spanproof.history.windows import mark_as_window
 from spanproof.order.names import Names
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import Paths, expand, plainly_paths
@@ -113,7 +115,10 @@ def histories_in(
     level is said to hold. Raises TraceError for what cannot be read, UsageError for a bad mapping,
     and for a trace without operations.
     """
-    known = _Known(complete, settling, nil, ignore_failed_cas)
+    how = source.how if isinstance(source, Recording) else How(**options)
+    if complete and how.missing:
+        raise UsageError("a window is not a complete history", "remove missing or complete")
+    known = _Known(complete, settling, nil, ignore_failed_cas, is_window=bool(how.missing))
     runs = _Runs(fresh_start, levels)
     if isinstance(source, History | Transactions):
         yield _found("history", None, known.of(source))
@@ -187,6 +192,7 @@ class _Known(NamedTuple):
     settling: int | None
     nil: str | None
     ignore_failed_cas: bool
+    is_window: bool
 
     def of(self, history: Any) -> Any:
         """The history with it."""
@@ -195,6 +201,8 @@ class _Known(NamedTuple):
         if self.ignore_failed_cas and isinstance(history, History):
             history = without_failed_cas(history)
         changes: dict[str, Any] = {}
+        if self.is_window:
+            history = mark_as_window(history)
         if self.complete is not None:
             changes["complete"] = self.complete
             changes["assumed"] = history.assumed - {Assumed.NO_REPEATS, Assumed.NO_GAPS}
@@ -248,10 +256,10 @@ def _recorded(
     """The histories of a trace."""
     n_unread = len(recording.left_out)
     unread = (f"{plural(n_unread, 'part')} of the traces could not be read",) * bool(n_unread)
-    names = Names(recording.spans)
+    names, edges = Names(recording.spans), recording.edges
 
     def read(identity: Identity, coarse_ns: Int64) -> list[Recorded]:
-        found = histories(identity, mappings, initial=initial, coarse_ns=coarse_ns)
+        found = histories(identity, mappings, initial=initial, coarse_ns=coarse_ns, edges=edges)
         return [replace(each, history=known.of(each.history)) for each in found]
 
     if not (found := read(recording.identity, recording.resolution_ns)):

@@ -7,7 +7,7 @@ and its processors. O(accesses). Source: Fortune & Wyllie 1978; JáJá 1992, §1
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from itertools import chain
+from itertools import chain, compress
 from typing import Any
 
 from spanproof.findings import Finding, Judgement
@@ -17,18 +17,24 @@ from spanproof.topics.machines.pram import sentences
 from spanproof.topics.machines.pram.measures import measured
 from spanproof.topics.machines.pram.memory import MODELS, conflicts, impossible
 from spanproof.topics.machines.pram.runs import Run, runs_of
+from spanproof.vocabulary.pram import WORK
+from spanproof.vocabulary.windows import OUTSIDE
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Both codes of `pram`; at most `limit` findings each, all of them counted."""
     runs = runs_of(recording.order)
+    # A write outside a window explains any value, unless the run has all the steps that it counts.
+    counted = [not recording.is_window or run.told[WORK] == run.work for run in runs]
+    doubted = any(_impossible([run for run, ok in zip(runs, counted, strict=True) if not ok]))
+    doubt = f"a processor read a value that no step wrote, but {OUTSIDE}" if doubted else ""
     return Judgement.of(
         "pram",
-        chain(_conflicts(runs), _impossible(runs)),
+        chain(_conflicts(runs), _impossible(list(compress(runs, counted)))),
         limit,
         covered={"spans": len(runs) + sum(run.work for run in runs), "runs": len(runs)},
         figures=_figures(runs),
-        lacking=_lacking(runs),
+        lacking=doubt or _lacking(runs),
     )
 
 

@@ -22,6 +22,7 @@ class Missing:
 
     whole    bool[n]  nothing is known to be missing of its process
     stale    bool[n]  a question without an end that may have been answered, the end being lost
+    is_window         spans may be missing even where it is `whole`
     reasons           what is missing; whoever leaves something unjudged adds why
     """
 
@@ -29,6 +30,7 @@ class Missing:
         self.whole = np.ones(len(recorded), np.bool_)
         self.stale = np.zeros(len(recorded), np.bool_)
         self.reasons: list[str] = []
+        self.is_window = records.is_window
         if not len(records) or not len(recorded):
             return
         make = Maker(records)

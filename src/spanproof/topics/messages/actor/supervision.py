@@ -23,6 +23,7 @@ from spanproof.topics.messages.actor.recorded import Recorded
 from spanproof.topics.messages.actor.rules import Decision, surely_wrong, wrong
 from spanproof.topics.messages.shape import Fault
 from spanproof.vocabulary import concurrency as names
+from spanproof.vocabulary.windows import OUTSIDE
 
 MANY: Final = 3
 MOST: Final = 10
@@ -52,8 +53,13 @@ def against_rules(recorded: Recorded, decisions: Decisions, missing: Missing) ->
             if not decision.all_told:
                 missing.note("the end of a supervisor's action is missing")
             rules = wrong if missing.whole[place] else surely_wrong
-            for mistake in rules(decision, earlier_ns):
-                name = recorded.told(int(recorded.actor[place]))
+            mistakes = list(rules(decision, earlier_ns))
+            name = recorded.told(int(recorded.actor[place])) if mistakes else ""
+            if missing.is_window and mistakes:
+                what, mistakes = mistakes[0].what, list(surely_wrong(decision, earlier_ns))
+                if not mistakes:
+                    missing.note(f"{name}: {what}, but {OUTSIDE}")
+            for mistake in mistakes:
                 evidence = {
                     "supervisor": name,
                     "strategy": decision.strategy,
@@ -151,6 +157,9 @@ def unrecovered(recorded: Recorded, decisions: Decisions, missing: Missing) -> I
             continue  # its next life may be what is missing
         if above and decided_ns.get((system, above, own), 0) < recorded.start[place]:
             missing.note(f"the decision of {above} after {own} gave up is missing")
+            continue
+        if missing.is_window:
+            missing.note(f"{name} gave up and no other supervisor took over, but {OUTSIDE}")
             continue
         decision = decisions.of[place]
         yield Fault(

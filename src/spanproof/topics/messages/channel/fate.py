@@ -17,7 +17,7 @@ from spanproof.topics.messages.channel.traffic import Traffic
 from spanproof.topics.messages.shape import Fault, Shape
 from spanproof.vocabulary import concurrency as names
 
-__all__ = ["Fate", "at_rest", "ended", "lost", "may_drain", "seen_until"]
+__all__ = ["Fate", "at_rest", "ended", "find_uncounted", "lost", "may_drain", "seen_until"]
 
 _NEVER: Final = np.iinfo(np.int64).max
 
@@ -29,6 +29,7 @@ class Fate:
     passed    bool[m]   passed over by every receiver
     deserted  bool[m]   nobody is left to receive them
     unsure    bool[m]   the channel was closed, and its receivers' last operations may be missing
+    outside   bool[m]   it would be lost, but a receive outside the window may have taken it
     """
 
     def __init__(self, traffic: Traffic, whole: Mask, *, complete: bool) -> None:
@@ -36,7 +37,7 @@ class Fate:
         taken = np.isin(traffic.message[traffic.sent], traffic.message[traffic.received])
         self.send = traffic.sent[~taken & ~traffic.broadcast[traffic.sent]]
         none = np.zeros(self.send.size, np.bool_)
-        self.passed = self.deserted = self.unsure = none
+        self.passed = self.deserted = self.unsure = self.outside = none
         if not self.send.size:
             return
         channel = traffic.channel[self.send]
@@ -54,6 +55,10 @@ class Fate:
         if not complete:
             self.unsure = self.deserted & ~self.passed & may_drain(traffic, gone)[channel]
             self.deserted &= ~self.unsure
+        if traffic.records.is_window:
+            seeming = self.lost | self.unsure
+            self.passed &= ~find_uncounted(traffic)[channel]
+            self.deserted, self.unsure, self.outside = none, none, seeming & ~self.passed
 
     @property
     def lost(self) -> Mask:
@@ -67,6 +72,14 @@ def ended(traffic: Traffic) -> Mask:
     runs = traffic.records.named(names.TASK_RUN) & traffic.known & (traffic.end != 0)
     found[traffic.task[runs]] = True
     return found
+
+
+def find_uncounted(traffic: Traffic) -> Mask:
+    """bool[channels]: those that do not number their receives, so that a missing one is unseen."""
+    uncounted = np.zeros(traffic.task.size, np.bool_)
+    given = traffic.records.numbers(names.MESSAGE_RECEIVE_SEQ)
+    uncounted[traffic.received] = given[traffic.received] < 0
+    return traffic.any_of(uncounted)
 
 
 def may_drain(traffic: Traffic, gone: Mask) -> Mask:

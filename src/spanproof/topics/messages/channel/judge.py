@@ -25,6 +25,7 @@ from spanproof.topics.messages.channel.unread import Unread
 from spanproof.topics.messages.channel.waits import Waits, abandoned, stalled
 from spanproof.topics.messages.shape import Shape
 from spanproof.vocabulary import concurrency as names
+from spanproof.vocabulary.windows import OUTSIDE
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -80,7 +81,8 @@ def _every(
     yield "channel.duplicate", duplicate(traffic)
     yield "channel.reordered", reordered(traffic)
     yield "channel.use_after_close", use_after_close(traffic)
-    yield "channel.stalled", stalled(waits)
+    if not traffic.records.is_window:  # else a task that is not in it may end the waits
+        yield "channel.stalled", stalled(waits)
     yield "channel.starved_receiver", abandoned(waits, sends=False)
     yield "channel.abandoned_sender", abandoned(waits, sends=True)
     yield "channel.growth", growing(traffic)
@@ -95,7 +97,11 @@ def _open(fate: Fate, unread: Unread, waits: Waits) -> Iterator[str]:
             f"{plural(n, 'message')} remained in a closed channel whose receiver is not known to "
             "have ended; that is a loss if the recording is complete (--recording complete)"
         )
+    if n := int(fate.outside.sum()):
+        yield f"{plural(n, 'message')} had no receiver, but {OUTSIDE}"
     if unread.n_unsure:
         yield f"a subscriber's receives may be missing, for {plural(unread.n_unsure, 'message')}"
+    if waits.traffic.records.is_window and (n := sum(map(len, waits.groups))):
+        yield f"{plural(n, 'task')} waited for each other on channels, but {OUTSIDE}"
     if waits.unseen:
         yield f"{plural(waits.unseen, 'send')} waited on a channel with no recorded receiver"

@@ -15,7 +15,13 @@ from spanproof.arrays import Int64, Mask
 from spanproof.execution.attributes import NONE
 from spanproof.findings.durations import plural
 from spanproof.table import views
-from spanproof.topics.messages.channel.fate import at_rest, ended, may_drain, seen_until
+from spanproof.topics.messages.channel.fate import (
+    at_rest,
+    ended,
+    find_uncounted,
+    may_drain,
+    seen_until,
+)
 from spanproof.topics.messages.channel.subscriptions import subscriptions
 from spanproof.topics.messages.channel.traffic import NUMBER_MAX, Traffic
 from spanproof.topics.messages.shape import Fault, Shape
@@ -108,6 +114,9 @@ class Unread:
         deserted &= (at_rest(traffic) & whole)[first]
         unsure = deserted & ~all_gone[who] & may_drain(traffic, gone)[channel] & (not complete)
         unsure |= deserted & unseen  # who took those may have taken the rest
+        if traffic.records.is_window:  # a receive outside it may have taken them
+            doubted = passed & find_uncounted(traffic)[channel] & ~(counted & (left >= 0))
+            unsure, certain = deserted | doubted, certain & ~doubted
         self.n_unsure += int(self.size[unsure].sum())
         self.lost = (certain | (deserted & ~unsure)) & (self.size > 0)
 
