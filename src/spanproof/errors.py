@@ -59,6 +59,10 @@ class LimitError(TraceError):
     """An input exceeds a limit. `hint` names the option that sets the limit."""
 
 
+class ExtractError(Exception):
+    """Internal: the answer depends on spans that were not gathered. Its analysis catches it."""
+
+
 def locate(error: BaseException) -> str:
     """The file and line that raised it, which it then remembers when it is pickled."""
     if "raised_at" not in vars(error):

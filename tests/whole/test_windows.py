@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 from functools import cache
 
@@ -9,7 +10,6 @@ import numpy as np
 import pytest
 from tests.support import lossy_worlds as worlds
 from tests.support import summary_spans
-from tests.support.commands import run
 from tests.support.executions import recorded_spans
 from tests.support.paths import ROOT
 from tests.support.turing_worlds import ran
@@ -17,6 +17,7 @@ from tests.support.windows import failures, ranks
 
 import spanproof
 from spanproof import Monitor, Recording, Threads, UsageError, Verdict, Violation
+from spanproof.cli import main
 from spanproof.experiments.trials import trial
 from spanproof.protocols.catalogue import HOMES, protocol
 from spanproof.simulation.traces import table_of
@@ -96,12 +97,13 @@ def test_no_window_of_a_computation_fails(make, only):
     assert failures(make(), seed=0, only=only) == []
 
 
-@pytest.mark.parametrize("path", ["examples/metrics/shop.jsonl", "tests/data/otel/synthetic/logs"])
-def test_no_window_of_exported_batches_has_a_new_error(path):
-    files = sorted((ROOT / path).glob("*")) or [ROOT / path]
-    lines = files[0].read_bytes().splitlines(keepends=True)
-    for part in filter(None, (lines[: len(lines) // 2], lines[len(lines) // 2 :], lines[1:-1])):
-        assert spanproof.check(b"".join(part), missing="both").verdict is not Verdict.VIOLATED
+def test_no_window_of_exported_metrics_and_logs_fails():
+    lines = gzip.decompress((SHOP / "healthy.jsonl.gz").read_bytes()).splitlines(keepends=True)
+    lines = [line for line in lines if b"resourceSpans" not in line]
+    half = len(lines) // 2
+    for part in lines[:half], lines[half:], lines[half // 2 : -half // 2]:
+        report = spanproof.check(b"".join(part), only="metric,log", missing="both")
+        assert report.verdict is Verdict.HOLDS
 
 
 # -- what a missing span explains, and what it does not
@@ -114,7 +116,7 @@ def test_no_window_of_exported_batches_has_a_new_error(path):
         (SHOP / "deadlock.jsonl.gz", "deadlock.actual"),
         (SHOP / "race.jsonl.gz", "race.schedulable"),
         (DATA / "otel/synthetic/graphs/link-cycle.jsonl", "causality.cycle"),
-        (DATA / "otel/synthetic/skew/impossible-two-hosts.jsonl", "skew.impossible"),
+        (DATA / "otel/synthetic/skew/impossible-same-host.jsonl", "skew.impossible"),
         (DATA / "concurrency/channels/duplicate.json", "channel.duplicate"),
         (DATA / "concurrency/actors/ask_cycle.json", "actor.ask_cycle"),
         (DATA / "concurrency/actors/supervision.json", "actor.supervision"),
@@ -142,12 +144,11 @@ def test_a_window_that_holds_a_clash_of_nodes_fails(code):
         ("actors/never_recovers.json", "actor.never_recovers"),
     ],
 )
-def test_what_a_later_task_can_mend_is_unknown(name, code):
-    path = DATA / "concurrency" / name
-    assert run("check", path, "--only", code).status == 1
-    result = run("check", path, "--only", code, "--missing", "after", "--format", "json")
-    assert result.status == 3
-    assert "outside the window" in json.loads(result.out)["checks"][0]["reason"]
+def test_what_a_later_task_can_mend_is_unknown(name, code, capsys):
+    command = ["check", str(DATA / "concurrency" / name), "--only", code, "--format", "json"]
+    assert main([*command, "--missing", "after"]) == 3
+    assert "outside the window" in json.loads(capsys.readouterr().out)["checks"][0]["reason"]
+    assert main(command) == 1
 
 
 def test_a_write_before_the_window_explains_what_a_processor_reads():
@@ -172,14 +173,6 @@ def test_a_cycle_of_waits_is_a_deadlock_without_numbers_too():
         )
     )
     assert "deadlock.actual" in spanproof.check(spans, only="deadlock", missing="both").counts
-
-
-def test_a_lock_that_was_held_before_an_event_file_may_guard_its_events(tmp_path):
-    inner = "T{0}|acq({1})|1 T{0}|acq({2})|2 T{0}|rel({2})|3 T{0}|rel({1})|4 T{0}|rel(G)|5"
-    lines = f"{inner.format(1, 'A', 'B')} T2|acq(G)|6 {inner.format(2, 'B', 'A')}".split()
-    (tmp_path / "run.std").write_text("\n".join(lines))
-    report = spanproof.check(tmp_path / "run.std", only="deadlock", missing="before")
-    assert report.verdict is Verdict.UNKNOWN
 
 
 def test_a_restart_outside_the_window_explains_a_fall_without_numbers():

@@ -17,7 +17,7 @@ import pyarrow as pa
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.errors import TraceError
 from spanproof.execution.attributes import NONE, Attributes, which
-from spanproof.execution.restarts import count_restarts
+from spanproof.execution.restarts import count_restarts, find_pairs
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
 from spanproof.table.instances import Instance, identify_instances
@@ -115,6 +115,12 @@ class Records:
     def lives(self) -> list[Instance]:
         """Processes, each from its start to its end: threads and locks are never shared."""
         return self._lives[1]
+
+    @property
+    def repeats_numbers(self) -> bool:
+        """Whether a counter has a number twice, so that its process may have restarted."""
+        instance = identify_instances(self.table)[0][self._identity.resource]
+        return bool(len(self) and find_pairs(self, instance)[0].size)
 
     @cached_property
     def _lives(self) -> tuple[Int32, list[Instance]]:

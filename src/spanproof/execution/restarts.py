@@ -38,9 +38,7 @@ def count_restarts(identity: Identity, records: Records, instance: Int32) -> Int
 
     One sort of each kind of counter, and O(n log n) where a number comes twice.
     """
-    process = instance[records.span]
-    found = [_pair(records, process, *counter) for counter in _counters(records)]
-    repeated, continued = (records.span[np.hstack(part)] for part in zip(*found, strict=True))
+    repeated, continued = find_pairs(records, instance)
     if not repeated.size:
         return None
     burst, pause, owner = _find_bursts(identity, records, instance, continued)
@@ -56,6 +54,14 @@ def count_restarts(identity: Identity, records: Records, instance: Int32) -> Int
         return None
     total = np.cumsum(begins)
     return (total - total[np.searchsorted(owner, owner)])[burst].astype(np.int32)
+
+
+def find_pairs(records: Records, instance: Int32) -> tuple[Int32, Int32]:
+    """int32[2, k] each: spans at which a counter has the same number, and at which it goes on."""
+    process = instance[records.span]
+    found = [_pair(records, process, *counter) for counter in _counters(records)]
+    repeated, continued = (records.span[np.hstack(part)] for part in zip(*found, strict=True))
+    return repeated, continued
 
 
 def _counters(records: Records) -> Iterator[tuple[Mask, Int32, Int64]]:

@@ -62,6 +62,7 @@ class Journal:
     left out any kind of event. `doubts`: by kind, why such events may be missing or misread.
     `cluster`: its name, where a log has several. `alias`: another name of its only node.
     `edges`: where events may be missing. `is_numbered`: each node counts its events, so gaps show.
+    `first_order`: of spans, the logical clock of its first event, or else its time.
     """
 
     kind: Int64
@@ -91,6 +92,7 @@ class Journal:
     alias: str = ""
     edges: Edges = NO_EDGES
     is_numbered: bool = False
+    first_order: int = 0
     paths: Mapping[int, str] = field(default_factory=dict)  # by node, if each has its own file
 
     def __len__(self) -> int:

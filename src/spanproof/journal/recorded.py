@@ -289,6 +289,7 @@ def _journal(cluster: _Cluster, declared: Any, answers: Any, ordered: Any, doubt
         summaries=summaries,
         is_summed_up=bool(cluster.declared) and not numbers,
         is_numbered=bool(numbers),
+        first_order=cluster.events[0].order,
         flaws=cluster.flaws,
     )
 

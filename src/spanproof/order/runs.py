@@ -74,6 +74,20 @@ def find_runs(identity: Identity, records: Records) -> Runs:
     return Runs(rank[run], sizes.size, all(each.simulation is not None for each in lives))
 
 
+def has_successive_lives(identity: Identity, records: Records) -> bool:
+    """Whether a process began after its predecessor had ended, or there are several simulations.
+
+    If not, there is one run. Only the earliest and the latest span of each life matter.
+    """
+    lives, table = records.lives, identity.table
+    slot = _number([life.slot for life in lives])
+    start = table.numbers("spans", "start_time_unix_nano")
+    end = np.maximum(start, table.numbers("spans", "end_time_unix_nano"))
+    extents = _measure_extents(records.process_of(np.arange(len(table))), start, end, slot.size)
+    n_generations = _number_generations(slot, *extents).max(initial=0)
+    return n_generations > slot.max(initial=0) + 1 or len({life.simulation for life in lives}) > 1
+
+
 def _number(values: list[object]) -> Int64:
     numbers: dict[object, int] = {}
     return np.array([numbers.setdefault(value, len(numbers)) for value in values], np.int64)

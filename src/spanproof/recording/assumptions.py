@@ -101,18 +101,6 @@ class Threads(NamedTuple):
 NOTHING_KNOWN: Final = Threads()
 
 
-def doubt_beginning(execution: Execution) -> Execution:
-    """For an event file with a past: a lock that was held from the start may order anything."""
-    import numpy as np
-
-    from spanproof.execution.sections import matched
-
-    if matched(execution).wrong < 0:
-        return execution
-    why = "a lock was acquired before the window"
-    return replace(execution, lossy=True, missing=why, unsure=np.ones(len(execution), np.bool_))
-
-
 def assumed(execution: Execution, threads: Threads) -> Execution:
     """With what the caller knows of it. Raises UsageError for a lock that is not there."""
     wanted = dict.fromkeys(threads.non_reentrant)

@@ -8,19 +8,20 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from enum import Enum, auto
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeVar, Unpack
 
 import numpy as np
 
 from spanproof.arrays import Int64
-from spanproof.errors import TraceError, UsageError
+from spanproof.errors import ExtractError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How, Options
 from spanproof.formats.readers import Reading
 from spanproof.order import Order, build
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.vouched import NOTHING, Vouched
-from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed, doubt_beginning
+from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, assumed
 from spanproof.recording.contents import Circles, Contents, Document, Held, InColumns, readings_of
 from spanproof.recording.files import plainly_paths
 from spanproof.recording.inputs import Input
@@ -54,6 +55,14 @@ _NAMES: Final = (
     ("span_attributes", "key"),
     ("event_attributes", "key"),
 )
+
+
+class Extent(Enum):
+    """Which spans of the input a recording was given (`extracts.py`)."""
+
+    ALL = auto()  # or whole traces, of which nothing more is asked
+    EXTRACT = auto()  # those that a check selected, and those that delimit each process
+    PROCESSES = auto()  # the operations of some processes
 
 
 class Recording:
@@ -95,7 +104,7 @@ class Recording:
         given = source if isinstance(source, Order) else None
         self.vouched, self.threads = given.vouched if given else NOTHING, NOTHING_KNOWN
         self.thresholds = DEFAULT_THRESHOLDS
-        self.trace = trace
+        self.trace, self.extent = trace, Extent.ALL
         if trace and given:
             raise UsageError("an Order cannot be restricted to one trace", "pass its table instead")
         read = partial(readings_of, source, names, self.how, trace)
@@ -188,6 +197,11 @@ class Recording:
     def is_part(self) -> bool:
         """Internal: whether it holds only some traces of the input."""
         return self.spans.part is not None
+
+    def expect_all_spans(self) -> None:
+        """Internal: raise ExtractError if it holds only the spans that one check selected."""
+        if self.extent is not Extent.ALL:
+            raise ExtractError
 
     @property
     def part_number(self) -> int:
@@ -365,8 +379,13 @@ class Recording:
     @cached_property
     def runs(self) -> Runs:
         """Internal: which run of the system each span belongs to."""
-        from spanproof.order.runs import find_runs
+        from spanproof.order.runs import Runs, find_runs, has_successive_lives
 
+        if self.extent is Extent.EXTRACT and not has_successive_lives(
+            self.identity, self.operations
+        ):
+            return Runs(np.zeros(len(self.spans), np.int32), 1)
+        self.expect_all_spans()
         return find_runs(self.identity, self.operations)
 
     @cached_property
@@ -376,8 +395,6 @@ class Recording:
         There is one pair for each event file. The execution derived from spans has the path "".
         """
         found = self.event_files
-        if self.has_past:
-            found = [(path, doubt_beginning(execution)) for path, execution in found]
         if len(self.spans) or not found:
             from spanproof.execution.recorded import execution_of
 

@@ -109,7 +109,12 @@ def run_checks(
     def run_check(name: str) -> Steps[Judgement]:
         if recording.trace and CHECKS[name].home.partition(".")[0] in _NEED_WHOLE_RUN:
             return Judgement(check=name, lacking="one trace is not enough; help: remove --trace")
-        return (yield from judge_or_give_up(CHECKS[name], limit, left_out))
+        judgement = yield from judge_or_give_up(CHECKS[name], limit, left_out)
+        if recording.how.missing:
+            from spanproof.report.windows import assume_outside
+
+            return assume_outside(judgement)
+        return judgement
 
     if isinstance(recording, Recording):  # one after another, so that progress can name each
         judgements = []

@@ -22,7 +22,7 @@ if TYPE_CHECKING:  # listing checks loads neither NumPy nor a judge
     from spanproof.recording.steps import Merge, Steps
 
 T = TypeVar("T")
-_WHOLE: Final = "its spans are gathered in one process; unknown if they do not fit"
+_BY_PROCESS: Final = "its spans are gathered, by process if need be; unknown if one does not fit"
 
 
 def _of_traces(recording: Recording) -> bool:
@@ -88,6 +88,16 @@ def _mentions(*wanted: str) -> Callable[[Recording], bool]:
 
 def _select_all(recording: Recording) -> Int64:
     return recording.positions * 0
+
+
+def _select_none(recording: Recording) -> Int64:
+    return _select_all(recording) - 1
+
+
+def _key_by_cluster(recording: Recording) -> Int64:
+    from spanproof.topics.consensus.parts import key_by_cluster
+
+    return key_by_cluster(recording)
 
 
 def _judge_whole(name: str, limit: int | None, recording: Recording) -> Judgement:
@@ -223,7 +233,7 @@ CHECKS: Final = {
             complete="for the schedules that each code describes; `lockset` is complete for "
             "locations",
             cost="O(events) if a lock protects each location; otherwise O(events · live threads)",
-            parts=_WHOLE,
+            parts=_BY_PROCESS,
             source="Flanagan & Freund 2009, FastTrack; Mathur et al. 2018 (schedulable) and 2021 "
             "(sync-preserving)",
             concerns=_of_memory,
@@ -237,7 +247,7 @@ CHECKS: Final = {
             complete="for deadlocks at the end of a complete recording. Predictions cover cycles "
             "of at most 8 locks, in schedules that keep the order of each lock's critical sections",
             cost="O(events), plus at most O(events) for each cycle of the lock graph",
-            parts=_WHOLE,
+            parts=_BY_PROCESS,
             source="Knapp 1987 (knots); Havelund 2000 (Goodlock); Tunç et al. 2023 (SPDOffline)",
             concerns=_of_waits,
         ),
@@ -249,7 +259,7 @@ CHECKS: Final = {
             complete="above the thresholds that each finding code documents, and only if the "
             "recording has times",
             cost="O(events log events)",
-            parts=_WHOLE,
+            parts=_BY_PROCESS,
             source="Blasgen et al. 1979, The Convoy Phenomenon",
             concerns=_mentions(names.LOCK_ACQUIRE),
         ),
@@ -263,7 +273,7 @@ CHECKS: Final = {
             complete="for numbered messages and for tasks whose end was recorded; for growth and "
             "starvation, above the documented thresholds",
             cost="O(operations log operations)",
-            parts=_WHOLE,
+            parts=_BY_PROCESS,
             source="Hoare 1978, Communicating Sequential Processes; Holt 1972 (knots); Sen 1968",
             concerns=_mentions(names.CHANNEL_SEND, names.CHANNEL_RECV),
         ),
@@ -276,7 +286,7 @@ CHECKS: Final = {
             complete="for decisions recorded with their inputs, and for cycles that were broken; "
             "for growth, starvation and restart storms, above the documented thresholds",
             cost="O(spans log spans)",
-            parts=_WHOLE,
+            parts=_BY_PROCESS,
             source="Erlang/OTP, supervisor; Agha 1986; Knapp 1987 (wait-for graph); Sen 1968",
             concerns=_mentions(names.ACTOR_HANDLE, names.ACTOR_SUPERVISION, names.ACTOR_ASK),
         ),
@@ -306,7 +316,8 @@ CHECKS: Final = {
             ),
             complete="for the promised level, within the search budget",
             cost="O(operations log operations) if written values are unique; otherwise a search",
-            parts=_WHOLE,
+            parts="the traces with operations are gathered in one process, and all spans if "
+            "operations have several clocks or runs; unknown if they do not fit",
             source="Herlihy & Wing 1990 (linearizable); Bouajjani et al. 2017 (causal); Adya 1999 "
             "and Cerone et al. 2015 (isolation)",
             concerns=_of_stores,
@@ -319,7 +330,7 @@ CHECKS: Final = {
             sound="yes, for the recorded times",
             complete="above the thresholds that each finding code documents",
             cost="O(spans log spans)",
-            parts=_WHOLE,
+            parts="each trace is checked in its part",
             source="Amdahl 1967; Graham 1969, Bounds on multiprocessing timing anomalies",
             concerns=_mentions(parallel.PARALLEL_EXECUTION),
         ),
@@ -331,7 +342,7 @@ CHECKS: Final = {
             "table",
             complete="for steps between recorded configurations, as far as the tape was recorded",
             cost="O(spans log spans + cells recorded)",
-            parts=_WHOLE,
+            parts="the traces of machines are gathered in one process; unknown if they do not fit",
             source="Turing 1936; Sipser, Introduction to the Theory of Computation, 3rd ed., 3.1",
             concerns=_mentions(turing.STATE),
         ),
@@ -342,7 +353,7 @@ CHECKS: Final = {
             sound="yes: each conflict is reported with its step, cell and processors",
             complete="for the steps that were recorded",
             cost="O(accesses)",
-            parts=_WHOLE,
+            parts="each trace is checked in its part",
             source="Fortune & Wyllie 1978; JáJá 1992, An introduction to parallel algorithms, 1.4",
             concerns=_mentions(pram.MODEL),
         ),
@@ -366,7 +377,8 @@ CHECKS: Final = {
             sound="yes",
             complete="for what was recorded",
             cost="O(events)",
-            parts=_WHOLE,
+            parts="its spans are gathered, by cluster if need be; unknown if one does not fit",
+            select=_key_by_cluster,
             source="Ongaro & Ousterhout 2014 (Raft); Lamport 2001 (Paxos); Cachin et al. 2011",
             concerns=_of_consensus,
             stacks=False,
@@ -379,7 +391,8 @@ CHECKS: Final = {
             sound="if the log has all lines of each key, in order",
             complete="for the lines that the monitor's pattern matches",
             cost="O(lines)",
-            parts=_WHOLE,
+            parts="the lines are checked in one process",
+            select=_select_none,
             source="Chen & Roşu 2009, Parametric Trace Slicing and Monitoring",
             concerns=lambda recording: recording.how.monitor is not None,
             stacks=False,

@@ -15,7 +15,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.execution.numbering import first_met
 from spanproof.history.operations import Assumed
@@ -93,14 +93,20 @@ CONVENTIONS: Final = (
 """In this order; the first that has operations is taken."""
 
 
+def find_described(places: Places) -> Mask:
+    """The spans that say themselves that they are an operation or a transaction."""
+    pool = Pool("exact")
+    rows = places.cells(source(f"attr:{names.FUNCTION}"), pool).there
+    return rows | places.cells(source(f"attr:{names.TRANSACTION}"), pool).there
+
+
 def told(places: Places) -> list[tuple[Mapping, Int64]]:
     """Mappings of the spans that say themselves what they are, each with its spans.
 
     By id and object, in the order in which they appear.
     """
     pool = Pool("exact")
-    rows = places.cells(source(f"attr:{names.FUNCTION}"), pool).there
-    rows |= places.cells(source(f"attr:{names.TRANSACTION}"), pool).there
+    rows = find_described(places)
     if not rows.any():
         return []
     said = {

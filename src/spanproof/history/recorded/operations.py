@@ -7,7 +7,7 @@ from typing import Final
 import numpy as np
 
 from spanproof import arrays
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Mask
 from spanproof.execution.numbering import distinct
 from spanproof.history.building import EMPTY_WORD, assumed_first
 from spanproof.history.operations import EMPTY, NEVER, NIL, NOTHING, Assumed, History, Outcome
@@ -89,11 +89,17 @@ def _history(places: Places, mapping: Mapping, found: Gathered, who: Sessions) -
     )
 
 
-def _assume_recorded(places: Places) -> set[Assumed]:
-    """What is taken not to be missing: less, where parents are missing or spans were dropped."""
+def find_losses(places: Places) -> Mask:
+    """The spans whose parent is missing, or that say that spans were dropped."""
     name, texts = places.table.codes("spans", "name")
     dropped = (name >= 0) & (name == views.code_of(texts, SPANS_DROPPED))
-    lossy = (places.holds(()) & (dropped | (places.identity.parent == MISSING))).any()
+    lossy: Mask = places.holds(()) & (dropped | (places.identity.parent == MISSING))
+    return lossy
+
+
+def _assume_recorded(places: Places) -> set[Assumed]:
+    """What is taken not to be missing: less, where parents are missing or spans were dropped."""
+    lossy = find_losses(places).any()
     return {Assumed.NO_REPEATS} if lossy else {Assumed.NO_REPEATS, Assumed.NO_GAPS}
 
 

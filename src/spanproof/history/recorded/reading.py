@@ -8,12 +8,12 @@ from typing import Any
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Mask
 from spanproof.history.recorded.answer import Recorded
-from spanproof.history.recorded.defaults import CONVENTIONS, told
+from spanproof.history.recorded.defaults import CONVENTIONS, find_described, told
 from spanproof.history.recorded.excerpts import FAN_OUT, Excerpt
 from spanproof.history.recorded.mapping import Mapping
-from spanproof.history.recorded.operations import operations
+from spanproof.history.recorded.operations import find_losses, operations
 from spanproof.history.recorded.places import Places
 from spanproof.history.recorded.requests import NO_ANSWERS
 from spanproof.history.recorded.selection import selected
@@ -87,6 +87,16 @@ def concerns(identity: Identity, mappings: Sequence[Mapping]) -> bool:
     """Whether a span is an operation by one of these."""
     places = Places(identity)
     return any(selected(places, mapping).rows.any() for mapping in mappings)
+
+
+def find_candidates(identity: Identity, mappings: Sequence[Mapping]) -> Mask:
+    """The spans that `histories` may read as operations, and one that shows a loss, if any does."""
+    places = Places(identity)
+    chosen = np.zeros(len(places), np.bool_) if mappings else find_described(places)
+    for mapping in mappings or CONVENTIONS:
+        chosen |= places.holds(mapping.select)
+    chosen[np.flatnonzero(find_losses(places))[:1]] = True
+    return chosen
 
 
 def _history(places: Places, mapping: Mapping, edges: Edges) -> Recorded:

@@ -11,16 +11,21 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
+from operator import add
 from typing import Any, Final
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.findings import Finding, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.history import History, Outcome, Transactions, operation, transaction
 from spanproof.history.recorded import Recorded, histories
+from spanproof.history.recorded.reading import find_candidates
 from spanproof.recording import Recording
+from spanproof.recording.extracts import gather_extract, judge_positions
+from spanproof.recording.steps import Steps, collect, together
 from spanproof.table.identity import Identity
 from spanproof.topics.stores.assumptions import assumptions
 from spanproof.topics.stores.codes import CODES
@@ -55,6 +60,23 @@ INVARIANTS: Final = {"bank": ("total-constant",)}
 """What an object is by definition, so that nobody has to promise it."""
 _SHOWN: Final = 20
 _NOUN: Final = {History: "operation", Transactions: "transaction"}
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    """`judge` on the traces that have operations; on all if clocks or runs must be told apart."""
+    work = partial(judge_positions, partial(judge, limit=limit))
+    judging = gather_extract(_select_operations, work, whole_traces=True)
+    answer, n_spans = yield from together([judging, collect(_count_spans, add)])
+    judgement: Judgement = answer
+    return replace(judgement, covered=judgement.covered | {"spans": n_spans})
+
+
+def _select_operations(recording: Recording) -> Mask:
+    return find_candidates(recording.identity, recording.mappings)
+
+
+def _count_spans(recording: Recording) -> int:
+    return len(recording.spans)
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:

@@ -129,6 +129,7 @@ class Timing:
     @cached_property
     def _reconciled(self) -> Reconciled | None:
         """None where there are more clocks than can be compared."""
+        self._recording.expect_all_spans()
         identity, clocks = self._recording.identity, self._domains
         if self._cut is not None:
             excerpt = self._cut()

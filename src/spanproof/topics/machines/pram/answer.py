@@ -11,7 +11,7 @@ from spanproof.recording import Recording
 from spanproof.table import Table
 from spanproof.topics.machines.pram.judge import judge
 from spanproof.topics.machines.pram.machine import Model
-from spanproof.topics.machines.pram.measures import measured
+from spanproof.topics.machines.pram.measures import Outline, measure
 from spanproof.topics.machines.pram.program import Program, play
 from spanproof.topics.machines.pram.report import Cell, Played
 from spanproof.topics.machines.pram.runs import Run, runs_of
@@ -62,7 +62,9 @@ def _told(table: Table, program: Program, given: list[int], answers: list[list[i
     """What a trace says of the program, beside its input and its answers."""
     order = build(table)
     judgement = judge(Recording(order))
-    [(run, measures)] = measured(runs_of(order))
+    runs = runs_of(order)
+    [(place, measures)] = measure([Outline.of(each) for each in runs])
+    run = runs[place]
     found = [f for f in judgement.findings if f.code == "pram.conflict"]
     forbidden = {(f.evidence["step"], f.evidence["cell"]) for f in found}
     return Played(

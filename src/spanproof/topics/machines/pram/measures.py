@@ -32,20 +32,36 @@ class Measures(NamedTuple):
         return None if self.speedup is None else self.speedup / max(self.processors, 1)
 
 
-def measured(runs: Sequence[Run]) -> list[tuple[Run, Measures]]:
-    """Every parallel run that is whole."""
-    alone = {
-        (run.told[names.PROGRAM], run.told[names.SIZE]): run.n_steps
-        for run in runs
-        if run.told[names.SEQUENTIAL] and run.is_whole
-    }
-    found = []
-    for run in runs:
-        if run.told[names.SEQUENTIAL] or not run.is_whole:
-            continue
+class Outline(NamedTuple):
+    """A run without its steps. `measures` has no sequential steps yet."""
+
+    name: str
+    model: str
+    problem: tuple[object, object]
+    is_sequential: bool
+    is_whole: bool
+    measures: Measures
+
+    @staticmethod
+    def of(run: Run) -> Outline:
         active = {access.processor for step in run.steps.values() for access in step}
-        told = run.told[names.PROCESSORS]
-        processors = told if isinstance(told, int) else len(active)
-        key = (run.told[names.PROGRAM], run.told[names.SIZE])
-        found.append((run, Measures(run.n_steps, run.work, processors, alone.get(key))))
-    return found
+        stated = run.told[names.PROCESSORS]
+        processors = stated if isinstance(stated, int) else len(active)
+        return Outline(
+            run.name,
+            run.model,
+            (run.told[names.PROGRAM], run.told[names.SIZE]),
+            bool(run.told[names.SEQUENTIAL]),
+            run.is_whole,
+            Measures(run.n_steps, run.work, processors, None),
+        )
+
+
+def measure(runs: Sequence[Outline]) -> list[tuple[int, Measures]]:
+    """(its place, its measures) of every parallel run that is whole."""
+    alone = {run.problem: run.measures.steps for run in runs if run.is_sequential and run.is_whole}
+    return [
+        (place, run.measures._replace(sequential_steps=alone.get(run.problem)))
+        for place, run in enumerate(runs)
+        if run.is_whole and not run.is_sequential
+    ]

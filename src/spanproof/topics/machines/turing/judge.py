@@ -8,15 +8,32 @@ read off the trace. Source: Sipser, 3rd ed., §3.1.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from itertools import chain
 
+import numpy as np
+
+from spanproof.arrays import Int64
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
 from spanproof.recording import Recording
+from spanproof.recording.extracts import add_traces, judge_positions, select_named, select_with
+from spanproof.recording.steps import Steps, gather, keep_first
 from spanproof.topics.machines.turing.codes import CODES
 from spanproof.topics.machines.turing.ending import missing, wrong_end
 from spanproof.topics.machines.turing.runs import TracedRun, runs_of
 from spanproof.topics.machines.turing.steps import Fault, faults
+from spanproof.vocabulary.turing import EXECUTION, STATE
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    """`judge` on the traces of all machines: configurations without a parent are one run."""
+    return gather(_select, partial(judge_positions, partial(judge, limit=limit)), keep_first)
+
+
+def _select(recording: Recording) -> Int64:
+    own = select_with(recording, STATE) | select_named(recording, EXECUTION)
+    return np.where(add_traces(recording, own), 0, -1)
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:

@@ -11,10 +11,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
+from operator import add
+from typing import Final
 
 from spanproof.findings import Judgement
 from spanproof.order import Order
 from spanproof.recording import Recording
+from spanproof.recording.extracts import judge_processes
+from spanproof.recording.steps import Steps, collect, together
 from spanproof.topics.messages.actor import asks, mailboxes, supervision
 from spanproof.topics.messages.actor.codes import CODES
 from spanproof.topics.messages.actor.decisions import Decisions
@@ -23,11 +28,25 @@ from spanproof.topics.messages.actor.recorded import Recorded
 from spanproof.topics.messages.shape import Fault
 from spanproof.vocabulary import concurrency as names
 
+_NO_SPANS: Final = "there are no actor spans"
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    """`judge` on the spans of threads and actors."""
+    judging = judge_processes(partial(judge, limit=limit), limit, [_NO_SPANS])
+    answer, n_events = yield from together([judging, collect(_count_events, add)])
+    judgement: Judgement = answer
+    return replace(judgement, covered=judgement.covered | {"events": n_events})
+
+
+def _count_events(recording: Recording) -> int:
+    return len(recording.spans.events)
+
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
     """Every code of `actor`; at most `limit` findings each, all of them counted."""
     order = recording.order
-    recorded = Recorded(order, recording.operations, recording.runs.of)
+    recorded = Recorded(order, recording.operations, lambda: recording.runs.of)
     missing = Missing(recording.operations, recorded)
     shapes = _every(order, recorded, missing)
     findings = (fault.finding(code, CODES) for code, shape in shapes for fault in shape)
@@ -45,7 +64,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         },
         figures={"actor.dead_letters": int(lost)},
     )
-    lacking = missing.reasons if len(recorded) else ["there are no actor spans"]
+    lacking = missing.reasons if len(recorded) else [_NO_SPANS]
     return replace(judgement, lacking="; ".join(lacking))
 
 

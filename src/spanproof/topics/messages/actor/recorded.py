@@ -6,6 +6,7 @@ type. Refuses to know what is wrong with any.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import cached_property
 from typing import Final
 
@@ -30,7 +31,8 @@ class Recorded:
     actor       int64[n]  number of the actor (of a supervision: the supervisor); −1 unknown
     """
 
-    def __init__(self, order: Order, records: Records, run: Int32) -> None:
+    def __init__(self, order: Order, records: Records, find_runs: Callable[[], Int32]) -> None:
+        """`find_runs` gives the run of each span of the table, and is called only if needed."""
         table = order.table
         codes, texts = table.codes("spans", "name")
         kinds = np.array([text in _NAMES for text in texts.to_pylist()], np.bool_)
@@ -41,8 +43,7 @@ class Recorded:
         end = table.numbers("spans", "end_time_unix_nano")[self.rows]
         self.end = np.where(end == 0, NEVER_NS, end)
         self._process = records.process_of(self.rows).astype(np.int64)
-        system = dense(run[self.rows], order.identity.service[self.rows])
-        self._system = dict(zip(self._process.tolist(), system.tolist(), strict=True))
+        self._find_runs, self._service = find_runs, order.identity.service[self.rows]
         id_, kind = self.columns.codes(names.ACTOR_ID), self.columns.codes(names.ACTOR_TYPE)
         self.actor = self.key(np.where(id_ >= 0, id_, kind))
 
@@ -66,6 +67,11 @@ class Recorded:
     def place(self, actor: int) -> tuple[int, str]:
         """(a number for its service in its run, the actor's id)."""
         return self._system.get(actor >> 32, -1), self.told(actor)
+
+    @cached_property
+    def _system(self) -> dict[int, int]:
+        system = dense(self._find_runs()[self.rows], self._service)
+        return dict(zip(self._process.tolist(), system.tolist(), strict=True))
 
     @cached_property
     def handles(self) -> Int64:

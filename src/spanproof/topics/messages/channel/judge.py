@@ -9,11 +9,15 @@ Source: Hoare 1978, Communicating Sequential Processes; Holt 1972 (knots); Sen 1
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
+from typing import Final
 
 from spanproof.arrays import Mask
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
 from spanproof.recording import Recording
+from spanproof.recording.extracts import judge_processes
+from spanproof.recording.steps import Steps
 from spanproof.topics.messages.channel.codes import CODES
 from spanproof.topics.messages.channel.delivery import duplicate, reordered, use_after_close
 from spanproof.topics.messages.channel.fate import Fate, ended, lost
@@ -26,6 +30,13 @@ from spanproof.topics.messages.channel.waits import Waits, abandoned, stalled
 from spanproof.topics.messages.shape import Shape
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.windows import OUTSIDE
+
+_NO_SPANS: Final = "there are no channel spans"
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    """`judge` on the spans of threads and channels."""
+    return judge_processes(partial(judge, limit=limit), limit, [_NO_SPANS])
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -70,7 +81,7 @@ def _why_none(traffic: Traffic) -> str:
     records, ways = traffic.records, (names.CHANNEL_SEND, names.CHANNEL_RECV)
     if len(records) and (n := sum(int(records.named(way).sum()) for way in ways)):
         return f"the channel ({names.CHANNEL_NAME}) is not named in {plural(n, 'span')}"
-    return "there are no channel spans"
+    return _NO_SPANS
 
 
 def _every(

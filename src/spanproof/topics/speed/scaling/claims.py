@@ -46,19 +46,23 @@ class Claims:
             return None
         return _beyond_tasks(run, claimed, SUPERLINEAR)
 
-    def lacking(self, runs: Sequence[Run]) -> str:
-        """Why claims stay open: only spans that are missing could bear them out."""
-        n = sum(
+    def count_open(self, runs: Sequence[Run]) -> int:
+        """The claims that only missing spans could bear out."""
+        return sum(
             (self._claimed(run) or 0) * run.length_ns > (1 + CLAIM_OFF) * _recorded_ns(run)
             for run in runs
             if not run.sequential_ns and not self.fault(run)
         )
-        needs = f"{names.SEQUENTIAL_TIME_MS}, or {names.TASK_COUNT} and a span for each task"
-        return f"{plural(n, 'claimed speed-up')} cannot be checked without {needs}" if n else ""
 
     def _claimed(self, run: Run) -> float | None:
         value = self._speedups[run.row]
         return float(value) if type(value) in (int, float) and isfinite(value) else None
+
+
+def describe_open(n: int) -> str:
+    """Why so many claims stay open; "" for none."""
+    needs = f"{names.SEQUENTIAL_TIME_MS}, or {names.TASK_COUNT} and a span for each task"
+    return f"{plural(n, 'claimed speed-up')} cannot be checked without {needs}" if n else ""
 
 
 def _beyond_tasks(run: Run, claimed: float, allowance: float) -> tuple[str, dict[str, Any]] | None:

@@ -9,50 +9,67 @@ names; an execution in error did less than it should, and is not asked. Source: 
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import duration, plural
 from spanproof.recording import Recording
+from spanproof.recording.steps import Steps, collect
+from spanproof.table import Table
 from spanproof.topics.speed.critical import calls_of
-from spanproof.topics.speed.scaling.claims import Claims
+from spanproof.topics.speed.scaling.claims import Claims, describe_open
 from spanproof.topics.speed.scaling.codes import CODES
 from spanproof.topics.speed.scaling.runs import Run, runs_of
 from spanproof.vocabulary import parallel as names
 
 LOSS: Final = 0.9  # a speed-up below that is none, and no noise
 IDLE: Final = 0.25  # of the time, after a worker found nothing left to do
+_OPEN: Final = "open claims"  # a figure of parts, which adds up
 
 _Fault = tuple[str, dict[str, Any]]
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+    """`analyse` of a recording in memory."""
+    return recording.run(analyse(limit))
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
     """Every code of `parallelism`, an execution each, in the table's order. O(spans log spans)."""
-    order = recording.order
-    calls = calls_of(order.identity)
-    runs = [run for run in runs_of(calls).found if run.series.name == names.PARALLEL_EXECUTION]
-    claims = Claims(order.table)
+    answer = yield from collect(partial(_judge_part, limit), partial(Judgement.plus, limit=limit))
+    return replace(answer, figures={}, lacking=describe_open(answer.figures[_OPEN]))
+
+
+def _judge_part(limit: int | None, recording: Recording) -> Judgement:
+    runs: list[Run] = []
+    if recording.mentions(names.PARALLEL_EXECUTION):
+        found = runs_of(calls_of(recording.identity)).found
+        runs = [run for run in found if run.series.name == names.PARALLEL_EXECUTION]
+    claims = Claims(recording.spans if runs else Table.empty())
     rules: dict[str, Callable[[Run], _Fault | None]] = {
         "parallelism.claim": claims.fault,
         "parallelism.loss": _loss,
         "parallelism.stragglers": _stragglers,
     }
+    positions = recording.positions
     findings = (
-        _finding(code, run, *said)
-        for code, rule in rules.items()
+        _finding(code, run, *fault).within(positions, nth, int(positions[run.row]))
+        for nth, (code, rule) in enumerate(rules.items())
         for run in runs
-        if (said := rule(run))
+        if (fault := rule(run))
     )
     return Judgement.of(
         "parallelism",
         findings,
         limit,
         covered={
-            "spans": len(order.table),
+            "spans": len(recording.spans),
             "executions": len(runs),
             "compared": sum(bool(run.sequential_ns) for run in runs),
         },
-        lacking=claims.lacking(runs),
+        figures={_OPEN: claims.count_open(runs)},
     )
 
 

@@ -21,6 +21,8 @@ from spanproof.arrays import distinct
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
+from spanproof.recording.extracts import judge_processes
+from spanproof.recording.steps import Steps
 from spanproof.topics.threads.certainty import Certainty, missing
 from spanproof.topics.threads.deadlock import sentences_actual, sentences_predicted
 from spanproof.topics.threads.deadlock.classes import class_pairs
@@ -49,6 +51,11 @@ from spanproof.vocabulary.standstill import STANDSTILL
 
 NOTHING: Final = "no lock, signal or thread operation was recorded"
 UNENDED: Final = "the program had not ended: it still runs, or was killed"
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    """`judge` on the spans of threads."""
+    return judge_processes(partial(judge, limit=limit), limit, [NOTHING])
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:

@@ -8,6 +8,8 @@ Source: Blasgen, Gray, Mitoma & Price 1979, The Convoy Phenomenon.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
 from itertools import islice
 
 import numpy as np
@@ -16,6 +18,8 @@ from spanproof.arrays import distinct
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
+from spanproof.recording.extracts import judge_processes
+from spanproof.recording.steps import Steps
 from spanproof.topics.threads.certainty import is_whole, missing
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import holds_of
@@ -25,6 +29,17 @@ from spanproof.topics.threads.lock.starvation import starved_of
 from spanproof.topics.threads.lock.times import Contention, Times, contentions_of
 
 _LOCKS_TOLD = 5  # in the figures
+_NO_LOCK = "no lock was recorded"
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    """`judge` on the spans of threads."""
+    answer = yield from judge_processes(partial(judge, limit=limit), limit, [_NO_LOCK])
+    waits = answer.figures.get("lock.wait_ns", {})
+    if len(waits) <= _LOCKS_TOLD:
+        return answer
+    longest = sorted(waits.items(), key=lambda item: -item[1])[:_LOCKS_TOLD]  # of all groups
+    return replace(answer, figures=answer.figures | {"lock.wait_ns": dict(longest)})
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -40,7 +55,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
         "locks": len(execution.locks),
     }
     if not execution.time_ns.size:
-        lacking = "the recording has no timestamps" if len(execution) else "no lock was recorded"
+        lacking = "the recording has no timestamps" if len(execution) else _NO_LOCK
         return Judgement(check="lock", covered=covered, lacking=missing(execution) or lacking)
     times = Times(execution, holds_of(execution))
     contended = contentions_of(times)

@@ -21,6 +21,8 @@ from spanproof.execution import Execution, Op
 from spanproof.execution.sections import matched
 from spanproof.findings import Finding, Judgement
 from spanproof.recording import Recording
+from spanproof.recording.extracts import judge_processes
+from spanproof.recording.steps import Steps
 from spanproof.topics.threads.certainty import missing
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.race import happens_before
@@ -29,7 +31,13 @@ from spanproof.topics.threads.race.search import Races, Search
 from spanproof.topics.threads.race.sentences import RaceFindings
 
 EXACT_MAX: Final = 30
+_NO_ACCESS: Final = "no access to shared memory was recorded"
 SCHEDULED: Final = ("race.schedulable", "race.sync_preserving")
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    """`judge` on the spans of threads."""
+    return judge_processes(partial(judge, limit=limit), limit, [_NO_ACCESS])
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -60,7 +68,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
     covered = _covered(execution, bare)
     lacking = []  # why silence would prove nothing
     if not covered["accesses"]:
-        lacking.append("no access to shared memory was recorded")
+        lacking.append(_NO_ACCESS)
     if execution.lossy:
         lacking.append(missing(execution))
     guarded = not (bare >= 0).any()
