@@ -17,7 +17,7 @@ from spanproof.scale.engine import Engine, Stage, Task
 from spanproof.scale.fragments import cut_table, join_tables, receive_rows, send_rows, types_of
 from spanproof.scale.options import format_size
 from spanproof.table import Table
-from spanproof.table.parts import merged_by_position
+from spanproof.table.parts import merged_by_position, order_texts
 
 MEMORY_PER_BYTE: Final = 7  # of a table of lean spans, while they are checked
 _MEMORY_PER_ROW_BYTE: Final = 4
@@ -171,7 +171,7 @@ def _run_gathered(
     if not task.size(channel) and not any(read.has_events for read in layout.readings):
         return []
     spans = merged_by_position([join_tables(Table, task.receive(channel), layout.surveys)])
-    return [_attempt(work, shared.context.open(SomeSpans(layout, spans)))]
+    return [_attempt(work, shared.context.open(SomeSpans(layout, order_texts(spans))))]
 
 
 def _too_large(reason: str, n_bytes: int) -> LimitError:

@@ -101,6 +101,22 @@ def merged_by_position(tables: Iterable[Table]) -> Table:
     return take(table, np.unique(table.positions, return_index=True)[1])
 
 
+def order_texts(table: Table) -> Table:
+    """With the texts of attributes numbered by their first use, as a reader numbers them."""
+    for name in ("span_attributes", "event_attributes"):
+        array = table.batches[name].column("str")
+        present, codes = views.valid(array), np.zeros(len(array), np.int32)
+        used, place = _number(views.values(array.indices)[present])
+        first = np.empty(used.size, np.int64)
+        first[place[::-1]] = np.arange(place.size)[::-1]
+        order = np.argsort(first)
+        codes[present] = np.argsort(order)[place]
+        texts = views.computed("take", array.dictionary, views.column(used[order]))
+        array = dictionary_array(views.column(codes, present), texts)
+        table = table.with_columns(name, {"str": array})
+    return table
+
+
 def dictionary_array(codes: pa.Array, texts: pa.Array) -> pa.DictionaryArray:
     """Of codes that are known to be in range."""
     return pa.DictionaryArray.from_arrays(codes, texts, safe=False)

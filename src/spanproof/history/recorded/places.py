@@ -16,7 +16,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import TraceError
-from spanproof.execution.numbering import distinct
+from spanproof.execution.numbering import distinct, first_met
 from spanproof.history.recorded.cells import Cells, Pool
 from spanproof.history.recorded.mapping import (
     ATTRIBUTE,
@@ -236,7 +236,7 @@ class _Attributes:
             if kind == ValueType.INT:
                 found.put(mine, pool.integers(self._int[rows[mine]]))
             elif kind == ValueType.STR:
-                known, place = distinct(codes[rows[mine]])
+                place, known = first_met(codes[rows[mine]])  # whatever the dictionary's order
                 told = views.taken(texts, known).to_pylist()
                 found.put(mine, pool.cells(told).at(place))
             elif kind != ValueType.MISSING:
