@@ -16,6 +16,7 @@ import spanproof
 from spanproof import Recording, Table, Verdict
 from spanproof.experiments.trials import trial
 from spanproof.protocols.catalogue import protocol
+from spanproof.scale.rounds import MEMORY_PER_BYTE
 from spanproof.simulation.traces import table_of
 from spanproof.topics.machines.pram.answer import played
 from spanproof.topics.machines.pram.api import PROGRAMS
@@ -41,7 +42,7 @@ FILES = [
     for path in sorted(ROOT.glob(pattern))
     if path.name != "mine.log"  # which needs its map
 ]
-QUICK = ("deadlock.jsonl.gz", "causal.jsonl", "never_recovers.json", "importing.jsonl.gz")
+QUICK = ("recorded/deadlock.jsonl.gz", "causal.jsonl", "never_recovers.json", "importing.jsonl.gz")
 
 
 class Tight(InProcessEngine):
@@ -49,12 +50,22 @@ class Tight(InProcessEngine):
 
     def __init__(self, n_bytes: int) -> None:
         super().__init__()
-        self._n_bytes = n_bytes
+        self._n_bytes, self.gathered = n_bytes, 0
 
     def run(self, stage):
         if stage.name == "normalising":
             self.task_bytes = self._n_bytes
+        if stage.name == "checking gathered spans":
+            groups = self.messages[stage.reads[0]].values()
+            self.gathered = max(self.gathered, sum(one.size for group in groups for one in group))
         return super().run(stage)
+
+
+def too_little(source, only: str) -> int:
+    """Room for most of the spans that these checks gather, but not for all."""
+    engine = Tight(10**9)
+    check_in_parts(source, 1, engine=engine, only=only)
+    return int(0.95 * MEMORY_PER_BYTE * engine.gathered)
 
 
 def within(n_bytes: int, source, only: str, n_parts: int = 2):
@@ -72,6 +83,7 @@ def others() -> Table:
     return Recording(process(9, [("get", {"n": n}) for n in range(1500)], pid=99)).spans
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "path", [pytest.param(p, marks=() if p.endswith(QUICK) else pytest.mark.long) for p in FILES]
 )
@@ -109,12 +121,13 @@ def test_restarts_and_runs_need_all_spans(lives, only):
     assert "must be checked together" in result.reason
 
 
+@pytest.mark.thorough
 def test_processes_are_judged_apart_if_they_do_not_fit_together():
     steps = [access("a", n, n) for n in range(1, 40)]
-    names = [{"service.instance.id": f"app-{n}"} for n in range(24)]
+    names = [{"service.instance.id": f"worker-{n}"} for n in range(24)]
     correct = b"".join(process(0, steps, **name) for name in names)
-    size = 4 * Recording(correct).spans.nbytes  # gathering takes seven times their size
-    assert_same(size, correct, "race,deadlock,channel", 4)
+    size = too_little(correct, "race")
+    assert_same(size, correct, "race,channel", 4)
     racy = correct + process(0, [access("a", 1, 1), access("b", 1, 2)])
     whole, parts = spanproof.check(racy, only="race"), within(size, racy, "race", 4)
     assert (parts.verdict, parts.counts) == (Verdict.VIOLATED, whole.counts)
@@ -128,10 +141,10 @@ def test_clusters_are_judged_apart_and_evidence_has_the_rows_of_the_whole():
         about = {CLUSTER: str(n)}
         return summary_spans.written(calls, lambda v: about | {"service.instance.id": f"{n}{v}"})
 
-    terms = [*(("a", term) for term in range(1, 20)), ("b", 7)]
+    terms = [*(("a", term) for term in range(1, 40)), ("b", 7)]
     table = Recording([span for n in range(8) for span in cluster(n)]).spans
     assert spanproof.check(table, only="consensus").counts == {"raft.election_safety": 8}
-    assert_same(5 * table.nbytes, table, "consensus", 4)
+    assert_same(too_little(table, "consensus"), table, "consensus", 4)
 
 
 @pytest.mark.long

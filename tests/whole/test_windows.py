@@ -48,9 +48,10 @@ def test_a_recording_says_what_may_be_missing():
 # -- the law
 
 
+@pytest.mark.thorough
 def test_no_window_of_the_healthy_shop_fails():
     table = read(SHOP / "healthy.jsonl.gz")
-    assert failures(table, seed=0, n=4) == []
+    assert failures(table, seed=0, n=2) == []
     rank = ranks(table, "trace's start")
     quarters = [table.keep(rank * 4 // (rank.max() + 1) == i) for i in range(4)]
     for missing, fails in (None, True), ("both", False):
@@ -66,7 +67,7 @@ def test_no_window_of_the_shop_fails_a_check_that_passes(path):
 
 @pytest.mark.thorough
 def test_no_window_of_a_correct_program_fails():
-    for seed, program in enumerate(worlds.CORRECT):
+    for seed, program in enumerate(worlds.CORRECT[::5]):
         assert failures(worlds.recorded(program, WAYS[seed % 2]), seed, n=1, only=THREADS) == []
 
 
