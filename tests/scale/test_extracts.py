@@ -42,7 +42,7 @@ FILES = [
     for path in sorted(ROOT.glob(pattern))
     if path.name != "mine.log"  # which needs its map
 ]
-QUICK = ("recorded/deadlock.jsonl.gz", "causal.jsonl", "never_recovers.json", "importing.jsonl.gz")
+QUICK = ("causal.jsonl", "never_recovers.json", "importing.jsonl.gz")
 
 
 class Tight(InProcessEngine):

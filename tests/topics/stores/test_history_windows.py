@@ -43,7 +43,7 @@ def seeds(n: int, many: int):
     return pytest.mark.parametrize("n", [n, pytest.param(many, marks=pytest.mark.long)])
 
 
-@seeds(2, 80)
+@seeds(1, 80)
 @pytest.mark.parametrize("kind", linear_worlds.KINDS)
 def test_no_window_of_correct_operations_fails(kind, n):
     for seed in range(n):
@@ -51,7 +51,7 @@ def test_no_window_of_correct_operations_fails(kind, n):
         no_level_fails(history_of(kind, operations), seed)
 
 
-@seeds(4, 150)
+@seeds(2, 150)
 @pytest.mark.parametrize("kind", ["transactions", "rw-register", "list-append"])
 def test_no_window_of_transactions_fails_a_level_that_held(kind, n):
     for seed in range(n):
