@@ -177,4 +177,4 @@ def test_checks_of_locks_and_stores_load_no_slow_library(tmp_path):
     )
     *_text, checked, loaded = python(code, PYTHONPATH=str(tmp_path)).splitlines()
     assert "deadlock, lock, log, consistency" in checked
-    assert not {"pyarrow.compute", "numpy.ma", "logging", "difflib"} & set(loaded.split())
+    assert not {"pyarrow.compute", "numpy.ma", "logging", "msgspec"} & set(loaded.split())

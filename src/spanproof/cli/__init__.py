@@ -49,8 +49,9 @@ RETIRED: Final = {"warmup": "do nothing (kept for old scripts)"}  # released; no
 _COMMON: Final = (
     "check", "show", "critical-path", "record", "consistency", "info", "convert", "explain",
 )  # fmt: skip
-_WITHOUT_MATRICES: Final = ("check", "show", "critical-path", "consistency", "info", "convert")
+_READING: Final = ("check", "show", "critical-path", "consistency", "info", "convert")
 """Commands that need no linear algebra, and start no program of the user's that might."""
+_RARE_GC: Final = (100_000, 50, 50)
 
 _HELP: Final = """\
 usage: spanproof COMMAND [options]
@@ -87,9 +88,8 @@ def command() -> NoReturn:
     from spanproof.cli.interrupts import interruptible
 
     _hold_closed_streams()
-    if "".join(sys.argv[1:2]) in _WITHOUT_MATRICES:
-        # OpenBLAS starts a thread for each core, and each spins for a tenth of a second.
-        os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    if "".join(sys.argv[1:2]) in _READING:
+        _avoid_idle_work()
     try:
         with interruptible():
             status = _main_showing_life()
@@ -113,6 +113,14 @@ def command() -> NoReturn:
         except OSError:  # closed at the other end
             status = status or 2
     os._exit(status)
+
+
+def _avoid_idle_work() -> None:
+    import gc
+
+    # OpenBLAS starts a thread for each core, and each spins for a tenth of a second.
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    gc.set_threshold(*_RARE_GC)  # else `main` restores the default, which collects at once
 
 
 def _main_showing_life() -> int:
@@ -183,7 +191,7 @@ def _as_a_command() -> Iterator[None]:
         # Libraries make some 10^5 objects while they load, all of which stay: looking through
         # them for garbage again and again would cost a tenth of a second.
         back.callback(gc.set_threshold, *gc.get_threshold())
-        gc.set_threshold(100_000, 50, 50)
+        gc.set_threshold(*_RARE_GC)
         if isinstance(stream := sys.stdout, TextIOWrapper):
             back.callback(_reconfigure, stream, stream.errors)
             stream.reconfigure(errors="backslashreplace")  # whatever the pipe's encoding

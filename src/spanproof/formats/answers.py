@@ -9,8 +9,6 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-import msgspec
-
 from spanproof.errors import NotATraceError
 from spanproof.findings.printable import printable
 
@@ -29,6 +27,8 @@ _BEGINNING_MAX: Final = 80  # characters
 
 def refuse_error(text: bytes) -> None:
     """Raise NotATraceError with the server's message if a JSON text holds nothing else."""
+    import msgspec
+
     try:
         answer = msgspec.json.decode(text)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):

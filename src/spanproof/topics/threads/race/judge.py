@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import repeat
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
@@ -27,8 +27,10 @@ from spanproof.topics.threads.certainty import missing
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.race import happens_before
 from spanproof.topics.threads.race.locksets import unguarded
-from spanproof.topics.threads.race.search import Races, Search
-from spanproof.topics.threads.race.sentences import RaceFindings
+
+if TYPE_CHECKING:
+    from spanproof.topics.threads.race.search import Races, Search
+    from spanproof.topics.threads.race.sentences import RaceFindings
 
 EXACT_MAX: Final = 30
 _NO_ACCESS: Final = "no access to shared memory was recorded"
@@ -76,6 +78,9 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
         lacking.append(f"vector clocks for {where.width:,} concurrent threads do not fit in memory")
     if guarded or where.n_bytes > happens_before.BYTES_MAX:
         return Judgement(check="race", covered=covered, lacking="; ".join(lacking))
+    from spanproof.topics.threads.race.search import Search
+    from spanproof.topics.threads.race.sentences import RaceFindings
+
     sections = matched(execution)
     if sections.wrong >= 0:
         lacking.append(f"the recorded lock operations are inconsistent from event {sections.wrong}")
