@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import os
 import re
 import shutil
 import subprocess
@@ -32,6 +33,9 @@ def parse(page: Path):
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The one that CI has built with `./run docs`, or a new one."""
+    if built := os.environ.get("SPANPROOF_SITE"):
+        return Path(built).resolve(strict=True)
     folder = tmp_path_factory.mktemp("built")
     done = build(ROOT, folder)
     assert done.returncode == 0, done.stderr
