@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import os
 import signal
+from collections.abc import Generator
 from typing import Any
 
 import pytest
@@ -48,14 +49,22 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    if not config.getoption("--thorough"):
+    is_thorough = config.getoption("--thorough")
+    if steady.INTERPRETED or not is_thorough:
         steady.fewer_examples(items)
-        if not config.getoption("--rewrite"):  # which must reach every page
-            skipping.skip_thorough(items, config.args)
+    if not is_thorough and not config.getoption("--rewrite"):  # which must reach every page
+        skipping.skip_thorough(items, config.args)
 
 
-def pytest_collection_finish() -> None:
-    gc.freeze()  # thousands of tests and their data stay, and need not be searched for garbage
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Thousands of tests and their data stay, and need not be searched for garbage."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 @pytest.fixture(scope="session")

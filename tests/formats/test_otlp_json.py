@@ -203,7 +203,7 @@ def test_other_signals_are_counted() -> None:
     [
         "synthetic/coverage/mixed-signals.jsonl",
         "synthetic/dialects/renewal.otlp.json",
-        "otel-demo/otel-demo.jsonl.gz",
+        pytest.param("otel-demo/otel-demo.jsonl.gz", marks=pytest.mark.compiled),
         "duckdb-otlp/nulls.jsonl",
         "duckdb-otlp/deep-nesting.jsonl",
         "jaeger/otlp-example.json",

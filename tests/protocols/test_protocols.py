@@ -55,7 +55,8 @@ def test_no_alarm_in_ten_thousand_seeds(name):
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 @pytest.mark.thorough(*SLOW_TO_FIND)
 def test_a_mutant_is_caught_by_a_schedule_of_which_no_step_can_be_left_out(tmp_path, name, mutant):
-    hunt = hunted(protocol(name), mutant, 0, 5000, lambda _what: None)
+    seed = 1 if mutant == "figure-8" else 0  # from 0, this hunt takes six times as long
+    hunt = hunted(protocol(name), mutant, seed, 5000, lambda _what: None)
     assert hunt.caught.code in protocol(name).mutants[mutant].breaks
     assert hunt.alarms == []
     (tmp_path / "saved").write_text(schedule_files.text_of(hunt.shrunk))

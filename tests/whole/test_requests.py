@@ -14,6 +14,7 @@ from tests.oracles.patterns import Patterns
 from tests.support.few_ids import tables
 from tests.support.field_worlds import MS, S, World
 from tests.support.request_worlds import LOW, RequestWorld, moved, recording_of
+from tests.support.steady import INTERPRETED
 
 import spanproof
 from spanproof.order.names import Names
@@ -88,7 +89,7 @@ def test_each_rule_finds_something_in_several_worlds():
     assert {rule: found[rule] for rule in every[0] if found[rule] < 4} == {}
 
 
-@pytest.mark.parametrize("seed", SEEDS[:24])
+@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
 @pytest.mark.thorough(every=3)
 def test_permuted_rows_change_no_finding(seed):
     world, shuffled = world_of(seed), World()
@@ -96,7 +97,7 @@ def test_permuted_rows_change_no_finding(seed):
     assert findings(shuffled) == findings(world)
 
 
-@pytest.mark.parametrize("seed", SEEDS[:24])
+@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
 @pytest.mark.thorough(every=3)
 def test_traces_of_other_services_change_no_finding(seed):
     world, other = world_of(seed), RequestWorld(seed + 1000, ("mail", "auth", "jobs"))
@@ -111,7 +112,7 @@ def test_traces_of_other_services_change_no_finding(seed):
     assert [one for one in together if one not in findings(other)] == findings(world)
 
 
-@pytest.mark.parametrize("seed", SEEDS[:24])
+@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
 @pytest.mark.thorough(every=3)
 def test_a_shifted_clock_changes_no_finding_but_those_between_services(seed):
     world, offset = world_of(seed), random.Random(seed).choice((-3 * S, -7 * MS, 2 * MS, 3600 * S))
