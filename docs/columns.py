@@ -99,10 +99,12 @@ def facts() -> str:
     from spanproof.table.identity import identify
     from spanproof.table.logs import Logs
     from spanproof.table.metrics import Metrics
-    from spanproof.table.signal_facts import facts_of_logs, facts_of_metrics
+    from spanproof.table.signal_facts import count_log_facts, count_metric_facts
 
     wording.require_same(facts_of(identify(Table.empty())), wording.FACTS, "facts")
-    others = facts_of_metrics(Metrics.empty()) | facts_of_logs(Logs.empty())
+    metrics, logs = Metrics.empty(), Logs.empty()
+    others = count_metric_facts(metrics, metrics.positions, 0)
+    others |= count_log_facts(logs, logs.positions, 0)
     wording.require_same(others, wording.SIGNAL_FACTS, "facts")
     text = """\
 # Facts and notes

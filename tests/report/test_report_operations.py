@@ -13,7 +13,7 @@ from tests.support.span_worlds import Span, traced
 
 from spanproof import check, critical_path
 from spanproof.report import json_report, junit, sarif
-from spanproof.topics.speed.critical import overview
+from spanproof.topics.speed.critical import most_time
 from spanproof.vocabulary.otlp import SpanKind
 
 MS = 10**6
@@ -34,7 +34,7 @@ def test_a_report_without_findings_says_where_most_time_goes():
 
 
 def test_findings_and_formats_for_programs_do_not_pay_for_the_line(monkeypatch):
-    monkeypatch.setattr(overview, "find_most_time", lambda *_: pytest.fail("computed"))
+    monkeypatch.setattr(most_time, "find_most_time", lambda *_: pytest.fail("computed"))
     for form in (json_report, sarif, junit):
         assert "most time" not in form.render(check(traced(REQUEST)))
     assert "most time" not in check(traced(REQUEST), only="skew").text()

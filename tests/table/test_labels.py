@@ -12,10 +12,11 @@ import pytest
 from tests.oracles import rare_words as plain
 from tests.support.span_worlds import Span, traced
 
-from spanproof.table.identity import identify
+from spanproof.order import build
+from spanproof.recording import Recording
+from spanproof.recording.labelling import find_rare_words
 from spanproof.table.label_words import shorten
-from spanproof.table.labels import labels_of
-from spanproof.table.rare_words import FEW, FIRST_MAX, mask_rare_words
+from spanproof.table.rare_words import FEW, FIRST_MAX, Words
 from spanproof.table.texts import MASK, Texts
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -24,7 +25,7 @@ WORDS = ["".join(letters) for letters in product("klmn", repeat=3)]
 
 
 def labels(*spans: Span) -> list[str]:
-    found = labels_of(identify(traced(spans)))
+    found = Recording(build(traced(spans)), names=False).labels
     return [found.of(row) for row in range(len(spans))]
 
 
@@ -124,7 +125,8 @@ def test_rare_words_agree_with_the_plain_twin(seed):
     ]
     encoded = pa.array(["unused", *rows]).dictionary_encode()
     codes = np.append(encoded.indices.to_numpy()[1:], -1).astype(np.int32)
-    masked = mask_rare_words(Texts(codes, encoded.dictionary), lambda _word: FEW)
+    words = Words(Texts(codes, encoded.dictionary), lambda _word: FEW)
+    masked = words.mask(Recording(traced([])).run(find_rare_words(lambda _part: words)))
     expected = plain.mask(rows, FEW, FIRST_MAX)
     assert [masked.at(row) for row in range(len(codes))] == [*expected, ""]
     assert any(MASK in text for text in expected)

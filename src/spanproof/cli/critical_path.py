@@ -96,6 +96,7 @@ def run(args: argparse.Namespace) -> int:
             what_if=args.what_if,
             correct_skew=args.correct_skew,
             keep_waits=args.keep_waits,
+            **options.scaling(args),
             **how,
         )
     forms: Forms = {

@@ -23,13 +23,13 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.recording.tables import inputs
     from spanproof.report import json_report, text
+    from spanproof.scale.info import inputs
 
     output = options.output(args, args.paths)
     with options.reading(args, *args.paths) as how:
         how["warn"] = None  # the answer names what was skipped
-        read = inputs(args.paths, trace=args.trace, **how)
+        read = inputs(args.paths, trace=args.trace, **options.scaling(args), **how)
     return output.write(
         Answer({"text": lambda: text.inputs(read), "json": lambda: json_report.inputs(read)})
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any
 
 from spanproof.formats.readers import Reading
@@ -52,13 +52,3 @@ def describe(reading: Reading, of_spans: Facts) -> Input:
         left_out=tuple(f"{e.place}: {e.found}" if e.place else e.found for e in reading.left_out),
         remarks=reading.remarks,
     )
-
-
-def in_full(reading: Reading) -> Input:
-    """With the facts of its metrics and logs too: `spanproof info`."""
-    from spanproof.table.signal_facts import facts_of_logs, facts_of_metrics
-
-    read = described(reading)
-    of_metrics = facts_of_metrics(reading.metrics) if len(reading.metrics) else {}
-    of_logs = facts_of_logs(reading.logs) if len(reading.logs) else {}
-    return replace(read, facts={**read.facts, **of_metrics, **of_logs})

@@ -30,7 +30,7 @@ from spanproof.recording.settings import settings
 from spanproof.recording.steps import Answers, Step, Steps, answer_whole, execute
 from spanproof.table import Table
 from spanproof.table.calls import CallAttributes
-from spanproof.table.identity import Identity
+from spanproof.table.identity import Identity, identify
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 from spanproof.table.mixed import Mixed
@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from spanproof.execution import Execution
     from spanproof.execution.records import Records
     from spanproof.formats.journals.lines import Lines
+    from spanproof.formats.readers import Reading
     from spanproof.history.recorded import Mapping, Recorded
     from spanproof.journal import Journal
     from spanproof.order.requests import Requests
@@ -140,6 +141,11 @@ class Recording:
         other = self._with(self._contents, self.vouched, self.threads)
         other.thresholds = thresholds
         return other
+
+    def with_spans(self, spans: Table) -> Recording:
+        """Internal: a whole recording of these spans alone, which are normalised already."""
+        contents = Contents(list, identify(replace(spans, part=None)))
+        return Context(self.how, self.vouched, self.threads, self.thresholds, []).open(contents)
 
     def _with(self, contents: Contents, vouched: Vouched, threads: Threads) -> Recording:
         other = Recording(self.source, names=self.names, trace=self.trace)
@@ -251,6 +257,11 @@ class Recording:
         return self._contents.inputs
 
     @property
+    def readings(self) -> list[Reading]:
+        """Internal: the inputs as they were read. Their spans may be dropped once repaired."""
+        return self._contents.readings
+
+    @property
     def formats(self) -> set[str]:
         """Internal: those of the inputs."""
         return {read.format for read in self._contents.readings}
@@ -318,9 +329,9 @@ class Recording:
     @cached_property
     def labels(self) -> Labels:
         """Internal: what each span does, in words that equal calls share."""
-        from spanproof.table.labels import labels_of
+        from spanproof.recording.labelling import analyse_labels
 
-        return labels_of(self.identity, self.call_attributes)
+        return self.run(analyse_labels())(self)
 
     @cached_property
     def requests(self) -> Requests:

@@ -4,15 +4,67 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from functools import partial
+from itertools import islice
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
 from spanproof.errors import UsageError
 from spanproof.formats.readers import Reading
 from spanproof.order.names import Names
+from spanproof.recording.steps import Steps, collect
 from spanproof.table import Table
 from spanproof.table.identity import Identity, identify
 from spanproof.table.mixed import Mixed
+
+if TYPE_CHECKING:
+    from spanproof.recording.recording import Recording
+
+
+class _Matches(NamedTuple):
+    """How some ids meet a text. Each list has the first (key, id) of its kind, if there is one."""
+
+    any: list[tuple[int, str]]
+    begun: list[tuple[int, str]]
+    equal: list[tuple[int, str]]
+    n_begun: int
+    n_equal: int
+
+    @staticmethod
+    def of(ids: dict[int, str], text: str) -> _Matches:
+        begun = [pair for pair in ids.items() if pair[1].startswith((text.lower(), text))]
+        equal = [pair for pair in begun if pair[1] in {text, text.lower()}]
+        return _Matches([*islice(ids.items(), 1)], begun[:1], equal[:1], len(begun), len(equal))
+
+    def merged(self, other: _Matches) -> _Matches:
+        return _Matches(
+            sorted(self.any + other.any)[:1],
+            sorted(self.begun + other.begun)[:1],
+            sorted(self.equal + other.equal)[:1],
+            self.n_begun + other.n_begun,
+            self.n_equal + other.n_equal,
+        )
+
+    def choose(self, text: str, what: str) -> int:
+        if not self.begun:
+            first = self.any[0][1] if self.any else ""
+            raise UsageError(f"there is no {what} {text!r}", first and f"the first is {first}")
+        if (n := self.n_equal or self.n_begun) > 1:
+            raise UsageError(f"{n} {what}s begin with {text!r}", "give more digits")
+        return (self.equal or self.begun)[0][0]
+
+
+def find_trace(text: str) -> Steps[int]:
+    """The position of a span of the only trace whose id begins so. Raises UsageError."""
+    matches = yield from collect(partial(_match_traces, text), _Matches.merged)
+    return matches.choose(text, "trace")
+
+
+def _match_traces(text: str, part: Recording) -> _Matches:
+    names, first = Names(part.spans), np.sort(np.unique(part.identity.trace, return_index=True)[1])
+    pairs = zip(part.positions[first].tolist(), first.tolist(), strict=True)
+    return _Matches.of({position: names.id_of(row, "trace_id") for position, row in pairs}, text)
 
 
 def alone(identity: Identity, trace: str) -> Identity:
@@ -83,12 +135,4 @@ def _padded(trace_id: str) -> str:
 
 def only(ids: dict[int, str], text: str, what: str) -> int:
     """The key of the only id that begins with a text. Raises UsageError."""
-    found = [key for key, name in ids.items() if name.startswith((text.lower(), text))]
-    exact = [key for key in found if ids[key] in {text, text.lower()}]
-    found = exact or found
-    if not found:
-        first = next(iter(ids.values()), "")
-        raise UsageError(f"there is no {what} {text!r}", f"the first is {first}" if first else "")
-    if len(found) > 1:
-        raise UsageError(f"{len(found)} {what}s begin with {text!r}", "give more digits")
-    return found[0]
+    return _Matches.of(ids, text).choose(text, what)

@@ -5,9 +5,7 @@ from __future__ import annotations
 from typing import Unpack
 
 from spanproof.formats.how import How, Options
-from spanproof.recording.files import OnePath, Paths, read_files
-from spanproof.recording.inputs import Input, in_full
-from spanproof.recording.selection import keep_trace
+from spanproof.recording.files import OnePath, read_files
 from spanproof.table import Table
 from spanproof.table.mixed import Mixed
 
@@ -36,8 +34,3 @@ def read_mixed(*paths: OnePath, **options: Unpack[Options]) -> Mixed:
     contain. Input and errors are handled as in `read`.
     """
     return Mixed.concat(read.in_spans().mixed for read in read_files(paths, How(**options)))
-
-
-def inputs(paths: Paths, *, trace: str = "", **options: Unpack[Options]) -> tuple[Input, ...]:
-    """What each file of the paths holds, or holds of one trace: `spanproof info`."""
-    return tuple(map(in_full, keep_trace(read_files(paths, How(**options)), trace)))

@@ -28,17 +28,22 @@ _TRACE_SPANS_MAX: Final = 5000
 def draw_recording(recording: Recording, findings: Sequence[Finding], report: Report) -> Report:
     """The report with the pictures of its page."""
     from spanproof.topics.registry import CHECKS
-    from spanproof.topics.speed.critical.overview import overview_of
     from spanproof.topics.threads.pictures.selection import drawings_of
 
     recording.how.progress("drawing")
     of_threads = {name for name, check in CHECKS.items() if check.home.startswith("threads.")}
     has_threads = any(finding.check in of_threads for finding in findings)
     return replace(
-        _draw_traces(recording, findings, report),
+        add_overview(recording, _draw_traces(recording, findings, report)),
         threads=drawings_of(recording.executions, findings) if has_threads else (),
-        overview=overview_of(recording.identity, recording.labels),
     )
+
+
+def add_overview(recording: Recording | Parted, report: Report) -> Report:
+    """The report with the table of operations and the flame graph of its page."""
+    from spanproof.topics.speed.critical.overview import analyse_overview
+
+    return replace(report, overview=recording.run(analyse_overview()))
 
 
 def fetch_examples(parted: Parted, findings: Sequence[Finding]) -> Table:

@@ -87,17 +87,22 @@ def follow_plan(plan: Plan, recording: Recording | Parted, *, draw: bool = False
     # Other findings either say where time goes, or cast doubt on the times and the parents.
     harmless = all(c.startswith(("status.", "convention.")) for c, n in report.counts.items() if n)
     has_spans = any(read.spans for read in report.inputs)
-    if not isinstance(recording, Recording):
-        add_pictures = partial(pictures.draw_examples, pictures.fetch_examples(recording, findings))
-    else:
+    if report.verdict is Verdict.HOLDS and harmless and has_spans and not plan.checks:
+        n_spans = sum(read.spans for read in report.inputs)
+        most_time = partial(_most_time, recording, n_spans, report.n_traces)
+        if not isinstance(recording, Recording):  # its engine does not outlast this call
+            most_time = partial(str, most_time())
+        report = replace(report, most_time=LazyText(most_time))
+    if isinstance(recording, Recording):
         add_pictures = partial(pictures.draw_recording, recording)
-        if report.verdict is Verdict.HOLDS and harmless and has_spans and not plan.checks:
-            report = replace(report, most_time=LazyText(partial(_most_time, recording)))
+    else:
+        add_pictures = partial(pictures.draw_examples, pictures.fetch_examples(recording, findings))
+        report = pictures.add_overview(recording, report) if draw else report
     drawn = partial(add_pictures, findings)
     return drawn(report) if draw else replace(report, pictures=Pictures(drawn))
 
 
-def _most_time(recording: Recording) -> str:
-    from spanproof.topics.speed.critical.overview import find_most_time
+def _most_time(recording: Recording | Parted, n_spans: int, n_traces: int) -> str:
+    from spanproof.topics.speed.critical.most_time import analyse_most_time
 
-    return find_most_time(recording.identity, recording.labels)
+    return recording.run(analyse_most_time(n_spans, n_traces))

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeVar
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.readers import Reading
@@ -90,6 +91,11 @@ class Parted:
     @property
     def inputs(self) -> tuple[Input, ...]:
         return self._input.layout.inputs
+
+    @property
+    def input_numbers(self) -> Int64:
+        """The input of each task that read. A position, shifted by `TASK_BITS`, is its task."""
+        return self._input.layout.input_numbers
 
     @property
     def left_out(self) -> tuple[TraceError, ...]:

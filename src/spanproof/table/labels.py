@@ -2,23 +2,26 @@
 
 A span's name is often just `GET` or `SELECT`. Its label adds the peer, route, statement, model or
 tool, without ids and literals. This module finds the distinct calls by columns;
-label_words.py writes a label for each. O(spans + bytes of the distinct values).
+label_words.py writes a label for each. What is an id is inferred from all spans, in the steps of
+recording/labelling.py. O(spans + bytes of the distinct values).
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.table import views
 from spanproof.table.calls import CallAttributes
 from spanproof.table.gen_ai import GenAi
+from spanproof.table.hashes import hash_texts
 from spanproof.table.identity import Identity
 from spanproof.table.interning import Interner
-from spanproof.table.label_words import Call, is_bare_method, words_max_after, write_labels
-from spanproof.table.rare_words import FEW, MANY, mask_rare_words
+from spanproof.table.label_words import Call, is_bare_method, words_max_after
+from spanproof.table.rare_words import FEW, MANY
 from spanproof.table.texts import Style, Texts, no_codes
 from spanproof.vocabulary import calls as names
 from spanproof.vocabulary.attributes import SERVICE_NAME
@@ -26,6 +29,10 @@ from spanproof.vocabulary.otlp import SpanKind
 
 _NAMES_MIN: Final = 5  # that differ in a number only, before it counts as an id
 _ROWS_AT_ONCE: Final = 1 << 14
+_WITH_RARE_WORDS: Final = (
+    *("statement", "url", "name", "masked_name", "route", "peer", "subject"),
+    *("callee_route", "callee_name"),
+)
 
 
 class Labels(NamedTuple):
@@ -39,22 +46,80 @@ class Labels(NamedTuple):
         return self.texts[self.code[row]]
 
 
-def labels_of(identity: Identity, attributes: CallAttributes | None = None) -> Labels:
-    """Label the spans of a table; `attributes` are its columns, where they were read already."""
-    attributes = attributes or CallAttributes(identity.table)
-    columns = _read_columns(identity, attributes)
-    number, example = _number_rows([column.codes for column in columns.values()])
-    values = {field: _listed(column.take(example)) for field, column in columns.items()}
-    calls = [
-        Call(**dict(zip(values, row, strict=True))) for row in zip(*values.values(), strict=True)
-    ]
-    codes: dict[str, int] = {}
-    labels = write_labels(calls)
-    of_call = np.array([codes.setdefault(label, len(codes)) for label in labels], np.int32)
-    return Labels(of_call[number], list(codes), attributes)
+class DistinctCalls(NamedTuple):
+    """`number` is by span, and refers to `calls`."""
+
+    number: Int32
+    calls: list[Call]
+
+    def label(self, labels: Mapping[Call, str], attributes: CallAttributes) -> Labels:
+        codes: dict[str, int] = {}
+        of_call = [codes.setdefault(labels[call], len(codes)) for call in self.calls]
+        return Labels(np.array(of_call, np.int32)[self.number], list(codes), attributes)
 
 
-def _read_columns(identity: Identity, attributes: CallAttributes) -> dict[str, Texts]:
+class CallColumns(NamedTuple):
+    """The fields of `Call`, with their rare words. Every span has both `name` and `masked_name`."""
+
+    fields: dict[str, Texts]
+    is_client: Mask
+    is_of_ai: Mask
+
+    def hash_distinct(self) -> dict[str, frozenset[int]]:
+        """For each field that may have rare words, enough of its texts for `may_be_crowded`."""
+        found = {}
+        for field in _WITH_RARE_WORDS:
+            texts = self.fields[field]
+            used = texts.used()[: _lowest_limit(field) + 1]
+            found[field] = frozenset(_hash_codes(texts, used).tolist())
+        return found
+
+    def hash_names(self) -> dict[str, Int64]:
+        """Columns `template` and `name`: enough names of each template for `find_numbered`."""
+        name, masked = self.fields["name"], self.fields["masked_name"]
+        of_name = np.full(len(name.dictionary), -1, np.int32)
+        of_name[name.codes] = masked.codes
+        used = np.flatnonzero(of_name >= 0)
+        used = used[np.argsort(of_name[used], kind="stable")]
+        nth = np.arange(used.size) - np.searchsorted(of_name[used], of_name[used])
+        used = used[nth < _NAMES_MIN]
+        return {"template": _hash_codes(masked, of_name[used]), "name": _hash_codes(name, used)}
+
+    def choose_names(self, numbered: frozenset[int]) -> dict[str, Texts]:
+        """The fields, with one of its two names for each span; `numbered`: of `find_numbered`."""
+        name, masked = self.fields["name"], self.fields["masked_name"]
+        has_id = np.zeros(len(masked.dictionary) + 1, np.bool_)
+        if numbered:
+            used = masked.used()
+            has_id[used] = [each in numbered for each in _hash_codes(masked, used).tolist()]
+        chosen = (self.is_client | has_id[masked.codes]) & ~self.is_of_ai
+        return self.fields | {"name": _only(name, ~chosen), "masked_name": _only(masked, chosen)}
+
+
+def find_numbered(rows: Mapping[str, Int64]) -> frozenset[int]:
+    """Given all rows of `hash_names` for some templates: those that several names have."""
+    first = np.unique(rows["name"], return_index=True)[1]
+    templates, n_names = np.unique(rows["template"][first], return_counts=True)
+    return frozenset(templates[n_names >= _NAMES_MIN].tolist())
+
+
+def may_be_crowded(field: str, texts: frozenset[int]) -> bool:
+    """Whether a field with these different texts can have rare words."""
+    return len(texts) > _lowest_limit(field)
+
+
+def choose_limit(field: str) -> Callable[[str], int]:
+    """How many different words may stand in one place of a field, by the first word of the text."""
+    return words_max_after if field == "statement" else lambda _first: _lowest_limit(field)
+
+
+def find_distinct_calls(fields: Mapping[str, Texts]) -> DistinctCalls:
+    number, example = _number_rows([column.codes for column in fields.values()])
+    values = [_listed(fields[field].take(example)) for field in Call._fields]
+    return DistinctCalls(number, [Call(*row) for row in zip(*values, strict=True)])
+
+
+def read_columns(identity: Identity, attributes: CallAttributes) -> CallColumns:
     """The fields of `Call`, each only for the spans whose label it belongs in."""
     kind, parent = identity.table.numbers("spans", "kind"), np.maximum(identity.parent, -1)
     client, server = kind == SpanKind.CLIENT, kind == SpanKind.SERVER
@@ -69,33 +134,36 @@ def _read_columns(identity: Identity, attributes: CallAttributes) -> dict[str, T
     answers = server | ((kind == SpanKind.UNSPECIFIED) & (services.codes != services.codes[parent]))
     served = _only_answer(parent, answers, (http | bare) & ~server)
     caller = np.where(http & calls & (parent >= 0), parent, -1)
-    name, masked_name = _mask_names(attributes.name, client, of_ai)
     statement = _only(attributes.statement, ~server & ~of_ai).templates(Style.STATEMENT)
     url = _only(url, http & ~(server & route.present)).templates(Style.URL)
     subject = _only(attributes.texts((*names.COLLECTION, *names.DESTINATION)), calls)
-    return {
-        "name": _bound(name),
-        "masked_name": _bound(masked_name),
-        "statement": mask_rare_words(statement, words_max_after),
+    fields = {
+        "name": attributes.name,
+        "masked_name": attributes.name.templates(Style.NAME),
+        "statement": statement,
         "method": _only(attributes.method, http),
-        "url": mask_rare_words(url, lambda _host: FEW),
-        "route": _bound(route),
-        "peer": _bound(_only(attributes.peer, calls)),
+        "url": url,
+        "route": route,
+        "peer": _only(attributes.peer, calls),
         "rpc_service": _only(attributes.rpc_service, calls),
         "rpc_method": _only(attributes.rpc_method, calls),
-        "subject": _bound(subject.templates(Style.NAME)),
+        "subject": subject.templates(Style.NAME),
         "callee": _at(services, served),
-        "callee_route": _bound(_at(attributes.route, served)),
-        "callee_name": _bound(_at(attributes.name, served).templates(Style.NAME)),
+        "callee_route": _at(attributes.route, served),
+        "callee_name": _at(attributes.name, served).templates(Style.NAME),
         "model": _only(gen_ai.model, of_ai),
         "tool": _only(gen_ai.tool, of_ai),
         "caller_ai": _at(gen_ai.tool.otherwise(gen_ai.model), caller),
     }
+    return CallColumns(fields, client, of_ai)
 
 
-def _bound(texts: Texts) -> Texts:
-    """Without ids that would give nearly every span a label of its own."""
-    return mask_rare_words(texts, lambda _word: MANY) if len(texts.dictionary) > MANY else texts
+def _lowest_limit(field: str) -> int:
+    return FEW if field in ("statement", "url") else MANY
+
+
+def _hash_codes(texts: Texts, codes: Int32 | Int64) -> Int64:
+    return hash_texts(views.taken(texts.dictionary, codes).to_pylist() if codes.size else ())
 
 
 def _only(texts: Texts, chosen: Mask) -> Texts:
@@ -126,16 +194,6 @@ def _services(identity: Identity) -> Texts:
     interner, data = Interner(), np.frombuffer(b"".join(spelt), np.uint8)
     codes = interner.codes(data, (np.cumsum(sizes) - sizes).astype(np.int32), sizes)
     return Texts(codes[identity.resource], interner.dictionary())
-
-
-def _mask_names(name: Texts, client: Mask, of_ai: Mask) -> tuple[Texts, Texts]:
-    """(names that stay; names with their ids masked): each span has one of the two."""
-    masked = name.templates(Style.NAME)
-    of_name = np.full(len(name.dictionary), -1, np.int32)
-    of_name[name.codes] = masked.codes
-    n_names = np.bincount(of_name[of_name >= 0], minlength=len(masked.dictionary))
-    chosen = (client | (n_names >= _NAMES_MIN)[masked.codes]) & ~of_ai
-    return _only(name, ~chosen), _only(masked, chosen)
 
 
 def _number_rows(columns: list[Int32]) -> tuple[Int32, Int32]:

@@ -1,40 +1,55 @@
-"""What a reader wants to know first of a file's metrics and logs: counts, nothing repaired."""
+"""What a reader wants to know first of a file's metrics and logs: counts, nothing repaired.
+
+The counts of parts add up, as long as each series lies in one part.
+"""
 
 from __future__ import annotations
 
 import numpy as np
 
-from spanproof.table.facts import Facts
+from spanproof.arrays import Int64, Integers
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import POINTS, Metrics
-from spanproof.table.series import series_of
+from spanproof.table.series import numbered, series_of
 from spanproof.table.views import valid
 from spanproof.vocabulary.metrics import NO_RECORDED_VALUE, Data, Temporality
 
 
-def facts_of_metrics(metrics: Metrics) -> Facts:
-    """Every fact by name, in the order of the reference. O(points + attributes log attributes)."""
+def count_metric_facts(metrics: Metrics, inputs: Integers, n_inputs: int) -> dict[str, Int64]:
+    """Every fact by name, in the order of the reference, for each input.
+
+    `inputs` has the input of each metric. O(points + attributes log attributes + inputs).
+    """
     data = metrics.numbers("metrics", "data")
     delta = metrics.numbers("metrics", "aggregation_temporality") == Temporality.DELTA
-    flags = np.concatenate([metrics.numbers(points, "flags") for points in POINTS])
-    exemplars = ("number_exemplars", "histogram_exemplars", "exponential_exemplars")
-    return {
-        "gauges": int((data == Data.GAUGE).sum()),
-        "sums": int((data == Data.SUM).sum()),
-        "histograms": int((data == Data.HISTOGRAM).sum()),
-        "exponential_histograms": int((data == Data.EXPONENTIAL_HISTOGRAM).sum()),
-        "summaries": int((data == Data.SUMMARY).sum()),
-        "delta_metrics": int(delta.sum()),
-        "series": sum(int(series_of(metrics, points).max(initial=-1)) + 1 for points in POINTS),
-        "points_without_value": int(((flags & NO_RECORDED_VALUE) != 0).sum()),
-        "exemplars": sum(getattr(metrics, name).num_rows for name in exemplars),
+    series, valueless, exemplars = [], [], []
+    for points in POINTS:
+        of_point = inputs[metrics.numbers(points, "parent_id")]
+        number = numbered(series_of(metrics, points), of_point)
+        series.append(of_point[np.unique(number, return_index=True)[1]])
+        valueless.append(of_point[(metrics.numbers(points, "flags") & NO_RECORDED_VALUE) != 0])
+        if points != "summary_points":
+            batch = points.replace("points", "exemplars")
+            exemplars.append(of_point[metrics.numbers(batch, "parent_id")])
+    counted = {
+        "gauges": inputs[data == Data.GAUGE],
+        "sums": inputs[data == Data.SUM],
+        "histograms": inputs[data == Data.HISTOGRAM],
+        "exponential_histograms": inputs[data == Data.EXPONENTIAL_HISTOGRAM],
+        "summaries": inputs[data == Data.SUMMARY],
+        "delta_metrics": inputs[delta],
+        "series": np.concatenate(series),
+        "points_without_value": np.concatenate(valueless),
+        "exemplars": np.concatenate(exemplars),
     }
+    return {name: np.bincount(each, minlength=n_inputs) for name, each in counted.items()}
 
 
-def facts_of_logs(logs: Logs) -> Facts:
-    """Every fact by name, in the order of the reference. O(records)."""
+def count_log_facts(logs: Logs, inputs: Integers, n_inputs: int) -> dict[str, Int64]:
+    """The same for log records. O(records + inputs)."""
     times = (logs.numbers("logs", f"{of}time_unix_nano") for of in ("", "observed_"))
-    return {
-        "log_records_in_traces": int(valid(logs.logs["trace_id"]).sum()),
-        "log_records_without_time": int((np.maximum(*times) == 0).sum()),
+    counted = {
+        "log_records_in_traces": inputs[valid(logs.logs["trace_id"])],
+        "log_records_without_time": inputs[np.maximum(*times) == 0],
     }
+    return {name: np.bincount(each, minlength=n_inputs) for name, each in counted.items()}

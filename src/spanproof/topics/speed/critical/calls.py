@@ -38,6 +38,7 @@ from spanproof.vocabulary.otlp import SpanKind
 TRUE_ROOT: Final = 0  # names no parent
 ORPHAN: Final = 1  # its parent is missing from the input, or is itself
 CUT: Final = 2  # its parent has no usable times, or is on a cycle with it
+EXCLUSIONS: Final = ("without_trace_id", "without_start", "without_end", "end_before_start")
 
 
 @dataclass(frozen=True)
@@ -107,12 +108,13 @@ class Calls:
         nowhere = self.identity.trace < 0
         begun = ~nowhere & has_start(self.identity.table)
         ended = has_end(self.identity.table)
-        counts = {
-            "without_trace_id": int(nowhere.sum()),
-            "without_start": int((~nowhere & ~begun).sum()),
-            "without_end": int((begun & ~ended).sum()),
-            "end_before_start": int((begun & ended & (self.end < self.start)).sum()),
-        }
+        masks = (
+            nowhere,
+            ~nowhere & ~begun,
+            begun & ~ended,
+            begun & ended & (self.end < self.start),
+        )
+        counts = {reason: int(mask.sum()) for reason, mask in zip(EXCLUSIONS, masks, strict=True)}
         return {reason: n for reason, n in counts.items() if n}
 
     @cached_property

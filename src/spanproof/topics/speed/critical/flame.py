@@ -15,7 +15,7 @@ from spanproof.drawing.svg import document
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import escaped, printable
 from spanproof.topics.speed.critical.report import CriticalPathReport, Frames, Name
-from spanproof.topics.speed.critical.text import name, share
+from spanproof.topics.speed.critical.text import name, share, too_many_contexts
 
 WIDTH_PX: Final = 1200
 ROW_PX: Final = 22
@@ -52,6 +52,8 @@ class Frame(NamedTuple):
 def svg(report: CriticalPathReport) -> str:
     """The flame graph. O(contexts · log contexts)."""
     report = report.labelled or report
+    if "by_context" in report.omitted:
+        raise too_many_contexts()
     whole = max(report.total_ns, 1)
     boxes, left_out = lay_out(report.frames, whole, _WIDTH_MIN_PX / WIDTH_PX, FRAMES_MAX, ROWS_MAX)
     services = list(dict.fromkeys(name_[0] for name_ in _by_time(report)))
@@ -76,7 +78,7 @@ def svg(report: CriticalPathReport) -> str:
     if left_out:
         told = f"{plural(left_out, 'frame')} too narrow or too deep to draw"
         body.append(f'<text class="dim" x="{_MARGIN_PX}" y="{height - _MARGIN_PX}">{told}</text>')
-    head = f"critical path of {plural(len(report.traces), 'trace')}: {duration(report.total_ns)}"
+    head = f"critical path of {plural(report.n_paths, 'trace')}: {duration(report.total_ns)}"
     return document(
         width,
         height,
@@ -96,7 +98,7 @@ def _by_time(report: CriticalPathReport) -> Iterator[Name]:
 
 
 def _all(report: CriticalPathReport) -> tuple[str, str]:
-    n = len(report.traces)
+    n = report.n_paths
     told = f"{f'all {n:,} traces' if n > 1 else 'the trace'}, {duration(report.total_ns)}"
     return told, told
 

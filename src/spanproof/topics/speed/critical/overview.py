@@ -1,29 +1,44 @@
-"""Where the time of a recording goes, for the report of `check`: in a line, or for its page.
+"""Where the time of a recording goes, for the page of `check`.
 
 The figures are those of `spanproof critical-path` without options. Nothing here is a verdict.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections import Counter
+from functools import partial
+from typing import Final, NamedTuple
 
-from spanproof.findings.durations import duration, plural
-from spanproof.table.identity import Identity
+import numpy as np
+
+from spanproof.errors import LimitError
+from spanproof.recording import Recording
+from spanproof.recording.derived import Derived
+from spanproof.recording.labelling import analyse_labels
+from spanproof.recording.steps import Sent, Steps
 from spanproof.table.labels import Labels
 from spanproof.topics.speed.critical.calls import calls_of
+from spanproof.topics.speed.critical.contexts import Contexts, Operation, merge_contexts
+from spanproof.topics.speed.critical.counts import Counts, digest_paths
+from spanproof.topics.speed.critical.flame import Frame, lay_out
+from spanproof.topics.speed.critical.operations import (
+    OPERATIONS_MAX,
+    Operations,
+    Sums,
+    hash_operations,
+    merge_by_key,
+)
 from spanproof.topics.speed.critical.paths import paths_without_waits
-from spanproof.topics.speed.critical.text import name, share
-from spanproof.topics.speed.critical.totals import Totals, totals_of
-
-if TYPE_CHECKING:
-    from spanproof.topics.speed.critical.flame import Frame
-    from spanproof.topics.speed.critical.report import Name
+from spanproof.topics.speed.critical.quantiles import find_quantiles, send_amounts
+from spanproof.topics.speed.critical.report import Frames, Name
+from spanproof.topics.speed.critical.totals import totals_of
 
 ROWS_MAX: Final = 100
 _FAILING_MAX: Final = 50  # rows that are kept for their errors, whatever their share
 _FRAMES_MAX: Final = 400
 _DEPTH_MAX: Final = 30
 _NARROWEST: Final = 1 / 400  # of the flame graph's width
+_DURATION_QUANTILES: Final = (0.5, 0.99)
 
 
 class OperationRow(NamedTuple):
@@ -50,56 +65,88 @@ class Overview(NamedTuple):
     n_frames_left_out: int
 
 
-def find_most_time(identity: Identity, labels: Labels) -> str:
-    """ "62.0 % in checkout · SELECT orders (2.1 s over 14 requests)"; "" where no time passed."""
-    paths, _waits, _n = paths_without_waits(calls_of(identity))
-    totals = totals_of(paths, labels)
-    if not totals.total_ns:
-        return ""
-    own = totals.exclusive_ns
-    top = min(range(len(own)), key=lambda i: (-own[i], totals.operations[i]))
-    amount = f"{duration(own[top])} over {plural(totals.n_traces[top], 'request')}"
-    return f"{share(own[top], totals.total_ns)} in {name(totals.operations[top])} ({amount})"
+class _Digest(NamedTuple):
+    operations: dict[Operation, Sums]
+    n_errors: Counter[Operation]
+    n_timed: Counter[Operation]  # calls that have a duration
+    n_waits: int
+    contexts: Contexts | None
 
 
-def overview_of(identity: Identity, labels: Labels) -> Overview | None:
-    """None where there is no span. Its size does not grow with the spans."""
-    from spanproof.topics.speed.critical.flame import lay_out  # imports rich: a line needs none
-    from spanproof.topics.speed.critical.operations import Operations
+def analyse_overview() -> Steps[Overview | None]:
+    """None where there is no span, or there are too many operations for an engine.
 
-    if not len(identity.table):
+    Its size does not grow with the spans. With too many calling contexts, it has no frames.
+    """
+    try:
+        labels = yield from analyse_labels()
+        rows, counts, digest = yield from digest_paths(partial(_digest_part, labels), _merge)
+        if digest is None or not counts.n_spans:
+            return None
+        chosen = _choose_rows(digest)
+        keys = dict(zip(chosen, hash_operations(chosen).tolist(), strict=True))
+        sizes = {key: digest.n_timed[operation] for operation, key in keys.items()}
+        quantiles = yield from find_quantiles(rows, sizes, counts.longest_ns, _DURATION_QUANTILES)
+    except LimitError:
         return None
-    paths, waits, _n = paths_without_waits(calls_of(identity))
-    totals = totals_of(paths, labels)
-    operations = Operations(totals)
-    errors = operations.count_errors(labels.attributes.failed)
-    quantiles = operations.duration_quantiles()
     frames, n_left_out = lay_out(
-        totals.frames(), totals.total_ns, _NARROWEST, _FRAMES_MAX, _DEPTH_MAX
+        Frames.of(digest.contexts), counts.total_ns, _NARROWEST, _FRAMES_MAX, _DEPTH_MAX
     )
     return Overview(
-        total_ns=totals.total_ns,
-        n_traces=paths.traces.size,
-        n_waits=int((waits.reason >= 0).sum()),
-        n_untimed=sum(paths.calls.excluded.values()),
+        total_ns=counts.total_ns,
+        n_traces=counts.n_paths,
+        n_waits=digest.n_waits,
+        n_untimed=counts.excluded.total(),
         rows=tuple(
             OperationRow(
-                totals.operations[i], operations.calls[i], errors[i], quantiles.get(i, ()),
-                totals.exclusive_ns[i],
+                operation, digest.operations[operation].n_calls, digest.n_errors[operation],
+                quantiles.get(key, ()), digest.operations[operation].exclusive_ns,
             )
-            for i in _choose_rows(totals, operations.calls, errors)
+            for operation, key in keys.items()
         ),
-        n_operations=len(totals.operations),
-        n_errors=sum(errors),
+        n_operations=len(digest.operations),
+        n_errors=digest.n_errors.total(),
         frames=tuple(frames),
         n_frames_left_out=n_left_out,
     )  # fmt: skip
 
 
-def _choose_rows(totals: Totals, calls: list[int], errors: list[int]) -> list[int]:
+def _digest_part(labels: Derived[Labels], part: Recording, *, keep_waits: bool) -> Sent:
+    """The duration of each call, with the value (`Counts`, `_Digest`)."""
+    paths, waits, n_waiting = paths_without_waits(calls_of(part.identity), keep_waits=keep_waits)
+    totals = totals_of(paths, labels(part))
+    operations = Operations(totals)
+    operation, duration_ns = operations.find_durations()
+    digest = _Digest(
+        operations.add_up(),
+        Counter(operations.name(operations.count_errors(part.call_attributes.failed))),
+        Counter(operations.name(np.bincount(operation, minlength=len(totals.operations)).tolist())),
+        int((waits.reason >= 0).sum()),
+        totals.contexts(),
+    )
+    value = Counts.of(totals, n_waiting), digest
+    return send_amounts(hash_operations(totals.operations)[operation], duration_ns, value)
+
+
+def _merge(one: _Digest | None, other: _Digest | None) -> _Digest | None:
+    if one is None or other is None:
+        return None
+    operations = merge_by_key(one.operations, other.operations, Sums.merged)
+    if len(operations) > OPERATIONS_MAX:
+        return None
+    return _Digest(
+        operations,
+        one.n_errors + other.n_errors,
+        one.n_timed + other.n_timed,
+        one.n_waits + other.n_waits,
+        merge_contexts(one.contexts, other.contexts),
+    )
+
+
+def _choose_rows(digest: _Digest) -> list[Operation]:
     """Operations by their share: those with most errors, and as many others as there is room."""
-    own = totals.exclusive_ns
-    ranked = sorted(range(len(own)), key=lambda i: (-own[i], -calls[i], totals.operations[i]))
-    failing = sorted((i for i in ranked if errors[i]), key=lambda i: -errors[i])[:_FAILING_MAX]
+    sums, errors = digest.operations, digest.n_errors
+    ranked = sorted(sums, key=lambda each: (-sums[each].exclusive_ns, -sums[each].n_calls, each))
+    failing = sorted(filter(errors.get, ranked), key=lambda each: -errors[each])[:_FAILING_MAX]
     chosen = set([*dict.fromkeys([*failing, *ranked[:ROWS_MAX]])][:ROWS_MAX])
-    return [i for i in ranked if i in chosen]
+    return [each for each in ranked if each in chosen]

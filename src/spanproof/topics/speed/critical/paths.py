@@ -137,14 +137,19 @@ def critical_paths(
     Raises UsageError for any other `until`, and LimitError if paths across traces have too many
     segments.
     """
+    validate_ending(until, across=across)
+    calls = source if isinstance(source, Calls) else calls_of(source)
+    return _walked(calls, calls.roots if until == "root" else calls.last, until, across)
+
+
+def validate_ending(until: Until, *, across: bool) -> None:
+    """Raise UsageError unless paths can end so."""
     if until not in get_args(Until):
         raise UsageError(
             f"unknown value {until!r} for until", f"choose one of {', '.join(get_args(Until))}"
         )
     if across and until != "last":
         raise UsageError("--across needs --until last", "add --until last")
-    calls = source if isinstance(source, Calls) else calls_of(source)
-    return _walked(calls, calls.roots if until == "root" else calls.last, until, across)
 
 
 def paths_without_waits(
@@ -152,13 +157,11 @@ def paths_without_waits(
 ) -> tuple[Paths, Waits, int]:
     """(the paths without spans that only wait; those spans; traces that are nothing else).
 
-    Waits count where `keep_waits` is set, or nothing else took time.
+    If nothing else took time in the whole input, the caller asks again with `keep_waits`.
     """
     waits = Waits.none(calls) if keep_waits else waits_of(calls)
     whole = critical_paths(waits.calls, until=until, across=across)
     paths = whole.without(waits.idle)
-    if whole.row.size and not paths.row.size:
-        return critical_paths(calls, until=until, across=across), Waits.none(calls), 0
     return paths, waits, whole.traces.size - paths.traces.size
 
 

@@ -6,10 +6,11 @@ Decides the fields. Refuses to know tables and orders. The same report gives the
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
-from typing import Any, Final
+from dataclasses import dataclass, field, replace
+from typing import Any, Final, NamedTuple
 
 from spanproof.drawing.json_text import written
+from spanproof.topics.speed.critical.contexts import Contexts
 
 SCHEMA: Final = "spanproof.critical-path/1"
 Name = tuple[str, str]
@@ -124,10 +125,36 @@ class Frames:
     operation: Sequence[Name] = ()
     own_ns: Sequence[int] = ()
 
+    @staticmethod
+    def of(contexts: Contexts | None) -> Frames:
+        """Internal: those of merged contexts, or none."""
+        if contexts is None:
+            return Frames()
+        tree = contexts.ordered()
+        names = [(service, name) for service, name in tree.operation]
+        return Frames(caller=tree.caller, operation=names, own_ns=tree.own_ns)
+
+
+class TraceSums(NamedTuple):
+    """The figures of some traces that have a path, added up."""
+
+    traces: int = 0
+    in_flight_ns: int = 0
+    work_ns: int = 0
+    with_several_roots: int = 0
+
+    def merged(self, other: TraceSums) -> TraceSums:
+        return TraceSums(*(a + b for a, b in zip(self, other, strict=True)))
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CriticalPathReport:
-    """The critical paths of some traces, sorted: the most time first, then by name."""
+    """The critical paths of some traces, sorted: the most time first, then by name.
+
+    On the engines "local" and "spark", `traces` has the 1,000 longest, and `traces_left_out` counts
+    the others. Every other figure is of all traces. `omitted` names the fields that are empty or 0
+    because there were too many operations, contexts or clocks.
+    """
 
     until: str
     spans: int
@@ -149,17 +176,34 @@ class CriticalPathReport:
     waits: tuple[Wait, ...] = ()  # the longest first
     waiting_traces: int = 0  # traces that are nothing but waits, and so not among `traces`
     gen_ai: tuple[GenAiUse, ...] = ()  # the longest first
+    unlisted: TraceSums = field(default_factory=TraceSums)  # of those not among `traces`
+    omitted: tuple[str, ...] = ()
     # The same report with labels in place of span names: "GET cart/items/{id}" for "GET".
     labelled: CriticalPathReport | None = field(default=None, repr=False)
+
+    def with_both(self, **fields: Any) -> CriticalPathReport:
+        """Internal: with these fields replaced, in `labelled` too."""
+        labelled = self.labelled and replace(self.labelled, **fields)
+        return replace(self, labelled=labelled, **fields)
+
+    @property
+    def traces_left_out(self) -> int:
+        """Traces that have a path, but are not among `traces`."""
+        return self.unlisted.traces
+
+    @property
+    def n_paths(self) -> int:
+        """Traces that have a path."""
+        return len(self.traces) + self.unlisted.traces
 
     @property
     def without_path(self) -> int:
         """Traces none of whose spans has a start and an end."""
-        return self.n_traces - len(self.traces) - self.waiting_traces
+        return self.n_traces - self.n_paths - self.waiting_traces
 
     @property
     def in_flight_ns(self) -> int:
-        return sum(trace.in_flight_ns for trace in self.traces)
+        return sum(trace.in_flight_ns for trace in self.traces) + self.unlisted.in_flight_ns
 
     @property
     def exit_status(self) -> int:
@@ -201,6 +245,10 @@ def content(report: CriticalPathReport) -> dict[str, Any]:
         _operation(row, report.total_ns, "label") for row in labelled.by_operation
     ]
     document["gen_ai"] = [_use(use) for use in report.gen_ai]
+    if report.traces_left_out:
+        document["traces_left_out"] = report.traces_left_out
+    if report.omitted:
+        document["omitted"] = list(report.omitted)
     if report.what_if:
         document["what_if"] = [
             {"operation": asked.asked, "gain_ns": asked.gain_ns, "traces": asked.traces}

@@ -9,9 +9,11 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from spanproof.drawing.tables import more, table
+from spanproof.errors import LimitError
 from spanproof.findings.durations import duration, moment, plural, unread
 from spanproof.findings.printable import label, printable
 from spanproof.table.label_words import shorten
+from spanproof.topics.speed.critical.contexts import CONTEXTS_MAX
 
 if TYPE_CHECKING:  # `check` names the slowest operation without the report
     from spanproof.topics.speed.critical.report import CriticalPathReport, Name
@@ -38,6 +40,12 @@ def text(report: CriticalPathReport, *, by: str = "operation", top: int = 20) ->
     lines = [*_answer(report), *_head(report), ""]
     if not report.traces:
         lines.append("no critical path: no span has a trace id, a start and an end")
+    elif by == "context" and "by_context" in report.omitted:
+        raise too_many_contexts()
+    elif by == "trace" and report.traces_left_out:
+        lines += table(_traces(report)[: top + 1])
+        n_more = plural(report.n_paths - min(top, len(report.traces)), "more trace")
+        lines.append(f"… {n_more}: --top N shows up to {len(report.traces):,} on this engine")
     else:
         rows = {"operation": _operations, "context": _contexts, "trace": _traces}[by](report)
         lines += [*table(rows[: top + 1]), *more(len(rows) - 1 - top, by)]
@@ -51,6 +59,13 @@ def text(report: CriticalPathReport, *, by: str = "operation", top: int = 20) ->
     if report.what_if:
         lines += ["", *_what_ifs(report)]
     return "\n".join(lines) + "\n"
+
+
+def too_many_contexts() -> LimitError:
+    return LimitError(
+        f"there are more than {CONTEXTS_MAX:,} calling contexts, too many for this engine",
+        hint="use --engine memory, on less input if need be; or use --by operation",
+    )
 
 
 def _answer(report: CriticalPathReport) -> Iterator[str]:
@@ -87,21 +102,22 @@ def _waits(report: CriticalPathReport) -> Iterator[str]:
 
 
 def _head(report: CriticalPathReport) -> Iterator[str]:
-    traces, spans = plural(len(report.traces), "trace"), plural(report.spans, "span")
+    traces, spans = plural(report.n_paths, "trace"), plural(report.spans, "span")
     yield f"critical path of {traces}, {spans}, {_UNTIL[report.until]}: {duration(report.total_ns)}"
     if report.in_flight_ns:
         in_flight = duration(report.in_flight_ns)
         yield f"  in flight, from the start of a sender to the start of its receiver: {in_flight}"
     if report.traces and report.until == "root":  # more than what led there goes on until the last
-        work = sum(trace.work_ns for trace in report.traces)
+        work = sum(trace.work_ns for trace in report.traces) + report.unlisted.work_ns
         parallelism = work / report.total_ns if report.total_ns else 1.0
         yield f"  work: {duration(work)}, average parallelism {parallelism:.2f}"
-    if len(report.traces) == 1 and report.traces[0].roots > 1:
+    several = sum(trace.roots > 1 for trace in report.traces) + report.unlisted.with_several_roots
+    if report.n_paths == 1 and report.traces[0].roots > 1:
         trace = report.traces[0]
         yield f"  {trace.roots:,} spans have no parent here; the path begins with {name(trace.top)}"
-    elif several := sum(trace.roots > 1 for trace in report.traces):
+    elif several:
         yield f"  {plural(several, 'trace')} with several roots: each counts with one path"
-    if len(report.traces) == 1 and report.traces[0].later_ns:
+    if report.n_paths == 1 and report.traces[0].later_ns:
         later = duration(report.traces[0].later_ns)
         yield f"  the trace continues for {later} after its root: --until last includes that"
     if report.asynchronous:
@@ -115,6 +131,8 @@ def _head(report: CriticalPathReport) -> Iterator[str]:
     if report.skewed:
         seen = f"{plural(report.skewed, 'ordering conflict')} from clock offsets"
         yield f"  {seen}: --correct-skew removes the offsets first"
+    if "skewed" in report.omitted:
+        yield "  ordering conflicts from clock offsets were not counted: there are too many clocks"
     if report.without_path and report.n_traces:
         yield f"  {plural(report.without_path, 'trace')} without a path"
 

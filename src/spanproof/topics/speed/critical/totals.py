@@ -7,29 +7,22 @@ ancestors of the spans on the paths.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers
+from spanproof.table.identity import Identity
 from spanproof.table.labels import Labels
+from spanproof.topics.speed.critical.contexts import Contexts, ContextTotal, Operation
 from spanproof.topics.speed.critical.paths import Paths
 from spanproof.vocabulary.attributes import SERVICE_NAME
-
-if TYPE_CHECKING:  # `check` names the slowest operation without the report
-    from spanproof.topics.speed.critical.report import Frames
 
 QUANTILES: Final = (0.5, 0.9, 0.99)
 _DENSE_MAX: Final = 1 << 22
 FRAMES_MAX: Final = 500_000  # operations in all contexts that are spelt out
-
-
-class Operation(NamedTuple):
-    service: str  # "" where the resource names none
-    name: str
 
 
 class OperationTotal(NamedTuple):
@@ -40,12 +33,6 @@ class OperationTotal(NamedTuple):
     in_flight_ns: int  # what its spans waited to be begun
     traces: int
     quantiles_ns: tuple[int, ...]  # QUANTILES of its time in the traces whose path it is on
-
-
-class ContextTotal(NamedTuple):
-    context: tuple[Operation, ...]  # the topmost first
-    exclusive_ns: int
-    traces: int
 
 
 @dataclass(frozen=True)
@@ -106,20 +93,7 @@ class Totals:
         needed because a chain of a million spans has a million contexts, of up to a million
         operations each.
         """
-        context, caller, called = self._contexts
-        exclusive, traces = self._sums(context, caller.size), self._met(context, caller.size)
-        rank = sorted((i for i in range(caller.size) if exclusive[i]), key=lambda i: -exclusive[i])
-        depth = depths(caller)
-        room = int(np.searchsorted(np.cumsum(depth[rank] + 1), FRAMES_MAX, side="right"))
-        found = []
-        for i in rank[:room]:
-            names, at = [], i
-            while at >= 0:
-                names.append(self.operations[called[at]])
-                at = int(caller[at])
-            found.append(ContextTotal(tuple(names[::-1]), exclusive[i], traces[i]))
-        found.sort(key=lambda t: (-t.exclusive_ns, t.context))
-        return found, len(rank) - len(found)
+        return self.contexts().rank(FRAMES_MAX)
 
     def tree(self) -> tuple[Int32, Int32, list[int]]:
         """Return the tree of calling contexts, from which a flame graph is drawn.
@@ -131,15 +105,31 @@ class Totals:
         context, caller, called = self._contexts
         return caller, called, self._sums(context, caller.size)
 
-    def frames(self) -> Frames:
-        """Internal: `tree` with the operations' names."""
-        from spanproof.topics.speed.critical.report import Frames
-
-        caller, called, own = self.tree()
-        names = [(operation.service, operation.name) for operation in self.operations]
-        return Frames(
-            caller=caller.tolist(), operation=[names[k] for k in called.tolist()], own_ns=own
+    def contexts(self) -> Contexts:
+        """Internal: `tree` with the operations' names, as data that merges."""
+        context, caller, called = self._contexts
+        of_row = np.full(self.label.size, -1, np.int32)
+        of_row[self.paths.row[context >= 0]] = context[context >= 0]
+        # Contexts are numbered as the rows reach them.
+        first = np.searchsorted(np.maximum.accumulate(of_row), np.arange(caller.size))
+        return Contexts(
+            caller.tolist(),
+            [self.operations[k] for k in called.tolist()],
+            self._sums(context, caller.size),
+            self._met(context, caller.size),
+            self.paths.calls.identity.table.positions[first].tolist(),
         )
+
+    def times_by_trace(self) -> tuple[Int64, Int64]:
+        """Internal: for each operation on each path, (the operation, its time there)."""
+        paths = self.paths
+        trace = np.repeat(np.arange(paths.begin.size, dtype=np.int64), np.diff(paths.bounds))
+        mine = self.charged >= 0
+        pair = self.charged[mine] * np.int64(paths.begin.size) + trace[mine]
+        pairs, number = np.unique(pair, return_inverse=True)
+        length = np.zeros(pairs.size, np.int64)  # in one trace: never longer than it
+        np.add.at(length, number, (paths.high - paths.low)[mine])
+        return pairs // max(paths.begin.size, 1), length
 
     @cached_property
     def _contexts(self) -> tuple[Int32, Int32, Int32]:
@@ -178,26 +168,9 @@ class Totals:
 
     def _quantiles(self) -> dict[int, tuple[int, ...]]:
         """Operation → quantiles of its time in each trace whose path it is on."""
-        paths = self.paths
-        trace = np.repeat(np.arange(paths.begin.size, dtype=np.int64), np.diff(paths.bounds))
-        mine = self.charged >= 0
-        pair = self.charged[mine] * np.int64(paths.begin.size) + trace[mine]
-        pairs, number = np.unique(pair, return_inverse=True)
-        length = np.zeros(pairs.size, np.int64)  # in one trace: never longer than it
-        np.add.at(length, number, (paths.high - paths.low)[mine])
-        return quantiles_of(pairs // max(paths.begin.size, 1), length, QUANTILES)
+        from spanproof.topics.speed.critical.quantiles import find_quantiles_here
 
-
-def quantiles_of(
-    group: Integers, amount: Int64, parts: Sequence[float]
-) -> dict[int, tuple[int, ...]]:
-    """Group → for each part, the smallest of its amounts that is not below that part of them."""
-    by = np.lexsort((amount, group))
-    group, amount = group[by], amount[by]
-    first = np.flatnonzero(np.diff(group, prepend=-1))
-    size = np.diff(first, append=group.size)
-    columns = [amount[first + np.ceil(q * size).astype(np.int64) - 1].tolist() for q in parts]
-    return dict(zip(group[first].tolist(), zip(*columns, strict=True), strict=True))
+        return find_quantiles_here(*self.times_by_trace(), QUANTILES)
 
 
 def sums_of(group: Integers, amount: Int64, n_groups: int) -> list[int]:
@@ -215,7 +188,14 @@ def totals_of(paths: Paths, labels: Labels | None = None) -> Totals:
 
     If `labels` is given, they are used instead of the span names. O(spans).
     """
-    table = paths.calls.identity.table
+    return Totals(paths, *number_operations(paths.calls.identity, labels))
+
+
+def number_operations(
+    identity: Identity, labels: Labels | None
+) -> tuple[Int32, tuple[Operation, ...]]:
+    """(int32[n]: the number of each span's operation; the operations by number)."""
+    table = identity.table
     if labels is None:
         codes, names = table.codes("spans", "name")
         texts = names.to_pylist()
@@ -227,13 +207,13 @@ def totals_of(paths: Paths, labels: Labels | None = None) -> Totals:
     of_resource = np.array([numbers.setdefault(s, len(numbers)) for s in spelt], np.int64)
     listed = list(numbers)
     width = max(len(texts), 1)
-    pair = of_resource[paths.calls.identity.resource] * width + codes
+    pair = of_resource[identity.resource] * width + codes
     label, found = _dense(pair, max(len(listed), 1) * width)
     services_of, names_of = (found // width).tolist(), (found % width).tolist()
     operations = tuple(
         Operation(listed[s], texts[k]) for s, k in zip(services_of, names_of, strict=True)
     )
-    return Totals(paths, label, operations)
+    return label, operations
 
 
 def _dense(number: Int64, n_numbers: int) -> tuple[Int32, Int64]:
@@ -252,11 +232,3 @@ def _dense(number: Int64, n_numbers: int) -> tuple[Int32, Int64]:
 def whole_numbers(high: Int64, low: Int64) -> list[int]:
     """Sums of two words as the integers that they are."""
     return [(h << 32) + w for h, w in zip(high.tolist(), low.tolist(), strict=True)]
-
-
-def depths(caller: Int32) -> Int32:
-    """int32[c]: how many contexts stand around each one; callers stand before calls. O(c)."""
-    depth: list[int] = []
-    for around in caller.tolist():  # contexts, not spans: few unless a trace is hostile
-        depth.append(0 if around < 0 else depth[around] + 1)
-    return np.array(depth, np.int32)

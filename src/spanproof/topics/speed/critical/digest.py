@@ -1,0 +1,264 @@
+"""What the critical paths of one part add to the report, as data that merges."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from operator import add
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Mask, Nanoseconds
+from spanproof.order.names import Names
+from spanproof.recording import Recording
+from spanproof.recording.derived import Derived
+from spanproof.recording.steps import Sent
+from spanproof.table.gen_ai import GenAi
+from spanproof.table.labels import Labels
+from spanproof.topics.speed.critical.calls import calls_of
+from spanproof.topics.speed.critical.contexts import Contexts, Operation, merge_contexts
+from spanproof.topics.speed.critical.counts import Counts
+from spanproof.topics.speed.critical.operations import (
+    OPERATIONS_MAX,
+    AiSums,
+    Operations,
+    Sums,
+    hash_operations,
+    merge_by_key,
+)
+from spanproof.topics.speed.critical.paths import Paths, Until, paths_without_waits
+from spanproof.topics.speed.critical.quantiles import send_amounts
+from spanproof.topics.speed.critical.report import (
+    Name,
+    PathStretch,
+    SpanSlack,
+    TracePath,
+    TraceSums,
+    Wait,
+    WhatIf,
+)
+from spanproof.topics.speed.critical.totals import Totals, sums_of, totals_of
+from spanproof.topics.speed.critical.waits import REASONS, Waits
+from spanproof.topics.speed.critical.what_if import Change, estimate_gains
+from spanproof.topics.speed.critical.work_span import WorkSpan, work_span
+
+SPANS_MAX: Final = 100_000  # of one trace, whose segments and slacks are listed one by one
+TRACES_MAX: Final = 1000  # that are collected from parts, the longest first
+
+
+class Question(NamedTuple):
+    """The arguments of `critical_path`."""
+
+    trace: str = ""
+    until: Until = "root"
+    across: bool = False
+    changes: Sequence[Change] = ()
+    correct_skew: bool = False
+    keep_waits: bool = False
+
+
+class Grouping(NamedTuple):
+    """What depends on whether operations are names or labels. None stands for too many."""
+
+    operations: dict[Operation, Sums] | None
+    waits: dict[tuple[Name, str], Wait]  # none without `operations`
+    contexts: Contexts | None
+    traces: list[TracePath]
+    path: tuple[PathStretch, ...]  # of a trace that is the only one with a path in its part
+    near: tuple[SpanSlack, ...]
+
+    def merged(self, other: Grouping) -> Grouping:
+        operations = None
+        if self.operations is not None and other.operations is not None:
+            operations = merge_by_key(self.operations, other.operations, Sums.merged)
+            operations = operations if len(operations) <= OPERATIONS_MAX else None
+        traces = _rank(self.traces + other.traces)
+        alone = len(traces) == 1
+        return Grouping(
+            operations,
+            merge_by_key(self.waits, other.waits, _add_waits) if operations else {},
+            merge_contexts(self.contexts, other.contexts),
+            traces[:TRACES_MAX],
+            self.path + other.path if alone else (),
+            self.near + other.near if alone else (),
+        )
+
+
+class Digest(NamedTuple):
+    by_name: Grouping
+    by_label: Grouping
+    all_traces: TraceSums
+    n_asynchronous: int
+    what_if: list[WhatIf]
+    ai: dict[Operation, AiSums]  # by label
+    duration_ns: dict[Operation, int]  # of the calls of each label
+
+    def merged(self, other: Digest) -> Digest:
+        by_label = self.by_label.merged(other.by_label)
+        fits = by_label.operations is not None
+        return Digest(
+            self.by_name.merged(other.by_name),
+            by_label,
+            self.all_traces.merged(other.all_traces),
+            self.n_asynchronous + other.n_asynchronous,
+            [
+                replace(a, gain_ns=a.gain_ns + b.gain_ns, traces=a.traces + b.traces)
+                for a, b in zip(self.what_if, other.what_if, strict=True)
+            ],
+            merge_by_key(self.ai, other.ai, AiSums.merged) if fits else {},
+            merge_by_key(self.duration_ns, other.duration_ns, add) if fits else {},
+        )
+
+
+def digest_part(
+    question: Question, labels: Derived[Labels], part: Recording, *, keep_waits: bool
+) -> Sent:
+    """The time of each operation on each path, with the value (`Counts`, `Digest`)."""
+    calls = calls_of(part.identity)
+    paths, waits, n_waiting = paths_without_waits(
+        calls, until=question.until, across=question.across, keep_waits=keep_waits
+    )
+    groupings = totals_of(paths), totals_of(paths, labels(part))
+    work = work_span(paths.calls, until=question.until)
+    work = replace(work, own_ns=np.where(waits.idle, 0, work.own_ns))
+    gains, answers = estimate_gains(question.changes, groupings, work, waits.idle)
+    names, alone = Names(part.spans), paths.traces.size == 1
+    all_traces, listed = _list_traces(groupings, work, names, gains, shorten=part.is_part)
+    operations = [Operations(totals) for totals in groupings]
+    by_name, by_label = (
+        Grouping(
+            each.add_up(),
+            _add_up_waits(waits, each.totals),
+            each.totals.contexts(),
+            traces,
+            _path(paths, each.totals, work, names) if alone else (),
+            _slacks(paths, each.totals, work, names, waits.idle) if alone else (),
+        )
+        for each, traces in zip(operations, listed, strict=True)
+    )
+    labelled = operations[1]
+    digest = Digest(
+        by_name, by_label, all_traces, calls.n_asynchronous, answers,
+        labelled.add_up_ai(GenAi(part.call_attributes)),
+        labelled.name(sums_of(*labelled.find_durations(), len(labelled.totals.operations))),
+    )  # fmt: skip
+    groups, times = [], []
+    for grouping, totals in enumerate(groupings):
+        operation, time_ns = totals.times_by_trace()
+        groups.append(hash_operations(totals.operations, grouping)[operation])
+        times.append(time_ns)
+    value = Counts.of(groupings[0], n_waiting), digest
+    return send_amounts(np.concatenate(groups), np.concatenate(times), value)
+
+
+def _name(totals: Totals, row: int) -> Name:
+    service, name = totals.operations[totals.label[row]]
+    return service, name
+
+
+def _add_up_waits(waits: Waits, totals: Totals) -> dict[tuple[Name, str], Wait]:
+    rows = np.flatnonzero(waits.reason >= 0)
+    both = totals.label[rows].astype(np.int64) * len(REASONS) + waits.reason[rows]
+    _kinds, first, group = np.unique(both, return_index=True, return_inverse=True)
+    sums = sums_of(group, waits.calls.end[rows] - waits.calls.start[rows], first.size)
+    found = (
+        Wait(
+            operation=_name(totals, row), reason=REASONS[waits.reason[row]], spans=n, duration_ns=ns
+        )
+        for row, n, ns in zip(rows[first].tolist(), np.bincount(group).tolist(), sums, strict=True)
+    )
+    return {(wait.operation, wait.reason): wait for wait in found}
+
+
+def _add_waits(one: Wait, other: Wait) -> Wait:
+    duration_ns = one.duration_ns + other.duration_ns
+    return replace(one, spans=one.spans + other.spans, duration_ns=duration_ns)
+
+
+def _list_traces(
+    groupings: Sequence[Totals], work: WorkSpan, names: Names, gains: Nanoseconds, *, shorten: bool
+) -> tuple[TraceSums, list[list[TracePath]]]:
+    """(the sums of all traces with a path; for each grouping, all of them or the longest)."""
+    paths = groupings[0].paths
+    calls, chosen = paths.calls, paths.traces
+    n, trace = calls.n_traces, calls.identity.trace
+    own = sums_of(trace[work.order], work.own_ns[work.order], n)
+    whole = sums_of(trace[calls.usable], (calls.end - calls.start)[calls.usable], n)
+    size = np.bincount(trace[trace >= 0], minlength=n)
+    number = np.repeat(np.arange(n, dtype=np.int32), np.diff(paths.bounds))
+    waits = paths.waits != 0
+    in_flight = sums_of(number[waits], (paths.high - paths.low)[waits], n)
+    work_ns = sum(own[t] for t in chosen.tolist())
+    sums = TraceSums(chosen.size, sum(in_flight), work_ns, int((calls.n_roots[chosen] > 1).sum()))
+    if shorten and chosen.size > TRACES_MAX:
+        length = paths.length_ns[chosen]
+        chosen = chosen[length >= np.sort(length)[-TRACES_MAX]]
+    ids = {t: names.id_of(int(paths.begin[t]), "trace_id") for t in chosen.tolist()}
+    lengths = paths.length_ns.tolist()
+    ranked = sorted(ids, key=lambda t: (-lengths[t], ids[t]))[: TRACES_MAX if shorten else None]
+    return sums, [
+        [
+            TracePath(
+                id=ids[t],
+                top=_name(totals, paths.top[t]),
+                critical_path_ns=lengths[t],
+                in_flight_ns=in_flight[t],
+                work_ns=own[t],
+                durations_ns=whole[t],
+                spans=int(size[t]),
+                roots=int(calls.n_roots[t]),
+                gain_ns=int(gains[t]),
+                later_ns=int(calls.end[calls.last[t]] - calls.end[paths.begin[t]]),
+            )
+            for t in ranked
+        ]
+        for totals in groupings
+    ]
+
+
+def _rank(traces: Iterable[TracePath]) -> list[TracePath]:
+    return sorted(traces, key=lambda t: (-t.critical_path_ns, t.id))
+
+
+def _path(paths: Paths, totals: Totals, work: WorkSpan, names: Names) -> tuple[PathStretch, ...]:
+    """The segments of the only trace; none where there are too many to list."""
+    (trace,) = paths.traces.tolist()
+    if int(paths.bounds[trace + 1] - paths.bounds[trace]) > SPANS_MAX:
+        return ()
+    known = paths.until == "root"
+    slack, drag = (work.slack_ns, work.drag_ns) if known else (work.low, work.low)
+    return tuple(
+        PathStretch(
+            operation=_name(totals, segment.row),
+            span_id=names.id_of(segment.row),
+            start_ns=segment.start_ns,
+            end_ns=segment.end_ns,
+            in_flight=segment.waits,
+            slack_ns=int(slack[segment.row]) if known else None,
+            drag_ns=int(drag[segment.row]) if known else None,
+        )
+        for segment in paths.of(trace)
+    )
+
+
+def _slacks(
+    paths: Paths, totals: Totals, work: WorkSpan, names: Names, idle: Mask
+) -> tuple[SpanSlack, ...]:
+    """Every span that the only root may have waited for; none where there are too many."""
+    rows = work.order[paths.calls.identity.trace[work.order] == paths.traces[0]]
+    if paths.until != "root" or rows.size > SPANS_MAX:
+        return ()
+    slack, drag, on = work.slack_ns, work.drag_ns, paths.on_path
+    rows = rows[np.lexsort((rows, slack[rows], -drag[rows]))]
+    return tuple(
+        SpanSlack(
+            operation=_name(totals, row),
+            span_id=names.id_of(row),
+            own_ns=int(work.own_ns[row]),
+            slack_ns=int(slack[row]),
+            drag_ns=int(drag[row]),
+            on_path=bool(on[row]),
+        )
+        for row in rows[~idle[rows]].tolist()
+    )
