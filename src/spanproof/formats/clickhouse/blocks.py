@@ -32,8 +32,8 @@ from spanproof.formats.parquet.others import batches_in, column_names, list_grou
 from spanproof.kernels import cells
 from spanproof.table import views
 
-ROWS: Final = 2**15  # of a block
-_CELLS: Final = 2**20  # of a block of CSV
+ROWS: Final = 2**13  # of a block
+_CELLS: Final = 2**18  # of a block of CSV
 _HEAD: Final = 65536
 _LISTED: Final = 20  # rows of a block that are named for one fault
 _QUOTED_CELL: Final = re.compile(rb'\t"[\[{]|(?m:^)"')

@@ -131,11 +131,11 @@ def _broken(found: str, at: int) -> TraceError:
 
 
 class _Slot(NamedTuple):
-    """What stands between two known commas or brackets; `index` is that of its first item."""
+    """What stands between two known commas or brackets; `n_before` items precede it."""
 
     begin: int
     end: int
-    index: int
+    n_before: int
     child: Node | None
     is_cut_off: bool
 
@@ -184,7 +184,7 @@ class _Document:
         brackets = [Segment(node.begin, b"[")], [Segment(node.end - 1, b"]")]
         self._around.append(around := _Around(*brackets, 0, b"[]"))
         for run in self._merge(self._slots(node)):
-            around.step = run.index
+            around.step = run.n_before
             first = self._content.skip_space(run.begin)
             if first >= run.end and node.n_commas and not run.is_cut_off:
                 raise _broken("broken JSON: a value was expected", run.end)
@@ -240,7 +240,9 @@ class _Document:
         self, slots: list[_Slot]
     ) -> tuple[list[tuple[_Slot, re.Match[bytes]]], list[Segment], _Slot | None]:
         """(those that hold records, the others, the first that is broken and ends them)."""
-        holders, context, size = [], [], 0
+        context: list[Segment] = []
+        holders: list[tuple[_Slot, re.Match[bytes]]] = []
+        size = 0
         for slot in slots:
             key = _KEY.match(self._content.read(slot.begin, min(_KEY_BYTES, slot.end - slot.begin)))
             if key and self._is_holder(key[1].decode()):

@@ -94,7 +94,8 @@ def _of_open_values(offsets: Int64, kinds: Bytes, depth: int) -> tuple[Int64, By
     """The marks of values that are open at the block's start or end; none behind the outermost."""
     after = depth + np.cumsum(_STEPS[kinds])
     if (ended := np.flatnonzero(after <= 0)).size:
-        offsets, kinds, after = (values[: ended[0] + 1] for values in (offsets, kinds, after))
+        n = ended[0] + 1
+        offsets, kinds, after = offsets[:n], kinds[:n], after[:n]
     level = after + (kinds == _CLOSE)
     lowest_before = np.minimum.accumulate(np.concatenate([[depth], after[:-1]]))[: after.size]
     lowest_after = np.minimum.accumulate(after[::-1])[::-1]
