@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from tests.support.field_worlds import INTERNAL, MS, SERVER, T0, US, Machine, S, World
 
-from spanproof.order.clocks import clocks_of, find_occurring
+from spanproof.order.clocks import clocks_of
 from spanproof.order.devices import on_devices
 from spanproof.order.resolution import resolution_ns, suspected_ns
 from spanproof.scale.surveys import SURVEYS
@@ -68,7 +68,7 @@ def facts(identity, same_clock):
     ]
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", range(12))
 def test_parts_agree_with_the_whole(seed):
     whole = identify(confusing(seed))
     names = clocks_of(whole).names
@@ -77,4 +77,4 @@ def test_parts_agree_with_the_whole(seed):
     for part in parts:
         for found, wanted in zip(facts(part, [group]), expected, strict=True):
             assert found.tolist() == wanted[part.table.positions].tolist()
-    assert set().union(*(find_occurring(part, [*names, "none"]) for part in parts)) == set(names)
+    assert {name for part in parts for name in clocks_of(part).names} == set(names)

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Integers, Mask, distinct
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.errors import UsageError
 from spanproof.order import recorded
 from spanproof.order.devices import (
@@ -80,12 +80,6 @@ def clocks_of(identity: Identity, same_clock: Sequence[Sequence[str]] = ()) -> C
         pairs += [(members[0], other) for other in members[1:]]
         clocks.assumed[members] = False
     return _merged(clocks, np.array(pairs, np.int64).reshape(-1, 2), first_named=True)
-
-
-def find_occurring(identity: Identity, names: Iterable[str]) -> frozenset[str]:
-    """Those of these names that the clock of one of these spans has."""
-    clocks = clocks_of(identity)
-    return frozenset(names).intersection(clocks.names[at] for at in distinct(clocks.of).tolist())
 
 
 def of_one_process(identity: Identity, child: Integers) -> Mask:

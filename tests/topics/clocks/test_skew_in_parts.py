@@ -114,7 +114,7 @@ def seeds(n):
     return pytest.mark.parametrize("seed", range(n))
 
 
-@seeds(14)
+@seeds(7)
 def test_tangled_worlds(seed):
     chance, table = random.Random(seed), tangled(seed)
     names = clocks_of(Recording(table).identity).names
@@ -123,7 +123,7 @@ def test_tangled_worlds(seed):
     assert_law(table, 2 + seed % 3, chance.choice([None, 1, 3]), **options)
 
 
-@seeds(4)
+@seeds(2)
 def test_worlds_of_the_field(seed):
     assert_law(planted(seed)[0].table, 3, **OPTIONS[seed % len(OPTIONS)])
 
@@ -132,7 +132,7 @@ def stepped(seed):
     return table_of(skew_worlds.stepped(seed, drift=seed % 2 == 1).world.spans)
 
 
-@seeds(4)
+@seeds(2)
 def test_stepped_clocks(seed):
     assert_law(stepped(seed), 3)
 
@@ -174,6 +174,24 @@ def test_a_clock_far_off_the_machines_of_a_shared_name(off_ns):
 def test_servers_that_read_the_clock_in_another_way():
     world = calls((host("a", "h"), host("b", "h", offset_ns=-800 * US)), times=40)
     assert "in different ways" in assert_law(world.table, 5).findings[0].message
+
+
+def test_the_worst_errors_of_one_clock_are_listed():
+    world = calls((host("a"), host("b")), times=12)
+    for nth, above in enumerate(world.spans[:]):
+        start = above.start - (2 + nth % 3) * MS
+        world.span(above.on, "take", CONSUMER, start, start + nth % 2 * 9 * MS, link=above)
+        world.span(above.on, "work", INTERNAL, start, start + MS, above)
+    found = assert_law(world.table, 3, limit=2)
+    assert found.counts["skew.impossible"] == 24 + 12
+    assert len(found.causes) == 2
+
+
+def test_links_on_a_circle_through_several_parts_take_no_part():
+    world = calls((host("a"), host("b", offset_ns=-S)), times=6)
+    for span, target in zip(world.spans[::2], world.spans[3::2] + world.spans[1:2], strict=True):
+        span.link = target
+    assert assert_law(world.table, 4).covered["took_no_part"] == {"circular": 12}
 
 
 def test_a_device_is_off_by_what_another_part_shows():

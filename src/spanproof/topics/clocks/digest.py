@@ -12,7 +12,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.findings.verdicts import total
-from spanproof.order.clocks import clocks_of, find_occurring
+from spanproof.order.clocks import clocks_of
 from spanproof.order.relations import Relation
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.roundness import hash_services
@@ -180,7 +180,7 @@ def digest_part(request: Request, part: Recording, inbox: Columns | None = None)
     )
     dropped = int(part.spans.numbers("spans", "dropped_links_count").sum(dtype=np.int64))
     joined = [name for group in part.vouched.same_clock for name in group]
-    occurring = find_occurring(part.identity, joined) if joined else ()
+    occurring = clocks_of(part.identity).names if joined else ()
     devices = describe_devices(found, traits, part)
     digest = Digest(
         request=request,
@@ -240,7 +240,7 @@ def _count_moves(by: Moved, service: Int64, part: Recording) -> _Moves:
     return _Moves(by.n_spans, by.n_unknown, dict(zip(services.tolist(), spans, strict=True)))
 
 
-class Evidence(NamedTuple):
+class Collected(NamedTuple):
     """All that is known of the parts. `edges` are the digest's, condensed or not."""
 
     digest: Digest

@@ -26,12 +26,15 @@ _CONFLICTS: Final = ("skew.impossible", "skew.contradiction", "skew.shared_name"
 def judge_whole(limit: int | None, recording: Recording) -> Judgement:
     """Of all spans together. Where no offsets fit, each of several runs gets clocks of its own."""
     order = recording.order
+    identity = order.identity
+    if (part := order.table.part) is not None:  # its surveys are of times that may have been moved
+        identity = replace(identity, table=replace(order.table, part=part._replace(surveys={})))
     try:
-        judgement = judged(order.identity, order.vouched, limit, clocks=order.clocks)[0]
+        judgement = judged(identity, order.vouched, limit, clocks=order.clocks)[0]
         if not has_conflicts(judgement) or not recording.has_several_runs:
             return judgement
         clocks = recording.runs.split(order.clocks)
-        return judged(order.identity, order.vouched, limit, clocks=clocks)[0]
+        return judged(identity, order.vouched, limit, clocks=clocks)[0]
     except LimitError as error:  # of clocks, whose number no other check minds
         return give_up(len(order.table), error)
 

@@ -38,7 +38,7 @@ from spanproof.topics.clocks import digest as digests
 from spanproof.topics.clocks.adjusted import moved, restored
 from spanproof.topics.clocks.conflicts import IMPOSSIBLE
 from spanproof.topics.clocks.devices import Visitors, count_devices
-from spanproof.topics.clocks.digest import Digest, Evidence, PartConstraints, Request, digest_part
+from spanproof.topics.clocks.digest import Collected, Digest, PartConstraints, Request, digest_part
 from spanproof.topics.clocks.judgement import (
     add_findings,
     describe_coverage,
@@ -80,7 +80,7 @@ class _Rounds:
         work = partial(digest_part, self._digest.request._replace(**changes))
         self._devices, self._digest = yield from scatter(work, Digest.plus, self._news)
 
-    def _join_evidence(self) -> Evidence:
+    def _join_edges(self) -> Collected:
         digest = self._digest
         if digest.condensed is None:
             raise LimitError(
@@ -89,7 +89,7 @@ class _Rounds:
             )
         edges = join_edges([digest.condensed, *digest.kept])
         bare = digest._replace(condensed=None, kept=())
-        return Evidence(bare, edges, self._visitors, self._medians_ns)
+        return Collected(bare, edges, self._visitors, self._medians_ns)
 
     def settle_reading(self) -> Steps[None]:
         """Digest again where the first digest assumed something about other parts, and erred."""
@@ -97,7 +97,7 @@ class _Rounds:
             surveys = yield from collect(_survey_restored, _merge_surveys)
             yield from self._digest_again(surveys=surveys)
         digest = self._digest
-        if digest.looks_round and not digest.violated and _has_findings(self._join_evidence()):
+        if digest.looks_round and not digest.violated and _has_findings(self._join_edges()):
             yield from self._digest_again(rounded=False)
         if self._digest.has_devices:
             news, self._visitors = yield from regroup(self._devices, count_devices, Visitors.plus)
@@ -106,11 +106,11 @@ class _Rounds:
                 yield from self._digest_again()
 
     def judge(self, *, one_run: bool = True) -> Steps[Judgement]:
-        while _has_findings(evidence := self._join_evidence()):
-            work = partial(_judge_condensed, evidence, one_run=one_run)
-            detail = evidence.digest.request.detail
+        while _has_findings(collected := self._join_edges()):
+            work = partial(_judge_condensed, collected, one_run=one_run)
+            detail = collected.digest.request.detail
             try:
-                answer = yield from gather(partial(_select, evidence), work, keep_first)
+                answer = yield from gather(partial(_select, collected), work, keep_first)
             except LimitError:
                 if not detail.complete:
                     raise
@@ -120,10 +120,10 @@ class _Rounds:
             if isinstance(answer, Judgement):
                 return answer
             if answer.median:
-                self._medians_ns[answer.median] = yield from _find_median(evidence, answer.median)
+                self._medians_ns[answer.median] = yield from _find_median(collected, answer.median)
             else:
-                yield from self._digest_again(detail=_add_detail(evidence, answer))
-        return _describe_coverage(evidence)
+                yield from self._digest_again(detail=_add_detail(collected, answer))
+        return _describe_coverage(collected)
 
     def judge_runs(self, as_one_run: Judgement) -> Steps[Judgement]:
         """With all spans together if they fit, and otherwise with only the errors of any run."""
@@ -137,40 +137,42 @@ class _Rounds:
         return replace(as_one_run, lacking=as_one_run.lacking or lacking)
 
 
-def _has_findings(evidence: Evidence) -> bool:
-    return bool(evidence.digest.moves or (evidence.edges.face_ns < 0).any())
+def _has_findings(collected: Collected) -> bool:
+    return bool(collected.digest.moves or (collected.edges.face_ns < 0).any())
 
 
-def _describe_coverage(evidence: Evidence) -> Judgement:
-    digest = evidence.digest
-    n_clocks = digest.named.n_spans.size + evidence.visitors.n_devices
+def _describe_coverage(collected: Collected) -> Judgement:
+    digest = collected.digest
+    n_clocks = digest.named.n_spans.size + collected.visitors.n_devices
     return describe_coverage(digest.n_spans, n_clocks, digest.n, digest.left_out)
 
 
-def _select(evidence: Evidence, part: Recording) -> Int64:
-    return np.where(evidence.select_spans(part), 0, -1)
+def _select(collected: Collected, part: Recording) -> Int64:
+    return np.where(collected.select_spans(part), 0, -1)
 
 
 def _select_all(part: Recording) -> Int64:
     return np.zeros(len(part.spans), np.int64)
 
 
-def _judge_condensed(evidence: Evidence, spans: Recording, *, one_run: bool) -> Judgement | Detail:
+def _judge_condensed(
+    collected: Collected, spans: Recording, *, one_run: bool
+) -> Judgement | Detail:
     """The judgement, or the detail that it needs first."""
-    system, by = evidence.build_system(spans)
+    system, by = collected.build_system(spans)
     start = spans.spans.numbers("spans", "start_time_unix_nano")
-    covered, limit = _describe_coverage(evidence), evidence.digest.request.limit
+    covered, limit = _describe_coverage(collected), collected.digest.request.limit
     try:
         return add_findings(covered, Reconciled(system), by, start, limit, one_run=one_run)
     except DetailError as error:
         return error.wanted
     except LimitError as error:
-        return give_up(evidence.digest.n_spans, error)
+        return give_up(collected.digest.n_spans, error)
 
 
-def _add_detail(evidence: Evidence, wanted: Detail) -> Detail:
+def _add_detail(collected: Collected, wanted: Detail) -> Detail:
     """Where all constraints of the clocks are too many, their hulls are kept."""
-    known, edges = evidence.digest.request.detail, evidence.edges
+    known, edges = collected.digest.request.detail, collected.edges
     complete, hulls = tuple(sorted({*known.complete, *wanted.complete})), known.hulls
     if hulls or edges.weight[edges.among(complete)].sum() > COMPLETE_MAX:
         complete, hulls = known.complete, tuple(sorted({*hulls, *wanted.complete}))
@@ -197,14 +199,14 @@ def _merge_surveys(first: dict[str, Any], second: dict[str, Any]) -> dict[str, A
     return {each.name: each.merge(first[each.name], second[each.name]) for each in _OF_TIMES}
 
 
-def _find_median(evidence: Evidence, classes: Keys) -> Steps[int]:
+def _find_median(collected: Collected, classes: Keys) -> Steps[int]:
     """Of the violated constraints of these classes, at face value, by ever finer histograms."""
-    edges = evidence.edges.take(np.isin(evidence.edges.group, classes))
+    edges = collected.edges.take(np.isin(collected.edges.group, classes))
     n, least = int(edges.weight.sum()), int(edges.face_ns.min())
     lows, ranks, width = [least, least], [(n - 1) // 2, n // 2], -least
     while width > 1:
         width = -(-width // _BINS)
-        work = partial(_count_faces, evidence.digest.request, classes, tuple(lows), width)
+        work = partial(_count_faces, collected.digest.request, classes, tuple(lows), width)
         for nth, counts in enumerate((yield from collect(work, add))):
             at = int(np.searchsorted(np.cumsum(counts), ranks[nth], side="right"))
             lows[nth] += at * width
