@@ -129,7 +129,7 @@ def test_worlds_of_the_field(seed):
 
 
 def stepped(seed):
-    return table_of(skew_worlds.stepped(seed, drift=seed % 2 == 1).world.spans)
+    return table_of(skew_worlds.stepped(seed, drift=seed % 2 == 1).world.spans, hosts=True)
 
 
 @seeds(2)
