@@ -68,7 +68,7 @@ class Edges(NamedTuple):
         return self.effect_ns - self.cause_ns
 
     def take(self, rows: Integers | Mask) -> Edges:
-        return Edges(*(column[rows] for column in self))
+        return Edges._make(column[rows] for column in self)
 
     def among(self, clocks: Sequence[int]) -> Mask:
         """bool[m]: those with both ends on these clocks."""
@@ -189,7 +189,7 @@ def find_indispensable(edges: Edges, detail: Detail, limit: int | None) -> Mask:
 
 def condense(edges: Edges, detail: Detail, limit: int | None) -> Edges:
     """The extremes of each class, and the `limit` worst of what is listed one by one."""
-    bands = (edges.slack_ns < cut_ns for cut_ns in detail.cuts_ns)
+    bands = ((edges.slack_ns < cut_ns).view(np.uint8) for cut_ns in detail.cuts_ns)
     keys = hash_columns(edges.group, *bands) if detail.cuts_ns else edges.group
     classes, number = np.unique(keys, return_inverse=True)
     kept, bearers = _pick(edges, number, classes.size)

@@ -55,8 +55,8 @@ def moved(table: Table) -> list[Moved]:
     offset, _there = recorded.numbers(table, SKEW_OFFSET_NS)
     ours = np.flatnonzero(offset)
     theirs = np.array([*_by_jaeger(table)], np.int64).reshape(-1, 2)
-    found = (JAEGER, *theirs.T), (OURS, ours, -offset[ours].clip(-_FAR, _FAR))
-    return [Moved.of(tool, rows, by_ns) for tool, rows, by_ns in found if rows.size]
+    found = Moved.of(JAEGER, *theirs.T), Moved.of(OURS, ours, -offset[ours].clip(-_FAR, _FAR))
+    return [one for one in found if one.rows.size]
 
 
 def _by_jaeger(table: Table) -> Iterator[tuple[int, int]]:
