@@ -62,8 +62,9 @@ def write_parquet(tables: Batches | Mixed, path: str | PathLike[str] | BinaryIO)
     signals, packed = [table.signal for table in parts], footer.pack_batches(parts)
     schema = file_schema(signals).with_metadata({footer.FORMAT: b"%d" % VERSION})
     with ExitStack() as stack:
-        is_path = isinstance(path, (str, PathLike))
-        sink = pa.PythonFile(stack.enter_context(Path(path).open("wb")) if is_path else path, "w")
+        if isinstance(path, (str, PathLike)):
+            path = stack.enter_context(Path(path).open("wb"))
+        sink = pa.PythonFile(path, "w")
         writer = pq.ParquetWriter(
             sink,
             schema,

@@ -188,7 +188,7 @@ def read_rows(rows: pa.RecordBatch) -> Mixed:
     several = "." in next(iter(found.values()))[0]
     with as_trace_errors(what="rows that are not a table's"):
         rows.validate(full=True)
-        tables = {
+        tables: dict[str, Any] = {
             name: _read_signal(SIGNALS[name], own_columns(rows, name if several else None))
             for name in found
         }
