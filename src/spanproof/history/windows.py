@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 import numpy as np
 
 from spanproof.history.operations import FALSE, NOTHING, TRUE, Assumed, History, Outcome
 from spanproof.history.transactions import Access, Transactions
 
-H = TypeVar("H", History, Transactions)
 _REGISTERS: Final = ("register", "cas-register", "kv")
 
 
-def mark_as_window(history: H) -> H:
+def mark_as_window(history: History | Transactions) -> History | Transactions:
     """Nothing says that it is complete; that values are unique, only if they look so.
 
     O(n log n).

@@ -15,7 +15,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Int64, Integers, Mask
 from spanproof.errors import ExtractError, LimitError, SpanproofError
 from spanproof.findings import Judgement
 from spanproof.recording.recording import Extent, Recording
@@ -103,7 +103,7 @@ def add_traces(recording: Recording, chosen: Mask) -> Mask:
     return np.isin(trace, trace[chosen])
 
 
-def key_by_texts(texts: list[str], of: Int64, chosen: Mask) -> Int64:
+def key_by_texts(texts: list[str], of: Integers, chosen: Mask) -> Int64:
     """Keys for `gather`: for each chosen span a hash of its text, which `of` numbers."""
     from spanproof.table.hashes import hash_texts
 

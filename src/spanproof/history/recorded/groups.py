@@ -129,4 +129,5 @@ def _between(places: Places, row: Int64, begin: Int64, kind: Bytes) -> tuple[Int
 def _with_operations(found: Groups) -> Groups:
     """Without the groups that are nothing but a BEGIN and a COMMIT."""
     used, of = np.unique(found.of, return_inverse=True)
-    return Groups(of, *(column[used] for column in found[1:]))
+    times = found.begin[used], found.end[used]
+    return Groups(of, found.row[used], *times, found.outcome[used], found.marks[used])
