@@ -9,7 +9,7 @@ levels, linear_logs, linear_together, linear_register, linear_rules, linear_spec
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
 metric_histograms, signals, minimisation, weak_minimisation, explanations, refinement, cspm, pi,
 conformance, collector, consensus, simulation, exploration, guided, store, flp.
-Only when named, since they take long: installing, ci.
+Only when named, since they take long: engines, hundred_million, installing, ci.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
@@ -163,6 +163,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import critical_path
     import cspm
     import deadlocks
+    import engines
     import installing
     import isolation
     import levels
@@ -221,6 +222,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         consensus,
         simulation,
         nodes,
+        engines,
         installing,
     ):
         own |= module.PARTS
@@ -228,7 +230,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
 
 
 PARTS = _parts()
-DEFAULT = [name for name in PARTS if name not in ("installing", "ci")]
+DEFAULT = [name for name in PARTS if name not in ("engines", "hundred_million", "installing", "ci")]
 
 
 def main() -> None:

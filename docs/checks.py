@@ -50,7 +50,7 @@ def page() -> str:
 
 - **Sound** states whether every finding is true of the data, and under which conditions.
 - **Complete** states which problems the check is guaranteed to find.
-- **In parts** states how the check works on [input that is cut into parts](../scale.md).
+- **In parts** states how the check works on [input that is cut into parts](../large-inputs.md).
 """
     for check in CHECKS.values():
         rows = [

@@ -31,6 +31,7 @@ GROUPS: Final = {
         "docs/metrics": "Metrics",
         "docs/scaling": "Parallel scaling",
         "docs/collector": "Collector configurations",
+        "docs/large-inputs": "Large inputs",
         "docs/ci": "Check traces in CI",
         "docs/python": "Python and pytest",
     },
