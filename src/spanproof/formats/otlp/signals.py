@@ -43,7 +43,7 @@ _SAMPLE = 20
 def apart(wire: Wire) -> dict[str, Wire]:
     """The messages of each signal, traces first and always; `numbers` says which they were."""
     bounds = zip(wire.starts.tolist(), wire.ends.tolist(), strict=True)
-    data: Any = memoryview(wire.data)  # which gives single bytes much faster than an array
+    data: Any = wire.data.data  # a memoryview gives single bytes much faster than an array
     signals = [_signal(data, *message) for message in bounds]
     found = {}
     for signal in SIGNALS:
