@@ -65,10 +65,10 @@ def apply_plan(plan: Plan, recording: R) -> R:
     vouched = plan.vouched
     if plan.usual_clocks:
         wanted = frozenset(name for group in plan.usual_clocks for name in group)
-        there = recording.run(collect(partial(_find_clocks, wanted), or_))
-        groups = (tuple(name for name in group if name in there) for group in plan.usual_clocks)
-        same_clock = (*vouched.same_clock, *(group for group in groups if len(group) > 1))
-        vouched = replace(vouched, same_clock=same_clock)
+        there: frozenset[str] = recording.run(collect(partial(_find_clocks, wanted), or_))
+        groups = [tuple(name for name in group if name in there) for group in plan.usual_clocks]
+        several = [group for group in groups if len(group) > 1]
+        vouched = replace(plan.vouched, same_clock=(*plan.vouched.same_clock, *several))
     return recording.assuming(vouched, plan.threads).with_thresholds(plan.thresholds)
 
 

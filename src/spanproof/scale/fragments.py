@@ -20,10 +20,14 @@ from spanproof.recording.steps import Columns
 from spanproof.scale.engine import Task
 from spanproof.table import views
 from spanproof.table.batches import Batches
+from spanproof.table.logs import LOGS
+from spanproof.table.metrics import METRICS
 from spanproof.table.part import Part
 from spanproof.table.parts import dictionary_array, take_groups
+from spanproof.table.schema import TRACES
 
 B = TypeVar("B", bound=Batches)
+_SIGNALS: Final = {signal.name: signal for signal in (TRACES, METRICS, LOGS)}
 _FEW_TEXTS: Final = 4  # per row: up to that many pairs of a message and a text are tabulated
 
 
@@ -40,7 +44,7 @@ def cut_table(table: Batches, records: Integers, to: Integers) -> Iterator[tuple
 
 def join_tables(kind: type[B], messages: Iterable[pa.Buffer], surveys: Mapping[str, Any]) -> B:
     """The records of these messages, in order, with their positions."""
-    schema, signal = _schema(kind), kind.signal
+    schema, signal = _schema(kind.signal.name), kind.signal
     batches = [pa.ipc.read_record_batch(message, schema) for message in messages]
     if not batches:
         return replace(kind.empty(), part=Part(np.zeros(0, np.int64), surveys))
@@ -117,9 +121,9 @@ def _text_columns(fields: pa.Schema) -> list[str]:
 
 
 @cache
-def _schema(kind: type[Batches]) -> pa.Schema:
+def _schema(signal: str) -> pa.Schema:
     columns = [("positions", pa.list_(pa.int64()))]
-    for name, fields in kind.signal.schemas.items():
+    for name, fields in _SIGNALS[signal].schemas.items():
         texts = _text_columns(fields)
         plain = [(f.name, pa.int32() if f.name in texts else f.type) for f in fields]
         columns.append((name, pa.list_(pa.struct(plain))))
@@ -146,7 +150,7 @@ def _nest(table: Batches, groups: dict[str, Integers], n: int) -> pa.RecordBatch
         _shift_parents(kind, name, arrays, bounds, groups[name], -1)
         rows = pa.StructArray.from_arrays(list(arrays.values()), names=list(arrays))
         lists[name] = _lists(bounds[name], rows)
-    schema = _schema(kind)
+    schema = _schema(kind.signal.name)
     return pa.RecordBatch.from_arrays([lists[name] for name in schema.names], schema=schema)
 
 

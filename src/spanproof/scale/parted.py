@@ -125,7 +125,7 @@ class _Input:
         surveys = {TIME_RANGES.name: census.time_ranges, LATEST: census.latest_ns}
         for attempt in range(2):  # again if normalising changed whether times count from zero
             kept = Kept.of(attempt)
-            work = Prepare(router, channels, kept, surveys, numbers)
+            work = Prepare(router, channels, kept, surveys, numbers).run
             stage = Stage("normalising", n, work, (channels.spans, channels.requests))
             prepared: Prepared = reduce(Prepared.merged, engine.run(stage))
             surveys = surveys | {LATEST: prepared.latest_ns}
@@ -178,7 +178,7 @@ class _Input:
 
     def _scatter(self, router: Router) -> tuple[Channels, list[list[Reading]], Census]:
         feed, channels = self._feed, Channels.of(next(self._attempts))
-        work = Scatter(feed, router, channels, self._names)
+        work = Scatter(feed, router, channels, self._names).run
         readings, census = [], Census.empty(router.n_parts)
         for own, counted in self.engine.run(
             Stage("reading", len(feed.input_numbers), work, feed.reads)

@@ -75,7 +75,7 @@ class Prepare(NamedTuple):
     surveys: Mapping[str, Any]
     input_numbers: Int64
 
-    def __call__(self, task: Task) -> Prepared:
+    def run(self, task: Task) -> Prepared:
         spans = join_tables(Table, task.receive(self.channels.spans), self.surveys)
         identity = identify(share_scopes(spans))
         inputs = self.input_numbers[spans.positions >> TASK_BITS].astype(np.int32)
@@ -103,7 +103,7 @@ def _count_targets(spans: Table, ids: Int64, inputs: Int32, requests: Columns, n
     """By input: the requests of its links that a span of the same input meets."""
     if not requests["span"].size:
         return np.zeros(n, np.int64)
-    regular = views.valid(spans.spans.column("trace_id"))
+    regular = views.valid(spans.spans.column("trace_id")).view(np.uint8)
     own = hash_columns(*ids.T, id_words(spans, "spans", "span_id")[:, 0], inputs, regular)
     wanted = hash_columns(*(requests[name] for name in ("high", "low", "span", "input", "regular")))
     return np.bincount(requests["input"][distinct(match_keys(wanted, own)[0])], minlength=n)

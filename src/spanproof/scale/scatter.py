@@ -26,7 +26,7 @@ from spanproof.table.facts import latest_ns
 from spanproof.table.hashes import hash_columns, hash_texts, id_words
 from spanproof.table.identity import Identity, identify
 from spanproof.table.logs import Logs
-from spanproof.table.metrics import Metrics
+from spanproof.table.mixed import Mixed
 from spanproof.table.part import TASK_BITS, Part
 from spanproof.table.parts import share_scopes
 from spanproof.table.views import valid
@@ -40,7 +40,7 @@ REQUEST: Final = {
 """The ids of a span that a part wants; the input of the link to it, or −1 for a log record; and
 whether the trace id has its length."""
 _LARGEST_KEPT: Final = 16
-_EMPTY: Final = {"table": Table.empty(), "metrics": Metrics.empty(), "logs": Logs.empty()}
+_NONE: Final = Mixed()
 
 
 class Channels(NamedTuple):
@@ -92,17 +92,16 @@ class Scatter(NamedTuple):
     channels: Channels
     names: dict[str, str]
 
-    def __call__(self, task: Task) -> tuple[list[Reading], Census]:
+    def run(self, task: Task) -> tuple[list[Reading], Census]:
         """(the task's readings without their tables, its census)."""
         readings, census = [], Census.empty(self.router.n_parts)
         n_before: Counter[str] = Counter()
         for reading in self.feed.read(task):
             census.used_names |= find_used([reading.table], self.names)
             renamed = rename_reading(reading, self.names)
-            spans, metrics, logs = (
-                _place(table, task.number, n_before)
-                for table in (renamed.table, renamed.metrics, renamed.logs)
-            )
+            spans = _place(renamed.table, task.number, n_before)
+            metrics = _place(renamed.metrics, task.number, n_before)
+            logs = _place(renamed.logs, task.number, n_before)
             if len(spans):
                 self._send_spans(task, share_scopes(spans), census)
             if len(metrics):
@@ -111,7 +110,9 @@ class Scatter(NamedTuple):
                 _send(task, self.channels.metrics, metrics, to, census)
             if len(logs):
                 self._send_logs(task, logs, census)
-            readings.append(replace(renamed, **_EMPTY))
+            readings.append(
+                replace(renamed, table=_NONE.traces, metrics=_NONE.metrics, logs=_NONE.logs)
+            )
             del reading, renamed, spans, metrics, logs  # before the next is read
         return readings, census
 

@@ -40,7 +40,7 @@ def delivery_findings(
     nodes = table.attribute("spans", NODE) if missing else []
     rows = sorted(missing)[:limit]
     findings = (_finding(names, row, nodes[row], *missing[row]) for row in rows)
-    positions = table.positions if rows else []
+    positions = table.positions
     return [f.within(positions, 2, int(positions[f.rows[0]])) for f in findings], len(missing)
 
 

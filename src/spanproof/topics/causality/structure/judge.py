@@ -59,7 +59,7 @@ def analyse(limit: int | None) -> Steps[Judgement]:
 
 def _digest(limit: int | None, recording: Recording) -> _Digest:
     order, positions, names = recording.order, recording.positions, Names(recording.spans)
-    findings, counts, first_children = [], {}, []
+    findings, counts, first_children = [], {}, list[int]()
     for nth, (name, shape) in enumerate(shapes.SHAPES.items()):
         code, (rows, describe) = f"structure.{name}", shape(order, names)
         if rows.size:
