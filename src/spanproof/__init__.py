@@ -26,6 +26,8 @@ from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
+from spanproof.version import VERSION
+
 if TYPE_CHECKING:
     from spanproof.errors import LimitError, SpanproofError, TraceError, UsageError
     from spanproof.findings import Finding, Severity, Verdict
@@ -53,7 +55,7 @@ if TYPE_CHECKING:
     from spanproof.topics.stores.decision import Budget
     from spanproof.topics.stores.linearizable.specification import Spec
 
-__version__: Final = "0.3.0.dev0"
+__version__: Final = VERSION
 """The version of spanproof."""
 
 _HOME: Final = {

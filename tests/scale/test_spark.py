@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import gzip
 import importlib.util
 import os
@@ -46,6 +47,7 @@ def test_without_pyspark_there_is_one_line(monkeypatch):
     ("java", "message"),
     [(None, "there is none"), ("echo java.lang.UnsupportedClassVersionError >&2; exit 1", "older")],
 )
+@pytest.mark.filterwarnings("ignore::ResourceWarning")
 def test_without_java_17_there_is_one_line_and_no_file(tmp_path, monkeypatch, java, message):
     (temporary := tmp_path / "temporary").mkdir()
     monkeypatch.setattr("tempfile.tempdir", str(temporary))
@@ -57,6 +59,7 @@ def test_without_java_17_there_is_one_line_and_no_file(tmp_path, monkeypatch, ja
     with pytest.raises(UsageError, match=f"Java 17 or newer, and .*{message}"), spark_engine():
         pass
     assert not list(temporary.iterdir())
+    gc.collect()  # PySpark does not close its pipe to a JVM that failed to start
 
 
 @needs_spark

@@ -17,6 +17,7 @@ import spanproof
 from spanproof.recording import Options
 from spanproof.report.released_wording import restore_wording
 from spanproof.report.schema import schema
+from spanproof.scale.options import ScalingOptions
 
 FOLDER = ROOT / "tests/data/released"
 RELEASES = [json.loads(path.read_text("utf-8")) for path in sorted(FOLDER.glob("*.json"))]
@@ -27,13 +28,14 @@ def released(kind):
 
 
 def refused(function, arguments):
-    """Those that it no longer takes; `**options` stands for the options of reading alone."""
+    """Those that it no longer takes; `**options` stands for those that its type lists."""
     if not arguments:
         return set()
     taken = {"**"}
     for parameter in inspect.signature(function).parameters.values():
-        if parameter.annotation == "Unpack[Options]":
-            taken |= set(Options.__annotations__)
+        for options in (Options, ScalingOptions):
+            if parameter.annotation == f"Unpack[{options.__name__}]":
+                taken |= set(options.__annotations__)
         taken.add(parameter.name)
     return set(arguments) - taken
 

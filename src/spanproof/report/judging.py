@@ -15,6 +15,7 @@ from spanproof.drawing.spans import SpanLines
 from spanproof.findings import Judgement
 from spanproof.findings.spans import NamedSpan
 from spanproof.order.clocks import clocks_of
+from spanproof.order.vouched import Vouched
 from spanproof.recording import Recording
 from spanproof.recording.inputs import Input
 from spanproof.recording.steps import Steps, collect, together
@@ -62,14 +63,16 @@ def apply_plan(plan: Plan, recording: R) -> R:
     """The recording with the plan's assumptions and thresholds. Reads it."""
     _ = recording.mappings  # a mistake in them is reported before a long read
     _ = recording.inputs
-    vouched = plan.vouched
-    if plan.usual_clocks:
-        wanted = frozenset(name for group in plan.usual_clocks for name in group)
-        there: frozenset[str] = recording.run(collect(partial(_find_clocks, wanted), or_))
-        groups = [tuple(name for name in group if name in there) for group in plan.usual_clocks]
-        several = [group for group in groups if len(group) > 1]
-        vouched = replace(plan.vouched, same_clock=(*plan.vouched.same_clock, *several))
+    vouched = _add_usual_clocks(plan, recording) if plan.usual_clocks else plan.vouched
     return recording.assuming(vouched, plan.threads).with_thresholds(plan.thresholds)
+
+
+def _add_usual_clocks(plan: Plan, recording: Recording | Parted) -> Vouched:
+    wanted = frozenset(name for group in plan.usual_clocks for name in group)
+    there = recording.run(collect(partial(_find_clocks, wanted), or_))
+    groups = (tuple(name for name in group if name in there) for group in plan.usual_clocks)
+    same_clock = (*plan.vouched.same_clock, *(group for group in groups if len(group) > 1))
+    return replace(plan.vouched, same_clock=same_clock)
 
 
 def judge(plan: Plan, recording: Recording | Parted) -> Judged:

@@ -39,6 +39,7 @@ from spanproof.scale.local.tasks import (
     unpickle,
 )
 from spanproof.scale.local.workers import OwnProcess, Pool, Workers
+from spanproof.version import VERSION
 
 _TERMINATED: Final = 143  # the status with which the command line ends after SIGTERM
 _NOTHING: Final = np.zeros(0, ENTRY)
@@ -93,8 +94,7 @@ class LocalEngine:
         self.n_workers, self.task_bytes = budget.n_workers, budget.task_bytes
         self._parent = find_parent(spill)
         self._progress, self._notify, self._can_resume = progress, notify, key is not None
-        own = sys.modules["spanproof"].__version__  # the root imports the layers above this one
-        versions = (own, sys.version, np.__version__, pa.__version__, os.geteuid())
+        versions = (VERSION, sys.version, np.__version__, pa.__version__, os.geteuid())
         self._chain = sha256(ascii((versions, key or os.urandom(16))).encode())
         self._n_stages, self._tidier = 0, Tidier()
         self._channels: dict[str, _Channel] = {}

@@ -21,11 +21,11 @@ from typing import IO, Any, Final, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from spanproof import __version__
 from spanproof.arrays import Int64
 from spanproof.errors import SpanproofError, UsageError
 from spanproof.scale.engine import Task
 from spanproof.table.hashes import hash_texts
+from spanproof.version import VERSION
 
 OUTCOMES: Final = "\0outcomes"
 RESULTS: Final = "\0results"
@@ -92,7 +92,7 @@ class Runner(NamedTuple):
     streamed: str | None
     result_max: int
     directory: str
-    version: str = __version__
+    version: str = VERSION
 
     def run(self, number: int, chunks: Iterable[bytes]) -> Iterator[bytes]:
         with _spool() as received, _spool() as sent:
@@ -114,9 +114,9 @@ class Runner(NamedTuple):
         yield from _to_records(OUTCOMES, 0, number, 0, pickle.dumps(outcome))
 
     def _work(self, task: _Task) -> bytes:
-        if self.version != __version__:
+        if self.version != VERSION:
             raise UsageError(
-                f"an executor has spanproof {__version__}, and the driver {self.version}",
+                f"an executor has spanproof {VERSION}, and the driver {self.version}",
                 "install the same version on every machine",
             )
         for channel, counts in self.expected.items():
