@@ -95,9 +95,8 @@ def _select_none(recording: Recording) -> Int64:
 
 
 def _key_by_cluster(recording: Recording) -> Int64:
-    from spanproof.topics.consensus.parts import key_by_cluster
-
-    return key_by_cluster(recording)
+    keys: Int64 = import_module(f"{CHECKS['consensus'].package}.parts").key_by_cluster(recording)
+    return keys
 
 
 def _judge_whole(name: str, limit: int | None, recording: Recording) -> Judgement:
