@@ -58,6 +58,23 @@ SECTIONS: Final = (
         "a terminal. On a terminal they also import rich, which adds to their start-up time.",
     ),
     Section(
+        "Large inputs",
+        (
+            Row("engines", 0, "`--engine local --memory 600MB` on 3,000,000 spans: time",
+                "in memory: {1}", LONGER),
+            Row("engines", 1, "The same: memory", "in memory: {1}", "as large"),
+            Row("engines", 2, "The same on 30,000,000 spans: time",
+                "a tenth of the spans: {1}", LONGER),
+            Row("engines", 3, "The same: memory", "a tenth of the spans: {1}", "as large"),
+            Row("engines", 4, "What the coordinating process collects of 300,000 spans without "
+                "links", "the spans' table: {1}", "as large"),
+            Row("engines", 5, "`--engine spark` on 3,000,000 spans",
+                "the local engine: {1}", LONGER, "{0}, after {2} to start"),
+        ),
+        "Each command ran once, on lean spans with planted faults that it had to find. Times are "
+        "the processor time of all processes, and memory is the peak of their sum.",
+    ),
+    Section(
         "Recording and checking Python programs",
         (
             Row("recording", 0, "Record a span with five attributes",

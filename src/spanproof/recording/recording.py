@@ -101,7 +101,8 @@ class Recording:
             from spanproof.recording.documents import paths_or_document
 
             source = paths_or_document(source)
-        self.source, self.names, self.how = source, names, How(**options)
+        self.source, self.names = source, names
+        self.how: How = How(**options)
         given = source if isinstance(source, Order) else None
         self.vouched, self.threads = given.vouched if given else NOTHING, NOTHING_KNOWN
         self.thresholds = DEFAULT_THRESHOLDS

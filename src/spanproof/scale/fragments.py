@@ -2,6 +2,7 @@
 
 A table's message is a record batch of one row, in which each batch is a list of structs and each
 dictionary a list of texts. So Arrow cuts and joins thousands of them without a loop over columns.
+Their cost is mostly by column, so empty batches are left out: a bit mask in front names the others.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache
 from itertools import pairwise
+from struct import Struct
 from typing import Any, Final, TypeVar
 
 import numpy as np
@@ -19,7 +21,7 @@ from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.recording.steps import Columns
 from spanproof.scale.engine import Task
 from spanproof.table import views
-from spanproof.table.batches import Batches
+from spanproof.table.batches import Batches, no_rows
 from spanproof.table.logs import LOGS
 from spanproof.table.metrics import METRICS
 from spanproof.table.part import Part
@@ -28,6 +30,7 @@ from spanproof.table.schema import TRACES
 
 B = TypeVar("B", bound=Batches)
 _SIGNALS: Final = {signal.name: signal for signal in (TRACES, METRICS, LOGS)}
+_MASK: Final = Struct("<Q")
 _FEW_TEXTS: Final = 4  # per row: up to that many pairs of a message and a text are tabulated
 
 
@@ -37,23 +40,25 @@ def cut_table(table: Batches, records: Integers, to: Integers) -> Iterator[tuple
     if not receivers:
         return
     group = np.repeat(np.arange(len(receivers), dtype=np.int32), np.diff(bounds))
-    batch = _nest(*take_groups(table, records[order], group), len(receivers))
+    taken, groups = take_groups(table, records[order], group)
+    mask = sum(1 << bit for bit, batch in enumerate(taken.batches.values()) if batch.num_rows)
+    batch, head = _nest(taken, groups, len(receivers), mask), _MASK.pack(mask)
+    del taken, groups
     for row, receiver in enumerate(receivers):
-        yield receiver, batch.slice(row, 1).serialize()
+        yield receiver, pa.py_buffer(b"".join([head, batch.slice(row, 1).serialize()]))
 
 
 def join_tables(kind: type[B], messages: Iterable[pa.Buffer], surveys: Mapping[str, Any]) -> B:
     """The records of these messages, in order, with their positions."""
-    schema, signal = _schema(kind.signal.name), kind.signal
-    batches = [pa.ipc.read_record_batch(message, schema) for message in messages]
-    if not batches:
+    signal, nested = kind.signal, _read_nested(kind.signal.name, messages)
+    if nested is None:
         return replace(kind.empty(), part=Part(np.zeros(0, np.int64), surveys))
-    nested = batches[0] if len(batches) == 1 else _concat(batches, schema)
-    del batches
-    lists = dict(zip(schema.names, nested.columns, strict=True))
+    lists = dict(zip(nested.schema.names, nested.columns, strict=True))
     bounds = {name: views.values(column.offsets) for name, column in lists.items()}
-    joined = {}
+    joined = {name: no_rows(signal, name) for name in signal.schemas if name not in lists}
     for name, fields in signal.schemas.items():
+        if name in joined:
+            continue
         arrays = dict(zip(fields.names, lists[name].values.flatten(), strict=True))
         message = np.repeat(np.arange(nested.num_rows, dtype=np.int32), np.diff(bounds[name]))
         for column in _text_columns(fields):
@@ -104,6 +109,24 @@ def types_of(columns: Columns) -> dict[str, str]:
     return {name: values.dtype.str for name, values in columns.items()}
 
 
+def _read_nested(signal: str, messages: Iterable[pa.Buffer]) -> pa.RecordBatch | None:
+    """The rows of all messages, with the columns that any of them has."""
+    batches, union = [], 0
+    for message in messages:
+        (mask,) = _MASK.unpack_from(message)
+        batches.append(pa.ipc.read_record_batch(message.slice(_MASK.size), _schema(signal, mask)))
+        union |= mask
+    if len(batches) < 2:
+        return batches[0] if batches else None
+    schema = _schema(signal, union)
+    empty = {f.name: _lists(np.zeros(2, np.int32), pa.nulls(0, f.type.value_type)) for f in schema}
+    for at, batch in enumerate(batches):
+        if batch.num_columns < len(schema):
+            columns = empty | dict(zip(batch.schema.names, batch.columns, strict=True))
+            batches[at] = pa.RecordBatch.from_arrays(list(columns.values()), schema=schema)
+    return _concat(batches, schema)
+
+
 def _concat(batches: list[pa.RecordBatch], schema: pa.Schema) -> pa.RecordBatch:
     return pa.Table.from_batches(batches, schema).combine_chunks().to_batches()[0]
 
@@ -121,9 +144,11 @@ def _text_columns(fields: pa.Schema) -> list[str]:
 
 
 @cache
-def _schema(signal: str) -> pa.Schema:
+def _schema(signal: str, mask: int) -> pa.Schema:
     columns = [("positions", pa.list_(pa.int64()))]
-    for name, fields in _SIGNALS[signal].schemas.items():
+    for bit, (name, fields) in enumerate(_SIGNALS[signal].schemas.items()):
+        if not mask >> bit & 1:
+            continue
         texts = _text_columns(fields)
         plain = [(f.name, pa.int32() if f.name in texts else f.type) for f in fields]
         columns.append((name, pa.list_(pa.struct(plain))))
@@ -131,12 +156,14 @@ def _schema(signal: str) -> pa.Schema:
     return pa.schema(columns)
 
 
-def _nest(table: Batches, groups: dict[str, Integers], n: int) -> pa.RecordBatch:
+def _nest(table: Batches, groups: dict[str, Integers], n: int, mask: int) -> pa.RecordBatch:
     """A row for each group, with row numbers and dictionaries of its own."""
     kind, edges = type(table), np.arange(n + 1)
     bounds = {name: np.searchsorted(of, edges).astype(np.int32) for name, of in groups.items()}
     lists = {"positions": _lists(bounds[kind.signal.records], views.column(table.positions))}
     for name, batch in table.batches.items():
+        if not batch.num_rows:
+            continue
         arrays = dict(zip(batch.schema.names, batch.columns, strict=True))
         for column in _text_columns(batch.schema):
             array, present = arrays[column], views.valid(arrays[column])
@@ -150,7 +177,7 @@ def _nest(table: Batches, groups: dict[str, Integers], n: int) -> pa.RecordBatch
         _shift_parents(kind, name, arrays, bounds, groups[name], -1)
         rows = pa.StructArray.from_arrays(list(arrays.values()), names=list(arrays))
         lists[name] = _lists(bounds[name], rows)
-    schema = _schema(kind.signal.name)
+    schema = _schema(kind.signal.name, mask)
     return pa.RecordBatch.from_arrays([lists[name] for name in schema.names], schema=schema)
 
 
@@ -192,7 +219,7 @@ def _shift_parents(
     if name == "residue":
         column, owner, first = "row", views.values(arrays["owner"]), np.zeros(group.size, np.int32)
         for number, parent in kind.signal.owners.items():
-            if parent is not None:
+            if parent is not None and parent in bounds:
                 first[owner == number] = bounds[parent][group[owner == number]]
     else:
         column, parent = kind.signal.parents[name]
