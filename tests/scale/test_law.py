@@ -176,9 +176,21 @@ def test_chains_of_links_are_peeled_until_only_cycles_remain(closed, monkeypatch
 
 def test_chains_too_long_for_the_memory_are_no_pass(monkeypatch):
     monkeypatch.setattr(circles, "_EDGE_BYTES", 10**10)
-    report = check_in_parts(chain(12, closed=True), 5, only="causality")
-    assert report.verdict is Verdict.UNKNOWN
-    assert "too many to search for cycles" in report.checks[0].reason
+    report = check_in_parts(chain(12, closed=True), 5, only="causality,skew")
+    for result in report.checks:
+        assert result.verdict is Verdict.UNKNOWN
+        assert "too many to search for cycles" in result.reason
+
+
+def test_a_part_without_operations_does_not_make_a_store_a_consensus_protocol():
+    def attribute(key, value):
+        return {"key": f"spanproof.{key}", "value": {"stringValue": value}}
+
+    write = [attribute(f"history.{k}", v) for k, v in (("function", "write"), ("argument", "1"))]
+    ticks = [span(k, k, attributes=[attribute("consensus.order", str(k))]) for k in range(2, 9)]
+    source = document(span(1, 1, attributes=write), *ticks)
+    assert "consensus" not in {result.check for result in spanproof.check(source).checks}
+    assert differences(source, 7) == []
 
 
 def test_a_check_whose_spans_do_not_fit_is_unknown_and_the_others_answer():

@@ -1,9 +1,10 @@
-"""Counts of a recording that depend on other parts: where parents and link targets are."""
+"""Facts of a recording that depend on other parts, such as where parents and link targets are."""
 
 from __future__ import annotations
 
 from functools import partial
-from typing import Any
+from operator import or_
+from typing import Any, Final
 
 import numpy as np
 
@@ -13,7 +14,18 @@ from spanproof.recording.recording import Recording
 from spanproof.recording.rules import RULES
 from spanproof.recording.rules.identifiers import link_to_absent_span
 from spanproof.recording.steps import Steps, collect
-from spanproof.table.identity import MISSING
+from spanproof.table.identity import MISSING, Identity
+from spanproof.table.part import Survey
+from spanproof.table.views import code_of
+from spanproof.vocabulary.operations import FUNCTION
+
+
+def _has_operations(identity: Identity) -> bool:
+    keys = (identity.table.codes(f"{of}_attributes", "key")[1] for of in ("span", "event"))
+    return any(code_of(texts, FUNCTION) >= 0 for texts in keys)
+
+
+HAS_OPERATIONS: Final = Survey("has operations on stores", _has_operations, or_)
 
 
 def count_covered(recording: Recording) -> dict[str, Any]:

@@ -7,6 +7,13 @@ from typing import Any, Final
 from spanproof.order.clocks import CLOCK_NAMES
 from spanproof.order.devices import SERVING
 from spanproof.order.resolution import ROUND_STARTS, ROUND_TIMES
+from spanproof.recording.totals import HAS_OPERATIONS
 from spanproof.table.part import Survey
 
-SURVEYS: Final[tuple[Survey[Any], ...]] = (ROUND_STARTS, ROUND_TIMES, SERVING, CLOCK_NAMES)
+SURVEYS: Final[tuple[Survey[Any], ...]] = (
+    ROUND_STARTS,
+    ROUND_TIMES,
+    SERVING,
+    CLOCK_NAMES,
+    HAS_OPERATIONS,
+)

@@ -46,9 +46,11 @@ def _of_consensus(recording: Recording) -> bool:
     )
     if recording.journal_files or recording.mentions(*spans):
         return True
+    from spanproof.recording.totals import HAS_OPERATIONS
+
     judged = {consensus.Kind.PANICKED, consensus.Kind.LEADER_TRUSTED}
     return recording.mentions(consensus.ORDER) and (  # a store may do without consensus
-        not recording.mentions(operations.FUNCTION)
+        not HAS_OPERATIONS.of(recording.identity)
         or any(each.families or each.occurring & judged for _path, each in recording.journals)
     )
 

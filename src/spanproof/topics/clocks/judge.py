@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from spanproof.errors import LimitError
 from spanproof.findings import Judgement
 from spanproof.recording import Recording
 from spanproof.recording.steps import Sent, Steps, scatter
@@ -39,6 +40,8 @@ def analyse(limit: int | None) -> Steps[Judgement]:
 def _begin(limit: int | None, recording: Recording) -> Sent:
     if not recording.is_part:
         return Sent(np.zeros(0, np.int64), {}, judge_whole(limit, recording))
+    if recording.circles.lacking:  # an edge on a cycle would look like a fault of a clock
+        raise LimitError(recording.circles.lacking)
     from spanproof.topics.clocks.digest import Request, digest_part
 
     return digest_part(Request(limit), recording)
