@@ -6,6 +6,7 @@ what the bytes mean.
 
 from __future__ import annotations
 
+import os
 import sys
 import zlib
 from collections import Counter
@@ -59,9 +60,9 @@ def open_source(path: str, *, max_bytes: int | None = None, keep_going: bool = F
     return _unpacked(str(path), stored, max_bytes, keep_going=keep_going)
 
 
-def locate(path: str) -> str:
+def locate(path: str | os.PathLike[str]) -> str:
     """The path; if it names object storage, as a `Uri`, whose text has no secrets."""
-    if "://" not in path:
+    if "://" not in (path := os.fspath(path)):
         return path
     from spanproof.formats import storage
 
