@@ -39,6 +39,8 @@ SECTIONS: Final = (
         (
             Row("start", 0, "`spanproof check` on 1,000 spans, including start-up",
                 "starting Python and importing NumPy and PyArrow: {1}", LONGER),
+            Row("shop_start", 2, "`spanproof check` on the shop's 485 spans, which give work to "
+                "most checks", "the same imports: {1}", LONGER),
             Row("large", 0, "`spanproof check` on 1,000,000 spans (265 MB of protobuf)",
                 "only parsing the file with the official protobuf classes: {1}", LONGER),
             Row("requests", 1, "`spanproof check` on 1,000,000 spans of HTTP services and "
@@ -70,9 +72,13 @@ SECTIONS: Final = (
                 "links", "the spans' table: {1}", "as large"),
             Row("engines", 5, "`--engine spark` on 3,000,000 spans",
                 "the local engine: {1}", LONGER, "{0}, after {2} to start"),
+            Row("hundred_million", 0, "`--engine local --memory 2GB` on 100,000,000 spans (7.4 GB "
+                "of protobuf)", "–", "", "{0} elapsed, {1} of processor time, {2} of memory, {3} "
+                "of disk"),
         ),
         "Each command ran once, on lean spans with planted faults that it had to find. Times are "
-        "the processor time of all processes, and memory is the peak of their sum.",
+        "the processor time of all processes, and memory is the peak of their sum. Ratios of times "
+        "vary by up to 30% between runs.",
     ),
     Section(
         "Recording and checking Python programs",
