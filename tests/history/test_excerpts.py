@@ -57,7 +57,7 @@ def test_an_excerpt_gives_what_a_mask_on_the_whole_table_gives(tmp_path):
     excerpt, places = Excerpt.of_all(identity).keep(within), Places(identity)
     expected = [
         operations(places.within(within & np.isin(np.arange(run.size), rows)), mapping)
-        for mapping, rows in reading.told(places)
+        for mapping, rows in reading.find_own_operations(places)
     ]
     found = [plain_data(excerpt.locate(each)) for each in histories(excerpt.identity)]
     assert [len(listed) for listed, *_rest in found] == [2 * 19, 2 * 48]

@@ -88,8 +88,8 @@ class Records:
         )
         hung = self.named(names.CHANNEL_SELECT) & (self.end == 0)
         self.offers = _offers(table, self.span, np.flatnonzero(hung))
-        told = views.strings(offer.channel for offer in self.offers)
-        self._attributes = Attributes(table, spans, events, told)
+        channels = views.strings(offer.channel for offer in self.offers)
+        self._attributes = Attributes(table, spans, events, channels)
         self._codes: dict[str, Int32] = {}
         self._numbers: dict[str, Int64] = {}
         self.process = self.process_of(self.span)

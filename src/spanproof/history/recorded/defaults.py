@@ -100,7 +100,7 @@ def find_described(places: Places) -> Mask:
     return rows | places.cells(source(f"attr:{names.TRANSACTION}"), pool).there
 
 
-def told(places: Places) -> list[tuple[Mapping, Int64]]:
+def find_own_operations(places: Places) -> list[tuple[Mapping, Int64]]:
     """Mappings of the spans that say themselves what they are, each with its spans.
 
     By id and object, in the order in which they appear.

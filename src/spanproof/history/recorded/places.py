@@ -237,8 +237,8 @@ class _Attributes:
                 found.put(mine, pool.integers(self._int[rows[mine]]))
             elif kind == ValueType.STR:
                 place, known = first_met(codes[rows[mine]])  # whatever the dictionary's order
-                told = views.taken(texts, known).to_pylist()
-                found.put(mine, pool.cells(told).at(place))
+                strings = views.taken(texts, known).to_pylist()
+                found.put(mine, pool.cells(strings).at(place))
             elif kind != ValueType.MISSING:
                 column = {
                     ValueType.BOOL: "bool",

@@ -10,7 +10,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Mask
 from spanproof.history.recorded.answer import Recorded
-from spanproof.history.recorded.defaults import CONVENTIONS, find_described, told
+from spanproof.history.recorded.defaults import CONVENTIONS, find_described, find_own_operations
 from spanproof.history.recorded.excerpts import FAN_OUT, Excerpt
 from spanproof.history.recorded.mapping import Mapping
 from spanproof.history.recorded.operations import find_losses, operations
@@ -51,7 +51,7 @@ def _read(
 ) -> list[Recorded]:
     if mappings:
         return [replace(_history(places, each, edges), found_at=each.found_at) for each in mappings]
-    own = told(places)
+    own = find_own_operations(places)
     if initial is not ...:
         own = [(replace(mapping, initial=initial), rows) for mapping, rows in own]
     if own:
