@@ -17,7 +17,7 @@ from tests.support.paths import ROOT
 from spanproof.errors import LimitError, UsageError
 from spanproof.scale import machine
 from spanproof.scale.engine import Stage
-from spanproof.scale.local import Budget, LocalEngine, budget, plan_budget
+from spanproof.scale.local import Budget, LocalEngine, budget, index, plan_budget
 from spanproof.scale.local.directory import claim_directory
 
 MB = 10**6
@@ -121,10 +121,19 @@ def test_there_is_one_compressed_file_for_each_task_and_channel(spill):
         before = {path: path.stat().st_size for path in own.iterdir()}
         engine.discard("a")
         sizes = [size for path, size in before.items() if not path.exists()]
-    assert len(sizes) == 2
+    assert len(sizes) == 3  # with the index
     assert sum(sizes) < 200_000
     assert progress == [f"sending: {n} of 2 parts" for n in range(3)]
     assert list(spill.iterdir()) == []
+
+
+def test_an_index_in_many_runs_keeps_the_order_of_messages(spill, monkeypatch):
+    monkeypatch.setattr(index, "_RUN_BYTES", 300)
+    plan = works.plan_messages(["a"], n_senders=9, n_receivers=6, n_messages=5)
+    with LocalEngine(ALONE, spill=str(spill)) as engine:
+        list(engine.run(Stage("sending", 9, partial(works.send_planned, plan))))
+        received = engine.run(Stage("receiving", 7, partial(works.receive_all, "a"), ("a",)))
+        assert [got for _size, got in received] == [works.expect(plan, "a", k) for k in range(7)]
 
 
 @pytest.mark.parametrize("error", [ValueError, KeyboardInterrupt])

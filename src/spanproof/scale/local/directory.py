@@ -17,7 +17,7 @@ import zlib
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import BinaryIO, Final, NamedTuple
+from typing import BinaryIO, Final, Literal, NamedTuple
 
 from spanproof.errors import LimitError, UsageError
 from spanproof.scale.options import format_size
@@ -37,15 +37,13 @@ class Directory(NamedTuple):
     descriptor: int
     lock: int
 
-    def open(self, name: str, mode: str) -> BinaryIO:
+    def open(self, name: str, mode: Literal["rb", "wb", "ab"]) -> BinaryIO:
         """A file in it, without a buffer if it is read."""
 
         def opener(name: str, flags: int) -> int:
             return os.open(name, flags, 0o600, dir_fd=self.descriptor)
 
-        if mode == "rb":
-            return open(name, "rb", buffering=0, opener=opener)
-        return open(name, "wb", buffering=2**16, opener=opener)
+        return open(name, mode, buffering=0 if mode == "rb" else 2**16, opener=opener)
 
     def write(self, name: str, data: bytes) -> None:
         """Write a file with a checksum, so that it is there whole or not at all."""

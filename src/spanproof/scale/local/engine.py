@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import pickle
 import sys
-from collections import defaultdict, deque
+from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from hashlib import sha256
@@ -30,7 +30,8 @@ from spanproof.scale.local.directory import (
     find_parent,
     remove_stale_directories,
 )
-from spanproof.scale.local.messages import ENTRY, Inbox, Index, name_file
+from spanproof.scale.local.index import Index
+from spanproof.scale.local.messages import ENTRY, Inbox, name_file
 from spanproof.scale.local.tasks import (
     Assignment,
     Outcome,
@@ -42,6 +43,7 @@ from spanproof.scale.local.workers import OwnProcess, Pool, Workers
 from spanproof.version import VERSION
 
 _TERMINATED: Final = 143  # the status with which the command line ends after SIGTERM
+_INDEX: Final = "index"
 _NOTHING: Final = np.zeros(0, ENTRY)
 
 
@@ -57,7 +59,7 @@ class _Plan(NamedTuple):
 
 @dataclass(eq=False)
 class _Channel:
-    """`index` is sorted by receiver. It is None while files of the channel are missing."""
+    """`index` is None while files of the channel are missing."""
 
     writer: _Plan = field(repr=False)
     index: Index | None = None
@@ -65,8 +67,7 @@ class _Channel:
 
     def find_inbox(self, number: int) -> Inbox:
         assert self.index is not None
-        start, stop = np.searchsorted(self.index["to"], np.array([number, number + 1], np.int32))
-        return Inbox(self.writer.prefix, self.index[start:stop], self.is_inherited)
+        return Inbox(self.writer.prefix, self.index.find(number), self.is_inherited)
 
 
 def _ignore(_message: str) -> None:
@@ -142,9 +143,8 @@ class LocalEngine:
     def discard(self, channel: str) -> None:
         if gone := self._channels.pop(channel, None):
             writer, gone.index = gone.writer, None
-            self._directory.delete(
-                name_file(writer.prefix, sender, channel) for sender in range(writer.n_tasks)
-            )
+            owners = (_INDEX, *range(writer.n_tasks))
+            self._directory.delete(name_file(writer.prefix, owner, channel) for owner in owners)
 
     def _plan(self, stage: Stage) -> _Plan:
         _Digester(self._chain.update).dump((stage.n_tasks, stage.reads, stage.work))
@@ -177,17 +177,19 @@ class LocalEngine:
         is_inherited = bool(finished)
         if len(finished) < plan.n_tasks:
             self._restore_inputs(plan)
-        indexes: defaultdict[str, bytearray] = defaultdict(bytearray)
+        indexes: dict[str, Index] = {}
         for number in self._schedule(plan, finished):
             if not (outcome := load_outcome(self._directory, plan.prefix, number)):
                 raise self._directory.describe_damage()
-            for name, index in outcome.indexes.items():
-                indexes[name] += index
+            for name, entries in outcome.indexes.items():
+                if name not in indexes:
+                    indexes[name] = Index(self._directory, name_file(plan.prefix, _INDEX, name))
+                indexes[name].add(entries)
             yield outcome
-        while indexes:
-            name, entries = indexes.popitem()
+        for name, index in indexes.items():
+            index.flush()
             channel = plan.writes.setdefault(name, _Channel(plan))
-            channel.index = None if name in missing else _sort_by_receiver(entries)
+            channel.index = None if name in missing else index
             channel.is_inherited = is_inherited
 
     def _find_lost_channels(self, plan: _Plan, number: int, outcome: Outcome) -> set[str]:
@@ -235,11 +237,6 @@ class LocalEngine:
                         errors[number] = error
                 submit()
             yield wanted
-
-
-def _sort_by_receiver(entries: bytearray) -> Index:
-    index = np.frombuffer(entries, ENTRY)
-    return index[np.argsort(index["to"], kind="stable")]
 
 
 class _Digester(pickle.Pickler):

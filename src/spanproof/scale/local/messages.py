@@ -28,7 +28,7 @@ ENTRY: Final = np.dtype(
         ("checksum", "<u4"),
     ]
 )
-Index = npt.NDArray[Any]
+Entries = npt.NDArray[Any]
 """An `ENTRY` for each message."""
 
 _PACKED_ENTRY: Final = Struct("<iiqqqI")
@@ -42,12 +42,12 @@ class Inbox(NamedTuple):
     """The messages for one task. `stage` names the sender's files."""
 
     stage: str
-    entries: Index
+    entries: Entries
     is_inherited: bool  # from a run that was killed, perhaps by a loss of power
 
 
-def name_file(stage: str, sender: int, channel: str) -> str:
-    return f"{stage}.{sender}.{sha256(channel.encode()).hexdigest()[:16]}"
+def name_file(stage: str, owner: int | str, channel: str) -> str:
+    return f"{stage}.{owner}.{sha256(channel.encode()).hexdigest()[:16]}"
 
 
 class _Outbox:
