@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from functools import partial
+from itertools import count
 from operator import or_
 from typing import Any, Final, NamedTuple
 
@@ -41,6 +42,7 @@ _NAMED_MAX: Final = 3
 _PLACE_MAX: Final = 100  # characters of a frame's file, and of its function
 _METHOD: Final = re.compile(r"^[\w.]+/")
 _GROUPS_MAX: Final = 20  # in the evidence
+_HOPS_MAX: Final = 3  # links between parts that are followed with a pass each
 
 
 class _Digest(NamedTuple):
@@ -55,11 +57,15 @@ class _Digest(NamedTuple):
 def analyse(limit: int | None) -> Steps[Judgement]:
     """Mismatches, then a finding for each origin of errors, the most frequent first."""
     seeds: set[int] = set()
-    while True:  # more than once only if a failing request was called through a link
+    for n_passes in count(1):  # more than once only if a failing request was called through a link
         digest = yield from collect(partial(_digest, np.array(sorted(seeds), np.int64)), _merge)
         if digest.reached <= seeds:
             break
         seeds |= digest.reached
+        if n_passes == _HOPS_MAX:
+            from spanproof.topics.status.chains import follow_chains
+
+            seeds = yield from follow_chains(seeds)
     causes: dict[tuple[str, ...], list[Origin]] = {}
     named = yield from _name_addresses(digest.origins)
     for one in sorted(named.values(), key=lambda one: one.earliest):

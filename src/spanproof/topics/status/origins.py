@@ -111,7 +111,7 @@ def _sends_response(table: Table) -> Mask:
 
 def find_above(identity: Identity, failed: Mask, seeds: Integers | None = None) -> Mask:
     """The rows with a failed one below them; `seeds` are known to have one. O(spans)."""
-    parent, above = _callers(identity), np.zeros(failed.size, np.bool_)
+    parent, above = find_callers(identity), np.zeros(failed.size, np.bool_)
     if seeds is not None:
         above[seeds] = True
     front = np.flatnonzero((failed | above) & (parent != np.arange(parent.size)))
@@ -126,7 +126,7 @@ def find_above(identity: Identity, failed: Mask, seeds: Integers | None = None) 
     return above
 
 
-def _callers(identity: Identity) -> Int32:
+def find_callers(identity: Identity) -> Int32:
     """The parents; for a root that starts within a span of its service and links to it, that span.
 
     Servers begin a new trace so where they do not trust the caller's.
