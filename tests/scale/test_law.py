@@ -1,6 +1,7 @@
 """Any split into parts, in any order, gives the report of the whole."""
 
 import pickle
+from functools import partial
 
 import pytest
 from benchmarks import bookings
@@ -143,12 +144,39 @@ def test_a_missing_parent_is_found_in_a_trace_of_another_part():
     assert_law(document(*spans), {"structure.missing_parent": 8})
 
 
-def test_a_failure_passes_through_several_links():
-    failed = {"status": {"code": 2}}
-    spans = [
-        span(k, k, links=[(k - 1, k - 1)], **(failed if k in (1, 6) else {})) for k in range(1, 7)
+def jobs(n, failing):
+    """Each is started by the child of the one before, and links to it."""
+    status = [{"code": 2 * (k in failing)} for k in range(n + 1)]
+    roots = [
+        span(k, 2 * k, links=[(k - 1, 2 * k - 1)], status=status[k], name="abc"[k % 3])
+        for k in range(1, n + 1)
     ]
-    assert_law(document(*spans), {"status.origin": 1})
+    return document(*roots, *(span(k, 2 * k + 1, 2 * k) for k in range(1, n + 1)))
+
+
+@pytest.mark.parametrize("n", [3, 6, 60])
+def test_a_failure_passes_through_any_number_of_links_in_a_few_passes(n):
+    source, engine = jobs(n, failing=(1, n - 1)), InProcessEngine()
+    assert_law(source, {"status.origin": 1}, only="status")
+    check_in_parts(source, 7, engine=engine, only="status")
+    assert len(engine.collected) < 16
+
+
+def test_more_findings_than_fit_are_counted_but_not_listed():
+    source = document(*(span(k, k, parent=k + 1000) for k in range(1, 301)))
+    check = partial(check_in_parts, source, 3, only="structure")
+    small = partial(InProcessEngine, task_bytes=10**6)
+    assert check(engine=small(), ignore="structure").ignored == {"structure.missing_parent": 300}
+    for options in ({"limit": None}, {"ignore": "structure.missing_parent:web"}):
+        with pytest.raises(LimitError, match=r"listing 300 findings, mostly structure\.missing"):
+            check(engine=small(), **options)
+        assert differences(source, 3, only="structure", **options) == []
+
+
+def test_scattered_rows_are_discarded_once_no_check_needs_them():
+    engine = InProcessEngine()
+    check_in_parts(SHOP / "lost-context.jsonl.gz", 2, engine=engine, only="propagation")
+    assert not [channel for channel in engine.messages if channel.startswith("step")]
 
 
 def test_a_part_without_modern_times_does_not_count_from_zero():

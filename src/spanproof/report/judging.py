@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 import numpy as np
 
 from spanproof.drawing.spans import SpanLines
-from spanproof.findings import Judgement
+from spanproof.errors import LimitError
+from spanproof.findings import FINDINGS_MAX, Judgement
 from spanproof.findings.spans import NamedSpan
 from spanproof.order.clocks import clocks_of
 from spanproof.order.vouched import Vouched
@@ -22,6 +23,7 @@ from spanproof.recording.steps import Steps, collect, together
 from spanproof.recording.totals import count_repairs
 from spanproof.report.failures import concerns, judge_or_give_up
 from spanproof.report.plan import Plan
+from spanproof.scale.options import format_size
 from spanproof.topics.registry import CHECKS, check_of
 
 if TYPE_CHECKING:
@@ -29,6 +31,7 @@ if TYPE_CHECKING:
 
 R = TypeVar("R", Recording, "Parted")
 _NEED_WHOLE_RUN: Final = ("threads", "messages", "stores", "consensus", "monitors")
+_FINDING_BYTES: Final = 4000  # with its spans, while the report is made
 _ONE_TRACE: Final = "only one trace was checked, so conflicts with other traces were not looked for"
 
 
@@ -81,10 +84,18 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
     look = partial(_look_over, choose=not plan.checks, with_mappings=with_mappings)
     overview = recording.run(collect(look, _Overview.merged))
     checks = plan.checks or [name for name in CHECKS if name in overview.checks]
+    limit = plan.limit
+    if limit is None and not isinstance(recording, Recording):  # count them before listing all
+        limit = FINDINGS_MAX
     judgements, repairs = recording.run(
-        together([run_checks(recording, checks, plan.limit), count_repairs()])
+        together([run_checks(recording, checks, limit), count_repairs()])
     )
-    if again := _find_incomplete(plan, judgements):
+    wanted = plan.known.one_by_one
+    if limit != plan.limit:
+        wanted = {code for each in judgements for code in each.counts}
+    if again := _find_incomplete(wanted, judgements):
+        if not isinstance(recording, Recording):
+            _refuse_long_list([each for each in judgements if each.check in again], recording)
         complete = dict(zip(again, recording.run(run_checks(recording, again, None)), strict=True))
         judgements = [complete.get(each.check, each) for each in judgements]
     judgements = recording.run(_name_spans([_restrict(each, plan.codes) for each in judgements]))
@@ -148,15 +159,25 @@ def _look_over(recording: Recording, *, choose: bool, with_mappings: bool) -> _O
     )
 
 
-def _find_incomplete(plan: Plan, judgements: Sequence[Judgement]) -> list[str]:
-    """The checks with unlisted findings that must be looked at, and those that explain these."""
+def _find_incomplete(wanted: set[str], judgements: Sequence[Judgement]) -> list[str]:
+    """The checks with unlisted findings of these codes, and those that explain such findings."""
     codes: set[str] = set()
     for each in judgements:
         n_listed = Counter(finding.code for finding in each.findings)
-        codes |= {
-            code for code in plan.known.one_by_one if n_listed[code] < each.counts.get(code, 0)
-        }
+        codes |= {code for code in wanted if n_listed[code] < each.counts.get(code, 0)}
     return [each.check for each in judgements if codes & {*each.counts, *each.explains}]
+
+
+def _refuse_long_list(judgements: Sequence[Judgement], recording: Parted) -> None:
+    """Raise LimitError if all findings of these checks would not fit in one process."""
+    counts = Counter({code: n for each in judgements for code, n in each.counts.items()})
+    if (need := counts.total() * _FINDING_BYTES) > recording.task_bytes:
+        raise LimitError(
+            f"listing {counts.total():,} findings, mostly {counts.most_common(1)[0][0]}, takes "
+            f"about {format_size(need)}, and a process has {format_size(recording.task_bytes)}",
+            hint="raise --memory; --all, baselines and --ignore CODE:service list every finding, "
+            "but --ignore CODE does not",
+        )
 
 
 def _restrict(judgement: Judgement, codes: frozenset[str]) -> Judgement:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from copy import copy
 from dataclasses import replace
 from functools import cached_property, reduce
@@ -28,7 +27,7 @@ from spanproof.scale.engine import Engine, Stage
 from spanproof.scale.feed import Feed
 from spanproof.scale.options import PARTS_MAX, format_size
 from spanproof.scale.prepare import Kept, Prepare, Prepared
-from spanproof.scale.rounds import MEMORY_PER_BYTE, Rounds
+from spanproof.scale.rounds import MEMORY_PER_BYTE, Mailboxes, Rounds
 from spanproof.scale.routing import Router, find_aliases
 from spanproof.scale.scatter import Census, Channels, Scatter
 from spanproof.table.facts import LATEST, MODERN_NS
@@ -43,7 +42,8 @@ T = TypeVar("T")
 _BYTE_FACTOR: Final = 3
 _SPAN_BYTES: Final = 420
 _FILLED: Final = 0.8  # of a task's memory by a part, on average: parts differ
-_PART_BYTES_MAX: Final = 500 * 10**6  # of memory: larger parts are no faster
+_PART_BYTES_MAX: Final = 500 * 10**6  # of memory: larger parts are no faster,
+_MANY_PARTS: Final = 256  # until there are so many that the messages between all pairs take time
 
 
 class Parted:
@@ -68,7 +68,7 @@ class Parted:
     def run(self, analysis: Steps[T]) -> T:
         """Execute an analysis on the parts. Raises TraceError where the input cannot be read."""
         shared = self._input
-        rounds = Rounds(shared.engine, shared.layout, self._settings.context, shared.channel_names)
+        rounds = Rounds(shared.engine, shared.layout, self._settings.context, shared.mailboxes)
         return execute(analysis, rounds.answer)
 
     def assuming(self, vouched: Vouched = NOTHING, threads: Threads = NOTHING_KNOWN) -> Parted:
@@ -105,6 +105,10 @@ class Parted:
     def n_parts(self) -> int:
         return self._input.layout.n_parts
 
+    @property
+    def task_bytes(self) -> int:
+        return self._input.engine.task_bytes
+
 
 class _Input:
     """Reads the feed into parts, and normalises them."""
@@ -113,7 +117,7 @@ class _Input:
         self, engine: Engine, feed: Feed, names: str | Literal[False] | None, n_parts: int | None
     ) -> None:
         self.engine, self._feed, self._n_parts = engine, feed, n_parts
-        self.channel_names: Iterator[str] = (f"step {number}" for number in count())
+        self.mailboxes = Mailboxes(engine)
         self._names = {} if names is False else read_names(names)
         self._attempts = count()
 
@@ -189,10 +193,8 @@ class _Input:
 
     def _count_parts(self, memory: int) -> int:
         """Enough that each fits, and as many for each worker."""
-        size, n_workers = (
-            min(_FILLED * self.engine.task_bytes, _PART_BYTES_MAX),
-            self.engine.n_workers,
-        )
+        size = min(_FILLED * self.engine.task_bytes, max(_PART_BYTES_MAX, memory / _MANY_PARTS))
+        n_workers = self.engine.n_workers
         return min(max(-(-memory // int(size * n_workers)), 1) * n_workers, PARTS_MAX)
 
     def _refuse_large_trace(self, census: Census) -> None:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from dataclasses import dataclass
 from functools import partial
+from itertools import count
 from typing import Any, Final, NamedTuple
+from weakref import ref
 
 import numpy as np
 
@@ -23,11 +26,32 @@ MEMORY_PER_BYTE: Final = 7  # of a table of lean spans, while they are checked
 _MEMORY_PER_ROW_BYTE: Final = 4
 
 
-class _Rows(NamedTuple):
+@dataclass(frozen=True)
+class _Rows:
     """The content of `Scattered`."""
 
     channel: str
     types: dict[str, str]
+
+
+class Mailboxes:
+    """Names the channels of steps, and discards those that no analysis refers to any more."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine, self._numbers = engine, count()
+        self._rows: dict[str, ref[_Rows]] = {}
+
+    def name_channel(self) -> str:
+        return f"step {next(self._numbers)}"
+
+    def open(self, channel: str, types: dict[str, str]) -> Scattered:
+        self._rows[channel] = ref(rows := _Rows(channel, types))
+        return Scattered(rows)
+
+    def discard_unused(self) -> None:
+        for channel in [channel for channel, rows in self._rows.items() if rows() is None]:
+            self._engine.discard(channel)
+            del self._rows[channel]
 
 
 class _Work(NamedTuple):
@@ -45,15 +69,15 @@ class _Failure(NamedTuple):
 
 
 class Rounds:
-    """`names` gives a name that no channel has yet."""
-
     def __init__(
-        self, engine: Engine, layout: Layout, context: Context, names: Iterator[str]
+        self, engine: Engine, layout: Layout, context: Context, mailboxes: Mailboxes
     ) -> None:
-        self._engine, self._layout, self._context, self._names = engine, layout, context, names
+        self._engine, self._layout, self._context = engine, layout, context
+        self._mailboxes = mailboxes
 
     def answer(self, steps: list[Step]) -> Answers:
         """Answer the steps on groups if there are any, so that the others can wait for company."""
+        self._mailboxes.discard_unused()
         on_groups = [step for step in steps if step.on is On.GROUPS]
         works = {step: self._describe(step) for step in on_groups or steps}
         inboxes = [work.inbox.channel for work in works.values() if work.inbox]
@@ -71,7 +95,8 @@ class Rounds:
 
     def _describe(self, step: Step) -> _Work:
         inbox = step.inbox.content if step.inbox else None
-        return _Work(step.on, step.select or step.work, inbox, step.sends, next(self._names))
+        channel = self._mailboxes.name_channel()
+        return _Work(step.on, step.select or step.work, inbox, step.sends, channel)
 
     def _share(self) -> _Shared:
         return _Shared(self._layout, self._context.for_workers(), self._engine.task_bytes)
@@ -81,7 +106,7 @@ class Rounds:
             return result.error
         if step.on is On.GATHERED:
             return self._answer_gathered(step, work.channel, result)
-        return (Scattered(_Rows(work.channel, result[0])), result[1]) if step.sends else result
+        return (self._mailboxes.open(work.channel, result[0]), result[1]) if step.sends else result
 
     def _answer_gathered(self, step: Step, channel: str, sizes: dict[int, int]) -> Any:
         """`sizes`: the bytes of each group's spans. Inputs without spans belong to group 0."""
@@ -144,7 +169,7 @@ def _run_work(shared: _Shared, work: _Work, task: Task, part: Recording) -> Any:
     if work.inbox:
         if (need := task.size(work.inbox.channel) * _MEMORY_PER_ROW_BYTE) > shared.task_bytes:
             return _Failure(_too_large("some spans must be compared with each other", need))
-        arguments.append(receive_rows(task, *work.inbox))
+        arguments.append(receive_rows(task, work.inbox.channel, work.inbox.types))
     result, n = _attempt(work.function, *arguments), shared.layout.n_parts
     if isinstance(result, _Failure):
         return result
