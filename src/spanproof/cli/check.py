@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import options, usage
 from spanproof.cli.answers import Answer, Forms, Output, Styled
+from spanproof.cli.engine_options import add_scaling, read_scaling
 
 if TYPE_CHECKING:
     from spanproof.report.model import Report
@@ -67,7 +68,7 @@ def parser() -> argparse.ArgumentParser:
     options.add_model(parser)
     options.add_vouching(parser)
     options.add_reading(parser)
-    options.add_scaling(parser)
+    add_scaling(parser)
     return parser
 
 
@@ -251,7 +252,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
             limit=None if args.all else FINDINGS_MAX,
             draw=draw,
             **how,
-            **options.scaling(args),
+            **read_scaling(args),
         )
 
 

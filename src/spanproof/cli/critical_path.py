@@ -7,6 +7,7 @@ from typing import Final
 
 from spanproof.cli import options, usage
 from spanproof.cli.answers import Answer, Forms
+from spanproof.cli.engine_options import add_scaling, read_scaling
 
 FORMATS: Final = ("text", "json", "svg")
 
@@ -76,7 +77,7 @@ def parser() -> argparse.ArgumentParser:
         help="also count spans that only wait, such as polls of a queue",
     )
     options.add_reading(parser)
-    options.add_scaling(parser)
+    add_scaling(parser)
     return parser
 
 
@@ -96,7 +97,7 @@ def run(args: argparse.Namespace) -> int:
             what_if=args.what_if,
             correct_skew=args.correct_skew,
             keep_waits=args.keep_waits,
-            **options.scaling(args),
+            **read_scaling(args),
             **how,
         )
     forms: Forms = {

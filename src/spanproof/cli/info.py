@@ -6,6 +6,7 @@ import argparse
 
 from spanproof.cli import options, usage
 from spanproof.cli.answers import Answer
+from spanproof.cli.engine_options import add_scaling, read_scaling
 
 
 def parser() -> argparse.ArgumentParser:
@@ -18,7 +19,7 @@ def parser() -> argparse.ArgumentParser:
     options.add_trace(parser)
     options.add_output(parser, ("text", "json"))
     options.add_reading(parser)
-    options.add_scaling(parser)
+    add_scaling(parser)
     return parser
 
 
@@ -29,7 +30,7 @@ def run(args: argparse.Namespace) -> int:
     output = options.output(args, args.paths)
     with options.reading(args, *args.paths) as how:
         how["warn"] = None  # the answer names what was skipped
-        read = inputs(args.paths, trace=args.trace, **options.scaling(args), **how)
+        read = inputs(args.paths, trace=args.trace, **read_scaling(args), **how)
     return output.write(
         Answer({"text": lambda: text.inputs(read), "json": lambda: json_report.inputs(read)})
     )

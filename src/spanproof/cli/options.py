@@ -16,7 +16,6 @@ from spanproof.cli.terminal import speaks_unicode
 
 if TYPE_CHECKING:
     from spanproof.recording import Options
-    from spanproof.scale.options import Scaling
 
 _FILE_HELP: Final = "write the answer to FILE (default: -, standard output)"
 _SECONDS_MAX: Final = 1e9  # 30 years; clocks of some systems have room for no more
@@ -286,61 +285,6 @@ def add_limits(group: argparse._ArgumentGroup) -> None:
         help="the largest unpacked size of a file, such as 500M or 4G (default: 1G, and for "
         "compressed files no more than 250 times their size, at least 32M)",
     )
-
-
-def add_scaling(parser: argparse.ArgumentParser) -> None:
-    """The options that choose an engine; `scaling` reads them."""
-    group = parser.add_argument_group("large input")
-    group.add_argument(
-        "--engine",
-        choices=("memory", "local", "spark"),
-        help="memory reads all input at once; local cuts it into parts by trace, keeps them on "
-        "disk and uses all cores; spark does so on a Spark cluster. The answer is the same "
-        "(default: memory if the input fits, else local)",
-    )
-    group.add_argument(
-        "--memory",
-        metavar="SIZE",
-        help="use the local engine, with at most this much memory for all of its processes, such "
-        "as 600MB or 2GiB (default: half of what is free, at most 1GB for each core); with spark, "
-        "the memory of one task",
-    )
-    group.add_argument(
-        "--parts",
-        type=rows,
-        metavar="N",
-        help="use the local engine (or spark) with N parts (default: as few as fit in the memory)",
-    )
-    group.add_argument(
-        "--master",
-        metavar="URL",
-        help="use Spark with this master, such as local[4] or spark://HOST:7077 (default: that of "
-        "spark-submit, else all cores of this machine)",
-    )
-    group.add_argument(
-        "--spill",
-        metavar="DIR",
-        help="where the local engine keeps temporary files (default: $TMPDIR, else /tmp). They are "
-        "deleted at the end, unless the command is killed: running it again then resumes the work",
-    )
-
-
-def scaling(args: argparse.Namespace) -> Scaling:
-    """What the options of `add_scaling` say."""
-    return {
-        "engine": args.engine,
-        "memory": args.memory,
-        "parts": args.parts,
-        "master": args.master,
-        "spill": args.spill,
-        "notify": (lambda _sentence: None) if args.quiet else _note,
-    }
-
-
-def _note(sentence: str) -> None:
-    from spanproof.findings.printable import printable
-
-    sys.stderr.write(f"note: {printable(sentence, 1000)}\n")
 
 
 def add_vouching(parser: argparse.ArgumentParser) -> None:
