@@ -19,6 +19,7 @@ from tests.support.strategies import traces_data
 
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.otlp.protobuf_reader import decode
+from spanproof.formats.otlp.protobuf_writer import encode
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.parquet import file as parquet
 from spanproof.formats.parquet import footer, nesting
@@ -29,7 +30,7 @@ from spanproof.formats.parquet.file import (
     read_row_groups,
     write_parquet,
 )
-from spanproof.formats.parquet.rows import read_rows, split_into_rows
+from spanproof.formats.parquet.rows import as_trace_errors, read_rows, split_into_rows
 from spanproof.formats.readers import read_file
 from spanproof.table import Table
 from spanproof.table.batches import Batches
@@ -225,6 +226,25 @@ def test_a_file_that_duckdb_rewrote(path, tmp_path, held):
     assert records(list(read_file(f"{tmp_path}/out.parquet").mixed.tables)) == records(tables)
 
 
+def test_a_large_footer_is_compressed_and_not_held_for_row_groups(path, monkeypatch):
+    monkeypatch.setattr(footer, "_COMPRESSED_FROM", 0)
+    write_parquet(table := Table.concat([on_hosts("a", "b")] * 20), path)
+    packed = pq.read_metadata(path).metadata[b"spanproof.table.resource_attributes"]
+    assert len(packed) < table.resource_attributes.nbytes / 2
+    assert read_parquet(path).equals(table)
+    monkeypatch.setattr(parquet, "_FOOTER_BYTES_MIN", 0)
+    monkeypatch.setattr(footer, "_unpack", None)
+    with path.open("rb") as file:
+        pieces = [held.traces for held in read_row_groups(file, [0], batch_bytes=5000)]
+    assert records(pieces) == records([table])
+
+
+def test_rewritten_rows_without_events_can_be_converted(path):
+    write_parquet(table := on_hosts("a"), path)
+    pq.write_table(pq.read_table(path), path)
+    assert encode(read_parquet(path)) == encode(table)
+
+
 def on_hosts(*hosts: str) -> Table:
     """A request for each host, with three spans."""
     messages = [TracesData() for _ in hosts]
@@ -379,11 +399,24 @@ def test_columns_that_are_not_a_tables(path):
 
 def test_a_file_that_unpacks_to_too_much(path):
     write_parquet(coverage(), path)
-    with pytest.raises(LimitError, match="--max-bytes"):
+    with pytest.raises(LimitError, match="over 1,000 bytes"):  # as `explain_failure` expects
         read_parquet(path, max_bytes=1000)
     pq.write_table(pq.read_table(path).replace_schema_metadata(None), path)
     with pytest.raises(LimitError, match="--max-bytes"):
         read_parquet(path, max_bytes=1000)
+
+
+def test_a_row_group_that_claims_too_few_rows(path):
+    write_parquet(on_hosts(*"abcdefg"), path)
+    before, n_rows, after = path.read_bytes().rpartition(b"\x16\x2a\x26")  # Thrift: an i64, 21
+    assert n_rows
+    with pytest.raises(TraceError, match="do not add up"):
+        list_row_groups(io.BytesIO(before + b"\x16\x02\x26" + after))
+
+
+def test_a_lack_of_memory_is_not_blamed_on_the_file():
+    with pytest.raises(MemoryError), as_trace_errors():
+        raise pa.ArrowMemoryError
 
 
 def test_metadata_that_would_not_be_read_is_not_written(path, monkeypatch):

@@ -22,7 +22,7 @@ def cast_column(array: pa.Array, field: pa.Field) -> pa.Array:
     if array.null_count and not field.nullable:
         raise ValueError(f"{field.name} is null in some rows")
     if array.null_count == len(array):
-        return pa.nulls(len(array), kind)
+        return make_nulls(len(array), kind)
     if pa.types.is_struct(kind):
         return _cast_struct(array, field)
     if pa.types.is_list(kind) and is_list(array.type):
@@ -40,6 +40,11 @@ def cast_column(array: pa.Array, field: pa.Field) -> pa.Array:
     if pa.types.is_dictionary(kind):
         return array.cast(kind.value_type).dictionary_encode()
     return array.cast(kind)
+
+
+def make_nulls(n: int, kind: pa.DataType) -> pa.Array:
+    """Arrow gives all nested fields one buffer, whose size may not suit their types: copy it."""
+    return pa.concat_arrays([pa.nulls(n, kind)])
 
 
 def is_list(kind: pa.DataType) -> bool:

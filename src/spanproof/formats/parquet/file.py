@@ -2,7 +2,8 @@
 
 The columns are those of `rows`, and `footer` holds resources and scopes once more, with those that
 have no records. A file as it was written is read by its footer, without the columns that repeat it;
-one that another tool has rewritten is read by its rows. Compressed with zstd, with checksums.
+one that another tool has rewritten is read by its rows, and so are row groups of a file whose
+footer is too large to hold. Compressed with zstd, with checksums.
 
 Refuses to know other Parquet files: they are a TraceError.
 """
@@ -11,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
+from math import inf
 from os import SEEK_END, PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO, Final, NamedTuple
@@ -20,7 +22,7 @@ import pyarrow as pa
 
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.parquet import footer, nesting
-from spanproof.formats.parquet.casting import cast_column
+from spanproof.formats.parquet.casting import cast_column, make_nulls
 from spanproof.formats.parquet.rows import (
     COLUMN_OF,
     HINT,
@@ -48,6 +50,8 @@ BATCH_BYTES: Final = 2**24
 _ROW_GROUP: Final = 2**17
 _ROW_GROUP_BYTES: Final = 2**26  # in memory, with each row's copy of its resource
 _REPEATS: Final = 8  # times the limit that those copies may be, since few are held at once
+_FOOTER_BYTES_MIN: Final = 2**20
+_FOOTER_BATCHES: Final = 2  # the largest footer that is held while row groups are read, in batches
 
 
 def write_parquet(tables: Batches | Mixed, path: str | PathLike[str] | BinaryIO) -> None:
@@ -123,15 +127,18 @@ def read_row_groups(
     """The records of these row groups in order, in tables of about `batch_bytes`.
 
     Each table has the resources and scopes from its first record's to its last's, and counts its
-    requests from 0. Raises TraceError. Memory: a table, the footer and one group's dictionaries.
+    requests from 0. Raises TraceError. Memory: a few tables and one group's dictionaries; in
+    layout 1, the footer too.
     """
-    return _Reader(file).read_groups(groups, batch_bytes)
+    most = max(_FOOTER_BATCHES * batch_bytes, _FOOTER_BYTES_MIN)
+    return _Reader(file, most).read_groups(groups, batch_bytes)
 
 
 class _Reader:
     """An open file: which columns are read, and whether its footer describes its rows."""
 
-    def __init__(self, file: BinaryIO | pa.NativeFile) -> None:
+    def __init__(self, file: BinaryIO | pa.NativeFile, footer_bytes: float = inf) -> None:
+        """A footer of more than `footer_bytes` is not used if the rows can do without it."""
         import pyarrow.parquet as pq
 
         options = {
@@ -146,6 +153,12 @@ class _Reader:
             metadata, schema = self.parquet.metadata, self.parquet.schema_arrow
             offset = file.seek(0, SEEK_END) - 8 - metadata.serialized_size
             self.footer = footer.read_footer(metadata.metadata or {}, offset)
+            if (
+                self.footer
+                and self.footer.version > 1
+                and self.footer.unpacked_bytes > footer_bytes
+            ):
+                self.footer = None
             leaves = [metadata.schema.column(i) for i in range(metadata.num_columns)]
             if self.footer is None:
                 self.columns = [name for names in find_columns(schema).values() for name in names]
@@ -154,7 +167,7 @@ class _Reader:
                     file, metadata=metadata, read_dictionary=texts, **options
                 )
             else:
-                signals = [SIGNALS[name] for name in self.footer.around]
+                signals = self.footer.signals
                 if not schema.equals(file_schema(signals, self.footer.version)):
                     raise TraceError("Parquet whose columns are not a table's", hint=HINT)
                 self.columns = [
@@ -172,7 +185,7 @@ class _Reader:
             self.groups = measure_groups(metadata, self.leaves)
 
     def _path(self, signal: str, column: str) -> str:
-        several = self.footer and len(self.footer.around) > 1
+        several = self.footer and len(self.footer.signals) > 1
         return f"{COLUMN_OF[signal]}.{column}" if several else column
 
     def _unnest(self, rows: pa.RecordBatch, signal: str) -> footer.Named:
@@ -188,54 +201,59 @@ class _Reader:
     def read_whole(self, max_bytes: int) -> Mixed:
         if self.footer is None:
             return self._read_rewritten(max_bytes)
-        check_size(self.groups, max_bytes)
+        check_size([*self.groups, RowGroup(0, 0, self.footer.unpacked_bytes)], max_bytes)
         with as_trace_errors():
             groups = [self.parquet.read_row_group(i, self.columns) for i in range(len(self.groups))]
             rows = pa.concat_tables(groups or [self.parquet.read(self.columns)])
             del groups
             rows = rows.unify_dictionaries().combine_chunks()
             whole = pa.RecordBatch.from_arrays(
-                [c.chunk(0) if c.num_chunks else pa.nulls(0, c.type) for c in rows.columns],
+                [c.chunk(0) if c.num_chunks else make_nulls(0, c.type) for c in rows.columns],
                 schema=rows.schema,
             )
             tables: dict[str, Any] = {
                 name: make_table(SIGNALS[name], around | self._unnest(whole, name))
-                for name, around in self.footer.around.items()
+                for name, around in self.footer.unpack().items()
             }
         return Mixed(**tables)
 
     def _read_rewritten(self, max_bytes: int) -> Mixed:
         own = [i for i, path in self.leaves.items() if not ORIGINS.keys() & path.split(".")[:2]]
         check_size(measure_groups(self.parquet.metadata, own), max_bytes)
-        check_size(self.groups, _REPEATS * max_bytes)
+        check_size(self.groups, max_bytes, times=_REPEATS)
         parts, size = [], 0
         for part in self.read_groups(range(len(self.groups)), _ROW_GROUP_BYTES):
             parts.append(part)
             if (size := size + sum(table.nbytes for table in part.tables)) > max_bytes:
-                raise LimitError(f"unpacks to over {max_bytes} bytes", hint="see --max-bytes")
+                raise refuse_size(max_bytes)
         return Mixed.concat(parts)
 
     def read_groups(self, groups: Iterable[int], batch_bytes: int) -> Iterator[Mixed]:
         before: dict[str, dict[str, int]] = {}
         following = -1
+        with as_trace_errors():
+            stored = self.footer.unpack() if self.footer else {}
         for group in groups:
             with as_trace_errors():
-                if self.footer and group != following:
+                if group != following:
                     before = {
                         name: self._count_rows(name, around["residue"], group)
-                        for name, around in self.footer.around.items()
+                        for name, around in stored.items()
                     }
                 following = group + 1
                 for rows in self._batches(group, batch_bytes):
-                    yield self._join(rows, self.footer, before) if self.footer else read_rows(rows)
+                    yield self._join(rows, stored, before) if stored else read_rows(rows)
 
     def _join(
-        self, rows: pa.RecordBatch, stored: footer.Footer, before: dict[str, dict[str, int]]
+        self,
+        rows: pa.RecordBatch,
+        stored: dict[str, footer.Named],
+        before: dict[str, dict[str, int]],
     ) -> Mixed:
         """The tables of these rows and their share of the footer. Advances `before`."""
         rows.validate(full=True)
         tables: dict[str, Any] = {}
-        for name, around in stored.around.items():
+        for name, around in stored.items():
             signal, own = SIGNALS[name], self._unnest(rows, name)
             if len(own[signal.records]):
                 batches = footer.add_around(signal, own, around, before[name])
@@ -278,12 +296,17 @@ def measure_groups(metadata: FileMetaData, leaves: Iterable[int]) -> list[RowGro
         stored = sum(c.total_compressed_size for c in columns)
         unpacked = sum(max(4 * c.num_values, c.total_uncompressed_size) for c in columns)
         found.append(RowGroup(group.num_rows, stored, unpacked))
+    if sum(group.n_rows for group in found) != metadata.num_rows:  # Arrow would read so few
+        raise TraceError("Parquet whose numbers of rows do not add up", hint=HINT)
     return found
 
 
-def check_size(groups: list[RowGroup], max_bytes: int) -> None:
+def check_size(groups: list[RowGroup], max_bytes: int, times: int = 1) -> None:
     """Refuse, before anything is unpacked, what says it would unpack to too much."""
-    if (size := sum(group.unpacked_bytes for group in groups)) > max_bytes:
-        raise LimitError(
-            f"unpacks to about {size} bytes, more than {max_bytes}", hint="see --max-bytes"
-        )
+    if sum(group.unpacked_bytes for group in groups) > times * max_bytes:
+        raise refuse_size(max_bytes)
+
+
+def refuse_size(max_bytes: int) -> LimitError:
+    """Worded as for other formats: `check` switches engines if this names the default limit."""
+    return LimitError(f"unpacks to over {max_bytes:,} bytes", hint="--max-bytes N raises the limit")

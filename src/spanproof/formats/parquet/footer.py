@@ -3,9 +3,10 @@
 `spanproof.table` is the layout's version, and `spanproof.table.signals` says which signals there
 are (none: traces). Resources, scopes, their attributes and entity references, and residue are an
 Arrow IPC stream each, base64, under `spanproof.table.<batch>`, with the signal's name before the
-batch's but for traces. From layout 2 on, `spanproof.table.bytes` is where the footer begins: a tool
-that rewrites the rows may copy the footer, which then describes other rows. `spanproof.table.crc32`
-is the checksum of the streams and of that number.
+batch's but for traces. From layout 2 on, a large stream is compressed, behind "zstd" and its size
+as 8 bytes, and `spanproof.table.bytes` is where the footer begins: a tool that rewrites the rows
+may copy the footer, which then describes other rows. `spanproof.table.crc32` is the checksum of the
+streams and of that number.
 """
 
 from __future__ import annotations
@@ -31,16 +32,28 @@ METADATA_MAX: Final = 2**29
 """Bytes of the batches in the metadata as they are stored."""
 _SIGNALS: Final = b"spanproof.table.signals"
 _BYTES: Final = b"spanproof.table.bytes"
+_ZSTD: Final = b"zstd"
+_HEADER: Final = len(_ZSTD) + 8
+_COMPRESSED_FROM: Final = 2**16  # Arrow holds several copies of a footer, each time it opens a file
 
 Metadata = dict[bytes, bytes]
 Named = dict[str, pa.RecordBatch]
 
 
 class Footer(NamedTuple):
-    """`around`: by signal, the batches of AROUND."""
+    """A footer whose batches are still packed."""
 
     version: int
-    around: dict[str, Named]
+    signals: list[Signal]
+    metadata: Metadata
+
+    @property
+    def unpacked_bytes(self) -> int:
+        return sum(_measure(self.metadata[_key(s, b)]) for s in self.signals for b in AROUND)
+
+    def unpack(self) -> dict[str, Named]:
+        """By signal, the batches of AROUND."""
+        return {s.name: {b: _unpack(self.metadata, s, b) for b in AROUND} for s in self.signals}
 
 
 def pack_batches(tables: Sequence[Batches]) -> Metadata:
@@ -86,8 +99,7 @@ def read_footer(metadata: Metadata, offset: int) -> Footer | None:
         raise TraceError("a table whose resources or scopes were changed", hint=HINT)
     if version > 1 and metadata.get(_BYTES) != b"%d" % offset:
         return None
-    around = {s.name: {batch: _unpack(metadata, s, batch) for batch in AROUND} for s in signals}
-    return Footer(version, around)
+    return Footer(version, signals, metadata)
 
 
 def add_around(signal: Signal, own: Named, around: Named, before: dict[str, int]) -> Named:
@@ -151,13 +163,24 @@ def _pack(batch: pa.RecordBatch) -> bytes:
     sink = pa.BufferOutputStream()
     with pa.ipc.new_stream(sink, batch.schema) as stream:
         stream.write_batch(batch)
-    return base64.b64encode(sink.getvalue())
+    if (data := sink.getvalue()).size >= _COMPRESSED_FROM:
+        data = _ZSTD + data.size.to_bytes(8) + pa.compress(data, "zstd", asbytes=True)
+    return base64.b64encode(data)
+
+
+def _measure(packed: bytes) -> int:
+    """The size of the stream."""
+    header = base64.b64decode(packed[: _HEADER * 4 // 3])
+    return (
+        int.from_bytes(header[len(_ZSTD) :]) if header.startswith(_ZSTD) else len(packed) * 3 // 4
+    )
 
 
 def _unpack(metadata: Metadata, signal: Signal, name: str) -> pa.RecordBatch:
-    with pa.ipc.open_stream(
-        base64.b64decode(metadata[_key(signal, name)], validate=True)
-    ) as stream:
+    data = base64.b64decode(packed := metadata[_key(signal, name)], validate=True)
+    if data.startswith(_ZSTD):
+        data = pa.decompress(data[_HEADER:], _measure(packed), "zstd")
+    with pa.ipc.open_stream(data) as stream:
         if not stream.schema.equals(signal.schemas[name]):
             raise TraceError(f"a table with other columns in its {name}", hint=HINT)
         batch = stream.read_next_batch()

@@ -11,8 +11,8 @@ from typing import IO, Final
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from spanproof.errors import LimitError, TraceError
-from spanproof.formats.parquet.file import RowGroup, measure_groups
+from spanproof.errors import TraceError
+from spanproof.formats.parquet.file import RowGroup, measure_groups, refuse_size
 from spanproof.formats.parquet.footer import FORMAT
 from spanproof.formats.parquet.rows import as_trace_errors
 from spanproof.table import views
@@ -26,7 +26,7 @@ _REPEATS: Final = 8  # times the limit that all texts may be, since only a batch
 
 
 def column_names(file: IO[bytes]) -> list[str]:
-    """None where the file is broken, or is our own."""
+    """Empty if the file is broken, or is our own."""
     try:
         with as_trace_errors():
             schema = pq.read_schema(file)
@@ -60,7 +60,7 @@ def batches_in(
                 batch.validate(full=True)
                 total += (size := sum(map(_text_bytes, batch.columns)))
                 if size > max_bytes or total > _REPEATS * max_bytes:
-                    raise LimitError(f"unpacks to over {max_bytes} bytes", hint="see --max-bytes")
+                    raise refuse_size(max_bytes)
                 yield batch
 
 

@@ -309,6 +309,8 @@ def as_trace_errors(hint: str = HINT, what: str = "not a whole Parquet file") ->
     """What Arrow and `validate` raise on a file's contents, as the file's mistake."""
     try:
         yield
+    except MemoryError:  # Arrow's is an ArrowException too
+        raise
     except (pa.ArrowException, ValueError, OSError, KeyError, IndexError, OverflowError) as error:
         reason = str(error).split("\n", 1)[0][:200]
         raise TraceError(f"{what}: {reason}", hint=hint) from error
