@@ -97,6 +97,12 @@ def test_the_text_of_a_uri_has_no_secrets():
     assert (uri.login, uri.query) == (LOGIN, "?region=r")
 
 
+@pytest.mark.parametrize("login", ["key:12/secret@", "key:se@cret@"])
+def test_no_part_of_a_secret_is_taken_for_the_bucket(login):
+    uri = storage.locate(f"s3://{login}bucket/a@b")
+    assert (f"{uri}", uri.login) == ("s3://bucket/a@b", login)
+
+
 @pytest.mark.thorough
 @pytest.mark.usefixtures("endpoint")
 class TestServer:
@@ -145,6 +151,12 @@ class TestServer:
         printed = "".join(capsys.readouterr())
         assert f"s3://{path.partition('?')[0]}: {message}" in printed
         assert "dummy" not in printed
+
+    def test_an_object_that_was_replaced_since_the_listing_is_refused(self):
+        uri = storage.Uri("s3://traces/days.jsonl", stamp=(len(LINES) - 1, 0))
+        for read in (read_unpacked, storage.open_binary):
+            with pytest.raises(UsageError, match="changed while it was read"):
+                read(uri)
 
     def test_a_refused_connection_is_an_error(self, refusing):
         with pytest.raises(UsageError, match=r"(?s)s3://traces/day: .*connect.*endpoint"):

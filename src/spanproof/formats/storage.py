@@ -20,9 +20,10 @@ from urllib.parse import parse_qsl, unquote
 
 from spanproof.errors import UsageError
 
-# A secret may hold a slash. A question mark is a glob's, unless an option follows.
+# A secret may hold / and @, and S3 has no port. A ? is a glob's, unless an option follows.
 _URI: Final = re.compile(
-    r"(?P<scheme>[a-zA-Z][a-zA-Z0-9+.-]++://)(?P<login>[^/@:]*+:(?![0-9]{1,5}/)[^@]*+@)?"
+    r"(?P<scheme>(?P<s3>[sS]3://)|[a-zA-Z][a-zA-Z0-9+.-]++://)"
+    r"(?P<login>[^/@:]*+:(?(s3)|(?![0-9]{1,5}/))[^@]*+@(?:[^/@?]*+@)*+)?"
     r"(?P<rest>.*?)(?P<query>\?[\w-]++=.*)?",
     re.DOTALL,
 )
@@ -140,11 +141,17 @@ def open_binary(path: str, cache_bytes: int = 0) -> BinaryIO:
 
 
 def read_object(uri: Uri, size: int) -> bytes:
-    """The first bytes of a file, in one request."""
+    """A file of this size, in one request."""
     with _as_usage_errors(uri):
         system, path = _open_system(uri)
         with system.open_input_file(path) as file:
+            if file.size() != size:
+                raise refuse_change(uri)
             return bytes(file.read(size))
+
+
+def refuse_change(path: str) -> UsageError:
+    return UsageError(f"{path} changed while it was read", "run the command again")
 
 
 class _Remote(io.RawIOBase):
@@ -157,6 +164,8 @@ class _Remote(io.RawIOBase):
             system, path = _open_system(uri)
             self._file = system.open_input_file(path)
             self._size = int(self._file.size())
+        if uri.stamp and uri.stamp[0] != self._size:
+            raise refuse_change(uri)
 
     def readable(self) -> bool:
         return True
@@ -189,7 +198,7 @@ class _Remote(io.RawIOBase):
         with _as_usage_errors(self._uri):
             data = memoryview(self._file.read_at(size, first * _BLOCK))
         if len(data) != size:
-            raise UsageError(f"{self._uri} changed while it was read", "run the command again")
+            raise refuse_change(self._uri)
         for i in range(end - first):
             self._blocks[first + i] = data[i * _BLOCK : (i + 1) * _BLOCK]
 
