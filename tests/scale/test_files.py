@@ -24,6 +24,7 @@ from spanproof.formats.clickhouse import blocks
 from spanproof.formats.otlp.protobuf_writer import encode_requests
 from spanproof.formats.otlp.wire import block, number
 from spanproof.formats.parquet import file as parquet_file
+from spanproof.formats.pieces import shares
 from spanproof.formats.pieces.content import Content, Room
 from spanproof.formats.pieces.outline import outline
 from spanproof.formats.readers import read_bytes, read_file
@@ -103,6 +104,10 @@ def lines(values, **options):
     return b"".join(document(value, **options) + b"\n" for value in values)
 
 
+def around(template, values):
+    return b"".join(template % document(value) for value in values)
+
+
 @cache
 def messages():
     """With an unknown field in each resource's message, and a request of logs."""
@@ -139,6 +144,10 @@ FILES = {
     "otlp-lines": lambda: lines([REQUESTS[0], LOGS, *REQUESTS[1:]]),
     "otlp-lines-long-first": lambda: lines(REQUESTS[1:]),
     "otlp-lines-among-others": lambda: b"".join(lines([r]) + b"ok\n" for r in REQUESTS[2:] * 2),
+    "otlp-lines-after-others": lambda: b"starting\n" + lines(REQUESTS[2:] * 2),
+    "otlp-lines-prefixed": lambda: around(b"[main] INFO - %b\n", REQUESTS[2:] * 2),
+    "otlp-lines-compose": lambda: around(b"web-1  | %b\ndb-1   | ready\n", REQUESTS[2:] * 2),
+    "otlp-lines-wrapped": lambda: around(b'{"result":%b}\n', REQUESTS[2:] * 2),
     "otlp-lines-bom": lambda: b"\xef\xbb\xbf" + lines(REQUESTS).replace(b"\n", b"\r\n\r\n"),
     "otlp-announced": lambda: lines(
         [{"resourceLogs": [{"scopeLogs": [{"logRecords": [ANNOUNCEMENT]}]}]}, *REQUESTS]
@@ -146,8 +155,10 @@ FILES = {
     "otlp-document": lambda: document({"resourceSpans": RESOURCES} | LOGS),
     "otlp-indented": lambda: document({"resourceSpans": RESOURCES}, indent=1),
     "otlp-several-indented": lambda: lines(REQUESTS[2:], indent=1),
+    "otlp-several-crlf": lambda: lines(REQUESTS[2:], indent=1).replace(b"\n", b"\r\n"),
     "otlp-list": lambda: document(REQUESTS),
     "tempo": lambda: document({"trace": {"resourceSpans": RESOURCES}, "status": "PARTIAL"}),
+    "tempo-lines": lambda: around(b'{"trace":%b,"status":"PARTIAL"}\n', REQUESTS[1:]),
     "be32": lambda: be32(messages() * 2),
     "varint": lambda: b"".join(varint(len(message)) + message for message in messages()),
     "zstd-each": lambda: be32(map(zstd, messages()[2:] * 3)),
@@ -309,17 +320,67 @@ HUGE_SPAN = lines(
     "content",
     [
         b"T1|w(x)|1\n" * 999,
-        b"starting\n" * 999 + lines(REQUESTS),
+        b"[main] starting\n" + lines(REQUESTS[2:], indent=1),
+        around(b"[main] INFO - %b\n", REQUESTS),
+        around(b"2026-12-01T10:00:00Z stdout P %b\n2026-12-01T10:00:00Z stdout F\n", REQUESTS[2:]),
+        document([{"result": request} for request in REQUESTS[2:]]),
         HUGE_SPAN,
         be32([block(1, block(2, block(2, block(5, b"x" * 9999))))]),
         be32([block(1, block(2, block(2, number(2, 9)) * 999))]),  # one batch of log records
         be32([zstd(block(1, bytes(10**6)))]) * 99,
     ],
-    ids=["std", "console", "json-span", "protobuf-span", "logs", "zstd-frame"],
+    ids=[
+        *("std", "indented-in-log", "long-line-in-log", "parts-of-lines", "wrapped"),
+        *("json-span", "protobuf-span", "logs", "zstd-frame"),
+    ],
 )
 def test_what_cannot_be_cut_is_refused(content, write):
     with pytest.raises(LimitError, match=r"(?s)cannot be read in pieces.*--memory"):
         read_feed(make_feed(write(content), PIECE, LIMIT))
+
+
+@pytest.mark.parametrize(
+    ("template", "last"),
+    [
+        (b'{"result":%b}\n', b'{"error":{"message":"late"}}'),
+        (b'{"trace":%b}\n', b'{"resourceSpans":[]}\n{"trace":{},"status":"PARTIAL"}'),
+    ],
+)
+def test_an_incomplete_answer_is_noticed_in_any_piece(template, last, write):
+    path = write(around(template, [{"resourceSpans": [{}]}] * 2) + b"\n" * PIECE + last)
+    whole = read_whole(path)
+    assert "incomplete" in whole["left_out"][0]
+    assert read_in_pieces(path, PIECE, LIMIT) == whole
+
+
+def test_a_first_compressed_frame_may_be_longer_than_the_head(write, monkeypatch):
+    monkeypatch.setattr(shares, "_HEAD", 64)
+    path = write(FILES["zstd-each"]())
+    assert read_in_pieces(path, PIECE, LIMIT) == read_whole(path)
+
+
+def test_a_small_file_of_compressed_frames_is_read_in_pieces(write):
+    content = be32([zstd(messages()[1])] * 8)
+    pieces, _files = read_feed(make_feed(write(content), 2 * len(content)))
+    assert max(len(piece.table) for piece in pieces) <= sum(len(p.table) for p in pieces) / 2
+
+
+@pytest.mark.parametrize(
+    ("values", "damage"),
+    [(REQUESTS, cut), (TRACES, cut), (TRACES, replace_last(b"1000000000000002", b"tru"))],
+)
+def test_a_long_broken_line_costs_only_itself(values, damage, write):
+    path = write(damage(lines([values[0], values[2], values[1]])))
+    read = read_in_pieces(path, PIECE, LIMIT, keep_going=True)
+    assert read["table"] == read_whole(path, keep_going=True)["table"]
+    assert ":line 3" in read["left_out"][0]
+
+
+def test_a_file_that_is_truncated_meanwhile_is_not_taken_for_whole(write):
+    feed = make_feed(write(FILES["be32"]()), PIECE // 4, LIMIT)
+    write(b"")
+    with pytest.raises(UsageError, match="changed while it was read"):
+        read_feed(feed)
 
 
 def test_only_an_explicit_limit_applies(write, monkeypatch):

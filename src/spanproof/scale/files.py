@@ -21,7 +21,7 @@ from spanproof.formats.pieces.shares import PIECES_PER_SHARE, Share, plan_shares
 from spanproof.formats.pieces.summary import Ending, join_shares
 from spanproof.formats.readers import Reading
 from spanproof.formats.source import over_limit
-from spanproof.formats.storage import Uri, stamp_of
+from spanproof.formats.storage import Uri, refuse_change, stamp_of
 from spanproof.recording.files import Paths, conclude, list_files, may_skip, refuse_prose
 from spanproof.recording.sizes import estimate_from_sizes
 from spanproof.scale.engine import Task
@@ -117,6 +117,8 @@ class FileFeed:
         try:
             refuse_prose(file.name, found=file.found)
             yield from read_share(file.name, file.path, share, self._how, self._room)
+            if share.format and _has_shrunk(file):  # its later shares would be taken for empty
+                raise refuse_change(file.name)
         except TraceError as error:
             if share.format or not may_skip(error, self._how, found=file.found):
                 raise
@@ -130,6 +132,13 @@ class FileFeed:
         results = [_join([own[-1] for _number, own in tasks]) for _input, tasks in by_input]
         files = [(f.path if f.path == f.name else f.name, f.found) for f in self._files]
         return conclude(files, results, self._how)
+
+
+def _has_shrunk(file: _File) -> bool:
+    try:
+        return stamp_of(file.path)[0] < file.stamp[0]
+    except OSError:
+        return True
 
 
 def _join(last: list[Reading]) -> Reading | TraceError:

@@ -23,7 +23,7 @@ from spanproof.formats.pieces.outline import Node, outline
 from spanproof.formats.pieces.piece import Line, Piece, Segment, place_in_line
 
 _KEY: Final = re.compile(rb'[ \t\r\n]*+"(\w{1,64})"[ \t\r\n]*+:[ \t\r\n]*+')
-_INDENTED_END: Final = b"\n}\n"
+_INDENTED_END: Final = re.compile(rb"\n\}\r?\n")
 _KEY_BYTES: Final = 2**12
 
 
@@ -67,12 +67,22 @@ class Splitter:
         has_more = root.is_closed and content.clamp(following + 1) > following
         if has_more and root.end < content.find(b"\n", root.begin, following):
             yield from self.split_lines(begin, END)
-        elif has_more and self._syntax.is_otlp and content.read(root.end - 2, 3) == _INDENTED_END:
-            yield from self.split_lines(begin, END, _INDENTED_END)
-        elif has_more and content.read(following, 1) in b"{[":
+        elif has_more and self._syntax.is_otlp and (ending := self._find_ending(root)):
+            yield from self.split_lines(begin, END, ending)
+        elif has_more and (content.read(following, 1) in b"{[" or self._is_long(following, END)):
             raise self._room.refuse("a text with several JSON documents", f"byte {following}")
         else:
             yield from self._split_document(root, following if has_more else -1, None)
+
+    def _find_ending(self, root: Node) -> bytes:
+        """The last line of an indented object, with the line ends around it; else nothing."""
+        found = _INDENTED_END.match(self._content.read(root.end - 2, 4))
+        return found[0] if found else b""
+
+    def _is_long(self, begin: int, end: int) -> bool:
+        return (
+            self._content.clamp(min(end, begin + self._room.limit + 1)) > begin + self._room.limit
+        )
 
     def split_lines(self, at: int, end: int, ending: bytes = b"\n") -> Iterator[Piece]:
         """The values between two offsets, each of which ends with `ending`."""
@@ -105,7 +115,13 @@ class Splitter:
         last = end - (content.read(end - 1, 1) == b"\n")
         root = outline(content, first, last, self._room)
         following = content.skip_space(root.end)
+        if root.is_closed and self._is_long(following, last):
+            raise self._room.refuse("a line with text before its JSON", f"line {line.number}")
         within = line if ending == b"\n" else None
+        if within and self._keep_going and not root.is_closed:  # all of it is left out
+            cut = _broken("JSON cut off: the line ends in the middle of a value", last)
+            self.broken.append(place_in_line(cut, line))
+            return
         yield from self._split_document(root, following if following < last else -1, within)
 
     def _split_document(self, root: Node, trailing: int, line: Line | None) -> Iterator[Piece]:

@@ -13,6 +13,7 @@ import numpy as np
 
 from spanproof.arrays import Bytes
 from spanproof.errors import TraceError
+from spanproof.formats.incomplete import INCOMPLETE
 
 _LINE: Final = re.compile(r"(?:^|(?<= at or before ))line (\d+)")
 _BYTE: Final = re.compile(r"byte (\d+)")
@@ -92,8 +93,11 @@ class Piece:
 
 def place_in_line(error: TraceError, line: Line | None) -> TraceError:
     """An error that is placed by its byte in the file or by a path, placed within a line."""
-    if line is None or not error.place:
+    if line is None:
         return error
+    if not error.place:
+        is_of_line = error.found.startswith(INCOMPLETE)
+        return TraceError(error.found, f"line {line.number}") if is_of_line else error
     byte = _BYTE.fullmatch(error.place)
     within = f", byte {int(byte[1]) - line.offset}" if byte else line.separator + error.place
     return type(error)(error.found, f"line {line.number}{within}", error.hint)

@@ -18,7 +18,7 @@ from spanproof.formats.otlp.signals import apart
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.pieces.content import END, Content, Room
 from spanproof.formats.pieces.piece import Piece, Segment
-from spanproof.formats.source import allowance, unzstd
+from spanproof.formats.source import allowance, compression_of, unzstd
 from spanproof.table.values import varint
 
 _ITEM_TAGS: Final = (0x0A, 0x12, 0x12)  # of the resources, scopes and records within a request
@@ -38,8 +38,11 @@ class _Unit(NamedTuple):
 def guess_framing(head: bytes) -> str:
     """The framing of a stream whose first message is longer than `head`; else ""."""
     size, begin = _varint(head, 0)
-    if head[4:5] == b"\n" and int.from_bytes(head[:4]) + 4 > len(head) and head[0] < 0x80:
-        return frames.BE32
+    if int.from_bytes(head[:4]) + 4 > len(head) and head[0] < 0x80:
+        if head[4:5] == b"\n":
+            return frames.BE32
+        if compression_of(head[4:8]) == "zstd":
+            return frames.BE32_ZSTD
     is_varint = begin > 0 and head[begin : begin + 1] == b"\n" and begin + size > len(head)
     return frames.VARINT if is_varint else ""
 

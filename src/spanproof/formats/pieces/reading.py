@@ -17,6 +17,7 @@ from spanproof.arrays import Bytes
 from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats import readers
 from spanproof.formats.how import How
+from spanproof.formats.json_values import BrokenTextError
 from spanproof.formats.otlp import frames
 from spanproof.formats.otlp.signals import apart
 from spanproof.formats.otlp.wire import Wire
@@ -35,7 +36,7 @@ from spanproof.formats.pieces.shares import (
 from spanproof.formats.pieces.summary import Ending, Summary
 from spanproof.formats.readers import Reading
 from spanproof.formats.recognition import UTF8_BOM
-from spanproof.formats.source import Source
+from spanproof.formats.source import Source, compression_of
 from spanproof.table import Table
 from spanproof.table.identity import raw_ids
 from spanproof.table.mixed import Mixed
@@ -49,6 +50,11 @@ _OTLP: Final = Syntax(
     ": ",
     is_otlp=True,
 )
+_ANSWER_HEAD: Final = 256
+_EMPTY_ANSWERS: Final = {  # of Jaeger's API v3 and of Tempo
+    b'"result"': b'{"result":{"resourceSpans":[]}}\n',
+    **dict.fromkeys((b'"trace"', b'"batches"'), b'{"trace":{"resourceSpans":[]}}\n'),
+}
 _GROUPED: Final = {
     "jaeger": Syntax("data|spans", b"[]\n", ", "),
     "zipkin": Syntax("", b"[]\n", ", "),
@@ -83,9 +89,7 @@ class _Reader:
         if not self._format:
             fits = content.clamp(room.limit + 1) <= room.limit
             is_small = content.clamp(room.target + 1) <= room.target
-            if fits and (
-                (is_small and content.read(0, 4) != b"PAR1") or not self._recognise_stream()
-            ):
+            if fits and ((is_small and not self._is_packed()) or not self._recognise_stream()):
                 yield self._read_whole()
                 return
             self._format = self._format or recognise_head(content, self._how)
@@ -101,6 +105,11 @@ class _Reader:
         except TraceError as error:
             self._stop(error, has_begun=has_begun)
         yield self._end()
+
+    def _is_packed(self) -> bool:
+        """Whether its parts are compressed, so that its size says little."""
+        head = self._content.read(0, 8)
+        return head.startswith(b"PAR1") or compression_of(head[4:]) == "zstd"
 
     def _recognise_stream(self) -> bool:
         """Whether a file that could be read whole is better read in pieces."""
@@ -130,9 +139,9 @@ class _Reader:
         return readers.read_source(source, "", self._how)
 
     def _stop(self, error: TraceError, *, has_begun: bool) -> None:
-        """Once records were handed on, the file cannot be skipped."""
-        if has_begun and isinstance(error, NotATraceError):
-            error = TraceError(*error.args)
+        """A piece without a trace does not show that the file has none, and may be skipped."""
+        if isinstance(error, NotATraceError):
+            error = TraceError(*error.args) if has_begun else self._room.refuse("this kind of file")
         if not (has_begun and self._how.keep_going):
             raise shift_lines(error, self._content.count_lines(0, self._begin)) from None
         rest = TraceError(f"{error.found}; the text from there on was not all read", error.place)
@@ -160,7 +169,7 @@ class _Reader:
         if self._format.startswith(frames.SINGLE):
             return _announced_last(self._read_protobuf(), self._room)
         if self._format.startswith(OTLP_JSON):
-            return _announced_last(map(self._read_otlp, self._split(_OTLP)), self._room)
+            return _announced_last(self._read_text(), self._room)
         if self._format.startswith(tuple(_GROUPED)):
             return self._read_grouped(self._format.partition("-")[0])
         return self._read_rows()
@@ -198,6 +207,18 @@ class _Reader:
             raise self._room.refuse(f"text with {reading.format}")
         self._summary.add(reading.notes, map(piece.place, reading.left_out))
         return reading.mixed
+
+    def _read_text(self) -> Iterator[Mixed]:
+        """If the file begins with a backend's answer, each piece of lines begins with one too.
+
+        Only then does the reader look for what the answers say that they lack.
+        """
+        head = self._content.read(0, _ANSWER_HEAD)
+        answer = next((line for key, line in _EMPTY_ANSWERS.items() if key in head), b"")
+        for piece in self._split(_OTLP._replace(first_line=answer or _OTLP.first_line)):
+            if piece.lines_before is not None:
+                piece.repeated = answer
+            yield self._read_otlp(piece)
 
     def _read_otlp(self, piece: Piece) -> Mixed:
         source, how = self._source(piece.take()), self._how
@@ -248,7 +269,11 @@ class _Reader:
                 try:
                     wire = reader.to_wire(piece.data, keep_going=self._how.keep_going)
                 except TraceError as error:
-                    raise piece.place(error) from None
+                    is_line = piece.line is not None and isinstance(error, BrokenTextError)
+                    if not (is_line and self._how.keep_going):
+                        raise piece.place(error) from None
+                    self._summary.add(Counter(), [piece.place(error)])
+                    continue
                 gaps = find_gaps(piece.data, wire.notes) if family == "jaeger" else []
                 self._summary.add(wire.notes, map(piece.place, wire.left_out + gaps))
                 if piece.repeated:

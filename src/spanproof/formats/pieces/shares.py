@@ -8,11 +8,12 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.errors import NotATraceError, SpanproofError
+from spanproof.errors import NotATraceError, SpanproofError, TraceError
 from spanproof.formats.how import How
 from spanproof.formats.otlp import frames
 from spanproof.formats.pieces import protobuf
 from spanproof.formats.pieces.content import END, Content, Room, open_content
+from spanproof.formats.pieces.json_text import has_lines
 from spanproof.formats.recognition import UTF8_BOM, may_be_text, recognise
 
 OTLP_JSON: Final = "otlp-json"
@@ -22,6 +23,10 @@ PIECES_PER_SHARE: Final = 8
 _HEAD: Final = 2**20
 _CUT: Final = (frames.SINGLE, PARQUET, "jaeger", "zipkin", "clickhouse")
 _REQUEST: Final = re.compile(rb'"(?:resource_?(?:spans|metrics|logs)|batches)"\s*+:', re.IGNORECASE)
+_OPENING: Final = re.compile(rb'[\[\s]*+\{\s*+"')
+_PART_OF_A_LINE: Final = re.compile(  # container runtimes cut long lines: CRI's log, and Docker's
+    rb' std(?:out|err) P |(?<!\\n)","stream":"std'
+)
 
 
 class Share(NamedTuple):
@@ -44,22 +49,42 @@ def recognise_head(content: Content, how: How) -> str:
 
     Raises NotATraceError for a file that is not text and whose beginning is in no format.
     """
-    from spanproof.formats.pieces.json_text import has_lines
-
     head = read_head(content)
     if how.monitor is not None or how.log_map or how.log_regex or not any(head[:4]):
         return ""
     data = np.frombuffer(head, np.uint8)
     try:
         name = recognise(data)
-    except NotATraceError:
-        if may_be_text(data):  # traces may be printed further on
-            return ""
+    except TraceError as error:
+        if isinstance(error, NotATraceError) and may_be_text(data):
+            return _recognise_log(head, "")
         if not (name := protobuf.guess_framing(head) if len(head) == _HEAD else ""):
             raise
-    if name == OTLP_JSON and _REQUEST.search(head):
-        return OTLP_LINES if has_lines(head.removeprefix(UTF8_BOM)) else name
+    if name == OTLP_JSON:
+        return _recognise_otlp(head.removeprefix(UTF8_BOM).lstrip())
     return name if name.startswith(_CUT) and not (name == PARQUET and content.compression) else ""
+
+
+def _recognise_otlp(head: bytes) -> str:
+    """`recognise` takes any text that begins with a bracket for OTLP/JSON."""
+    if not has_lines(head):
+        if not _OPENING.match(head):
+            return _recognise_log(head, "")
+        return OTLP_JSON if _REQUEST.search(head) else ""
+    if _REQUEST.search(head.partition(b"\n")[0]):
+        return OTLP_LINES
+    return _recognise_log(head, OTLP_LINES if _REQUEST.search(head) else "")
+
+
+def _recognise_log(head: bytes, otherwise: str) -> str:
+    """A program's output can be cut between any lines if each request stands within one."""
+    from spanproof.formats.printed.sifting import sift
+
+    sifted = sift(head)
+    formats = {piece.format for piece in sifted.pieces}
+    if sifted.rearranged or formats - {OTLP_JSON} or _PART_OF_A_LINE.search(head):
+        return ""
+    return OTLP_LINES if formats else otherwise
 
 
 def plan_shares(path: str, how: How, room: Room) -> list[Share]:
