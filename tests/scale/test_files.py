@@ -147,7 +147,8 @@ FILES = {
     "otlp-lines-after-others": lambda: b"starting\n" + lines(REQUESTS[2:] * 2),
     "otlp-lines-prefixed": lambda: around(b"[main] INFO - %b\n", REQUESTS[2:] * 2),
     "otlp-lines-compose": lambda: around(b"web-1  | %b\ndb-1   | ready\n", REQUESTS[2:] * 2),
-    "otlp-lines-wrapped": lambda: around(b'{"result":%b}\n', REQUESTS[2:] * 2),
+    "otlp-lines-wrapped": lambda: around(b'{"result":%b}\n', REQUESTS),
+    "otlp-wrapped": lambda: document({"result": {"resourceSpans": RESOURCES}}, indent=1),
     "otlp-lines-bom": lambda: b"\xef\xbb\xbf" + lines(REQUESTS).replace(b"\n", b"\r\n\r\n"),
     "otlp-announced": lambda: lines(
         [{"resourceLogs": [{"scopeLogs": [{"logRecords": [ANNOUNCEMENT]}]}]}, *REQUESTS]

@@ -57,7 +57,7 @@ class Splitter:
         self._keep_going = keep_going
         self.broken: list[TraceError] = []
         self.n_lines = 0  # that were passed
-        self.is_lines = False
+        self.is_lines = self.has_envelope = False
 
     def split_text(self, begin: int) -> Iterator[Piece]:
         """A document, or lines whose first is too long for `has_lines`."""
@@ -124,9 +124,20 @@ class Splitter:
             return
         yield from self._split_document(root, following if following < last else -1, within)
 
+    def _unwrap(self, root: Node) -> Node | None:
+        """The large request that is all of an answer of Jaeger's API v3."""
+        if root.n_commas or not (root.is_closed and root.children):
+            return None
+        content, request = self._content, root.children[0]
+        key = _KEY.fullmatch(content.read(root.begin + 1, min(request.begin - root.begin - 1, 256)))
+        ends = content.read(content.skip_space(request.end), 1) == b"}"
+        return request if key and key[1] == b"result" and ends else None
+
     def _split_document(self, root: Node, trailing: int, line: Line | None) -> Iterator[Piece]:
         """`trailing` is the offset of text behind the value, or −1."""
         goes_on = self._keep_going and (self._syntax.is_otlp or line is not None)
+        if self._syntax.is_otlp and (request := self._unwrap(root)):
+            root, self.has_envelope = request, True
         try:
             for piece in _Document(self._content, self._syntax, self._room).split(root):
                 piece.line = line

@@ -153,7 +153,7 @@ class _Reader:
         summary.of_storage += content.left_out
         summary.notes += content.notes
         if self._splitter:
-            summary.add(Counter(), self._splitter.broken)
+            summary.add(Counter(envelope=int(self._splitter.has_envelope)), self._splitter.broken)
             summary.n_lines = self._splitter.n_lines
         is_lines = self._format == OTLP_JSON and self._splitter and self._splitter.is_lines
         return Ending(
