@@ -245,6 +245,23 @@ def test_rewritten_rows_without_events_can_be_converted(path):
     assert encode(read_parquet(path)) == encode(table)
 
 
+def test_texts_that_are_stored_one_by_one_are_not_gathered(path, monkeypatch):
+    texts = pa.array(f"{i:09}" for i in range(5000))
+    rows = pa.table({"same": ["x"] * len(texts), "overflowing": texts, "plain": texts})
+    pq.write_table(rows, path, use_dictionary=["same", "overflowing"], dictionary_pagesize_limit=99)
+    assert parquet.find_dictionaries(pq.read_metadata(path), 0) == [0, 1]
+    monkeypatch.setattr(parquet, "_GATHERED_MAX", 1000)
+    assert parquet.find_dictionaries(pq.read_metadata(path), 0) == [0]
+
+
+@pytest.mark.parametrize("encoding", ["PLAIN", "DELTA_LENGTH_BYTE_ARRAY", "DELTA_BYTE_ARRAY"])
+def test_rewritten_texts_may_have_any_encoding(path, encoding):
+    write_parquet(table := on_hosts("a", "b"), path)
+    options = {"use_dictionary": False, "store_schema": False}
+    pq.write_table(pq.read_table(path), path, column_encoding={"name": encoding}, **options)
+    assert records([read_parquet(path)]) == records([table])
+
+
 def on_hosts(*hosts: str) -> Table:
     """A request for each host, with three spans."""
     messages = [TracesData() for _ in hosts]

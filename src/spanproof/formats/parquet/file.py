@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
+from functools import partial
 from math import inf
 from os import SEEK_END, PathLike
 from pathlib import Path
@@ -50,6 +51,7 @@ BATCH_BYTES: Final = 2**24
 _ROW_GROUP: Final = 2**17
 _ROW_GROUP_BYTES: Final = 2**26  # in memory, with each row's copy of its resource
 _REPEATS: Final = 8  # times the limit that those copies may be, since few are held at once
+_GATHERED_MAX: Final = 2**22  # bytes of one column in one row group
 _FOOTER_BYTES_MIN: Final = 2**20
 _FOOTER_BATCHES: Final = 2  # the largest footer that is held while row groups are read, in batches
 
@@ -141,15 +143,17 @@ class _Reader:
         """A footer of more than `footer_bytes` is not used if the rows can do without it."""
         import pyarrow.parquet as pq
 
-        options = {
-            "page_checksum_verification": True,
-            "thrift_string_size_limit": 2 * footer.METADATA_MAX,
-            "thrift_container_size_limit": 2**24,
-            "buffer_size": 2**16,  # or whole column chunks are held
-            "pre_buffer": False,
-        }
+        self._open = partial(
+            pq.ParquetFile,
+            file,
+            page_checksum_verification=True,
+            thrift_string_size_limit=2 * footer.METADATA_MAX,
+            thrift_container_size_limit=2**24,
+            buffer_size=2**16,  # or whole column chunks are held
+            pre_buffer=False,
+        )
         with as_trace_errors():
-            self.parquet = pq.ParquetFile(file, **options)
+            self.parquet = self._open()
             metadata, schema = self.parquet.metadata, self.parquet.schema_arrow
             offset = file.seek(0, SEEK_END) - 8 - metadata.serialized_size
             self.footer = footer.read_footer(metadata.metadata or {}, offset)
@@ -162,10 +166,6 @@ class _Reader:
             leaves = [metadata.schema.column(i) for i in range(metadata.num_columns)]
             if self.footer is None:
                 self.columns = [name for names in find_columns(schema).values() for name in names]
-                texts = [i for i, leaf in enumerate(leaves) if leaf.logical_type.type == "STRING"]
-                self.parquet = pq.ParquetFile(
-                    file, metadata=metadata, read_dictionary=texts, **options
-                )
             else:
                 signals = self.footer.signals
                 if not schema.equals(file_schema(signals, self.footer.version)):
@@ -196,7 +196,13 @@ class _Reader:
         # Arrow reads a nested dictionary only within one row group at a time.
         size = self.groups[group]
         n = max(1, min(size.n_rows, size.n_rows * batch_bytes // max(size.unpacked_bytes, 1)))
-        return self.parquet.iter_batches(n, [group], self.columns, use_threads=False)
+        parquet = self.parquet
+        if self.footer is None:
+            metadata = parquet.metadata
+            coded = find_dictionaries(metadata, group)
+            texts = [i for i in coded if metadata.schema.column(i).logical_type.type == "STRING"]
+            parquet = self._open(metadata=metadata, read_dictionary=texts)
+        return parquet.iter_batches(n, [group], self.columns, use_threads=False)
 
     def read_whole(self, max_bytes: int) -> Mixed:
         if self.footer is None:
@@ -298,6 +304,24 @@ def measure_groups(metadata: FileMetaData, leaves: Iterable[int]) -> list[RowGro
         found.append(RowGroup(group.num_rows, stored, unpacked))
     if sum(group.n_rows for group in found) != metadata.num_rows:  # Arrow would read so few
         raise TraceError("Parquet whose numbers of rows do not add up", hint=HINT)
+    return found
+
+
+def find_dictionaries(metadata: FileMetaData, group: int) -> list[int]:
+    """The leaves to read as dictionaries, so that a text that recurs stays one text.
+
+    Not those whose texts are mostly stored one by one: Arrow would gather all of the row group's.
+    """
+    found, chunks = [], metadata.row_group(group)
+    for leaf, chunk in enumerate(map(chunks.column, range(chunks.num_columns))):
+        encodings = " ".join(chunk.encodings)
+        in_dictionary = chunk.data_page_offset - (chunk.dictionary_page_offset or 0)
+        has_overflowed = (
+            chunk.total_uncompressed_size > _GATHERED_MAX
+            and 2 * in_dictionary < chunk.total_compressed_size
+        )
+        if "DICTIONARY" in encodings and "DELTA" not in encodings and not has_overflowed:
+            found.append(leaf)
     return found
 
 

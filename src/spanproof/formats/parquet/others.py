@@ -12,7 +12,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from spanproof.errors import TraceError
-from spanproof.formats.parquet.file import RowGroup, measure_groups, refuse_size
+from spanproof.formats.parquet.file import RowGroup, find_dictionaries, measure_groups, refuse_size
 from spanproof.formats.parquet.footer import FORMAT
 from spanproof.formats.parquet.rows import as_trace_errors
 from spanproof.table import views
@@ -45,17 +45,21 @@ def list_groups(file: IO[bytes]) -> list[RowGroup]:
 def batches_in(
     file: IO[bytes], columns: list[str], groups: range, n_rows: int, max_bytes: int
 ) -> Iterator[pa.RecordBatch]:
-    """So many rows of these groups at a time, texts as dictionaries. Raises TraceError, LimitError.
+    """So many rows of these groups at a time. Raises TraceError, LimitError.
 
     A text that recurs is stored once, and is far more once each row has it: that is measured.
     """
     with as_trace_errors(_HINT):
         metadata, total = pq.read_metadata(file), 0
-        leaves = list(range(metadata.num_columns))
-        parquet = pq.ParquetFile(
-            file, read_dictionary=leaves, buffer_size=2**16, pre_buffer=False, **_WITHOUT_EXTENSIONS
-        )
         for group in groups:  # a nested dictionary is of one group
+            parquet = pq.ParquetFile(
+                file,
+                metadata=metadata,
+                read_dictionary=find_dictionaries(metadata, group),
+                buffer_size=2**16,
+                pre_buffer=False,
+                **_WITHOUT_EXTENSIONS,
+            )
             for batch in parquet.iter_batches(n_rows, [group], columns, use_threads=False):
                 batch.validate(full=True)
                 total += (size := sum(map(_text_bytes, batch.columns)))
