@@ -113,7 +113,6 @@ def test_no_window_of_exported_metrics_and_logs_fails():
 @pytest.mark.parametrize(
     ("path", "code"),
     [
-        (SHOP / "stale.jsonl.gz", "consistency.linearizable"),
         (SHOP / "deadlock.jsonl.gz", "deadlock.actual"),
         (SHOP / "race.jsonl.gz", "race.schedulable"),
         (DATA / "otel/synthetic/graphs/link-cycle.jsonl", "causality.cycle"),
@@ -128,6 +127,20 @@ def test_no_window_of_exported_metrics_and_logs_fails():
 def test_a_window_that_holds_a_fault_fails(path, code):
     report = spanproof.check(path, only=code, missing="both")
     assert (report.verdict, list(report.counts)) == (Verdict.VIOLATED, [code])
+
+
+@pytest.mark.parametrize(("unique", "word"), [("true", "failed"), ("false", "unknown")])
+def test_a_stale_read_fails_a_window_if_the_mapping_says_that_values_are_unique(
+    tmp_path, unique, word
+):
+    told = {"key": "key", "f": "function", "arg": "argument", "ret": "result"}
+    (tmp_path / "stock.toml").write_text(
+        f'[history.stock]\nlevel = "linearizable"\ninitial = 1000\nunique = {unique}\n'
+        'select = { kind = "*", "spanproof.history.id" = "stock" }\n'
+        + "".join(f'{key} = "attr:spanproof.history.{name}"\n' for key, name in told.items())
+    )
+    options = {"only": "consistency", "missing": "both", "names": str(tmp_path / "stock.toml")}
+    assert spanproof.check(SHOP / "stale.jsonl.gz", **options).verdict.word == word
 
 
 @pytest.mark.parametrize("code", summary_spans.FAILING)

@@ -111,6 +111,7 @@ class History:
       them.
     - `strange`: the functions of a file that match no known type of object. Such a history has no
       operations.
+    - `unique`: in the whole run, no key gets an earlier value again and no element is added twice.
     """
 
     object: str
@@ -136,6 +137,7 @@ class History:
     assumed: frozenset[Assumed] = frozenset()
     strange: tuple[str, ...] = ()
     remarks: Remarks = field(default_factory=Remarks)
+    unique: bool = False
 
     def __len__(self) -> int:
         return int(self.f.size)

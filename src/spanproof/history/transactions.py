@@ -59,6 +59,7 @@ class Transactions:
       every value that is read must have been written.
     - `assumed`: the assumptions that the reader made because neither the file nor the caller stated
       them.
+    - `unique`: in the whole run, no key gets an earlier value again.
     """
 
     object: str
@@ -80,6 +81,7 @@ class Transactions:
     complete: bool = True
     assumed: frozenset[Assumed] = frozenset()
     remarks: Remarks = field(default_factory=Remarks)
+    unique: bool = False
 
     def __len__(self) -> int:
         return int(self.outcome.size)

@@ -14,12 +14,13 @@ _REGISTERS: Final = ("register", "cas-register", "kv")
 
 
 def mark_as_window(history: History | Transactions) -> History | Transactions:
-    """Nothing says that it is complete; that values are unique, only if they look so.
+    """It is not complete, and its values are unique only if they are declared and look so.
 
+    A window alone cannot show that values are unique: any of them may be written again outside it.
     O(n log n).
     """
     assumed = history.assumed - {Assumed.NO_GAPS}
-    if Assumed.NO_REPEATS in assumed and _repeats_values(history):
+    if not history.unique or _repeats_values(history):
         assumed -= {Assumed.NO_REPEATS}
     return replace(history, complete=False, assumed=assumed)
 

@@ -43,7 +43,7 @@ T = TypeVar("T")
 _TABLE: Final = "history"
 KEYS: Final = (
     "select", "process", "object", "key", "f", "arg", "ret", "missing", "parent_call", "complete",
-    "initial", "level", "outcome", "time", "transaction",
+    "unique", "initial", "level", "outcome", "time", "transaction",
 )  # fmt: skip
 _OUTCOMES: Final = ("info", "fail")
 _LEVELS: Final = frozenset(level for levels in LEVELS.values() for level in levels)
@@ -90,6 +90,7 @@ class _Reader(KeyReader):
             missing=self._one_of(table.get("missing", UNKNOWN), (NULL, UNKNOWN), "missing"),
             call=self._call(table.get("parent_call", OUTERMOST)),
             complete=self._flag(table.get("complete", False), "complete"),
+            unique=self._flag(table.get("unique", False), "unique"),
             initial=self._initial(table),
             level=self._levels(table.get("level", "")),
             assumed=frozenset(() if "object" in table else {Assumed.OBJECT}),

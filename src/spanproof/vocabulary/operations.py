@@ -15,6 +15,7 @@ ID: Final = "spanproof.history.id"
 OBJECT: Final = "spanproof.history.object"
 INITIAL: Final = "spanproof.history.initial"
 COMPLETE: Final = "spanproof.history.complete"
+UNIQUE: Final = "spanproof.history.unique"
 LEVEL: Final = "spanproof.history.level"
 SETTLING: Final = "spanproof.history.settling_ns"
 SESSION: Final = "spanproof.history.session"
@@ -42,6 +43,7 @@ LEVELS: Final = {
     ID: "if there are several histories",
     INITIAL: "if it differs from the object's default",
     COMPLETE: "if true",
+    UNIQUE: "if true",
     LEVEL: "if one was promised",
     SETTLING: "if one was promised",
 }
@@ -54,6 +56,11 @@ MEANINGS: Final = {  # attribute: (type, what it says, example)
     COMPLETE: (
         "boolean",
         "no operation is missing, so that a value without a write is a violation",
+        "true",
+    ),
+    UNIQUE: (
+        "boolean",
+        "no key gets an earlier value again, so that a stale read fails a window of the run",
         "true",
     ),
     LEVEL: ("string", "the level that clients were promised", "linearizable"),

@@ -16,12 +16,13 @@ from tests.support.windows import failures
 import spanproof
 from spanproof import Recording, Verdict
 from spanproof.formats.histories.spans_writer import spans_of
-from spanproof.history import Operation, history_of, transactions_of
+from spanproof.history import Operation, Transaction, history_of, transactions_of
 from spanproof.history.operations import Assumed
 from spanproof.history.recorded.mapping import Condition, Grouping, Part, source
 from spanproof.topics.stores.judge import judge
 from spanproof.topics.stores.levels import levels_of
 from spanproof.vocabulary.consistency import OBJECTS
+from spanproof.vocabulary.operations import UNIQUE
 from spanproof.vocabulary.otlp import SpanKind
 
 PAIRS = {"register": ("write", "read"), "queue": ("enq", "deq"), "stack": ("push", "pop")}
@@ -45,17 +46,43 @@ def seeds(n: int, many: int):
 
 @seeds(1, 80)
 @pytest.mark.parametrize("kind", linear_worlds.KINDS)
-def test_no_window_of_correct_operations_fails(kind, n):
+@pytest.mark.parametrize("unique", [True, False])
+def test_no_window_of_correct_operations_fails(kind, unique, n):
     for seed in range(n):
-        operations = linear_worlds.correct(random.Random(seed), kind, unique=True)
-        no_level_fails(history_of(kind, operations), seed)
+        operations = linear_worlds.correct(random.Random(seed), kind, unique=unique)
+        no_level_fails(replace(history_of(kind, operations), unique=unique), seed)
+
+
+@pytest.mark.parametrize(
+    ("kind", "calls"),
+    [
+        ("register", [("write", 1, None), ("write", 2, None), ("read", None, 1)]),
+        ("queue", [("enq", 1, None), ("deq", None, 1), ("deq", None, 1)]),
+        ("stack", [("push", 1, None), ("pop", None, 1), ("pop", None, 1)]),
+    ],
+)
+def test_a_slow_call_that_ends_after_the_window_may_repeat_a_value(kind, calls):
+    seen = [Operation(*call, 2 * i + 1, 2 * i + 2, 0) for i, call in enumerate(calls)]
+    assert not violated(spans_of(history_of(kind, [*seen, Operation(*calls[0], 0, 9, 1)])))
+    window = history_of(kind, seen)
+    assert not violated(spans_of(window), missing="after")
+    assert violated(spans_of(replace(window, unique=True)), missing="after")
+
+
+def test_a_transaction_outside_the_window_may_repeat_a_value():
+    steps = ("w", "x", 1), ("w", "x", 2), ("r", "x", 1)
+    done = [Transaction([step], "a", 2 * i + 1, 2 * i + 2) for i, step in enumerate(steps)]
+    window = transactions_of("transactions", done)
+    assert not violated(spans_of(window), missing="after")
+    assert violated(spans_of(replace(window, unique=True)), missing="after")
 
 
 @seeds(2, 150)
 @pytest.mark.parametrize("kind", ["transactions", "rw-register", "list-append"])
 def test_no_window_of_transactions_fails_a_level_that_held(kind, n):
     for seed in range(n):
-        no_level_fails(transactions_of(kind, world(kind, seed, transactions=7), initial=None), seed)
+        history = transactions_of(kind, world(kind, seed, transactions=7), initial=None)
+        no_level_fails(replace(history, unique=True), seed)
 
 
 def drawn(chance: random.Random, kind: str) -> list[Operation]:
@@ -85,7 +112,7 @@ def test_a_window_fails_exactly_if_no_missing_operations_mend_it(kind, n):
     outcomes = set()
     for seed in range(n):
         operations = drawn(random.Random(seed), kind)
-        table = spans_of(history_of(kind, operations))
+        table = spans_of(replace(history_of(kind, operations), unique=True))
         fails = bool(violated(table, levels=["linearizable"], missing="both"))
         assert fails is not can_be_completed(kind, operations), operations
         outcomes.add(fails)
@@ -104,8 +131,8 @@ def test_a_window_fails_exactly_if_no_missing_operations_mend_it(kind, n):
         ("w1 w0 r1", Verdict.UNKNOWN),
     ],
 )
-def test_values_are_taken_to_be_unique_while_they_look_so(steps, verdict):
-    spans = process(0, register(*steps.split()))
+def test_values_that_are_declared_unique_must_also_look_so(steps, verdict):
+    spans = process(0, [(name, told | {UNIQUE: True}) for name, told in register(*steps.split())])
     assert spanproof.check(spans, only="consistency").verdict is Verdict.VIOLATED
     (result,) = spanproof.check(spans, only="consistency", missing="both").checks
     assert result.verdict is verdict
@@ -148,7 +175,7 @@ def sql(last: int) -> list[Span]:
 
 @pytest.mark.parametrize("rule", [Grouping(**MARKS), Grouping(id=source("attr:tx"), **MARKS)])
 def test_a_transaction_that_an_edge_cuts_is_left_out(rule):
-    mapping = replace(REGISTER, object="transactions", transaction=rule)
+    mapping = replace(REGISTER, object="transactions", transaction=rule, unique=True)
 
     def verdict(table, low, high, missing):
         end = table.numbers("spans", "end_time_unix_nano") % 1000

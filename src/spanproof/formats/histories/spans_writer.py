@@ -89,6 +89,7 @@ def _resource(history: History | Transactions, id_: str, level: str) -> dict[str
         names.OBJECT: history.object,
         names.INITIAL: _sendable(first),
         names.COMPLETE: history.complete,
+        **({names.UNIQUE: True} if history.unique else {}),
         **({names.ID: id_} if id_ else {}),
         **({names.LEVEL: level} if level else {}),
         **({names.SETTLING: settling} if settling >= 0 else {}),

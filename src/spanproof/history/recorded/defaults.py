@@ -43,7 +43,7 @@ _KEY, _ARGUMENT, _RESULT = (
 )
 _SAID_ONCE: Final = (
     *(names.ID, names.OBJECT),
-    *(names.INITIAL, names.COMPLETE, names.LEVEL, names.SETTLING),
+    *(names.INITIAL, names.COMPLETE, names.UNIQUE, names.LEVEL, names.SETTLING),
 )
 _OPERATION: Final = tuple(
     source(f"attr:{key}") for key in ("db.operation.name", "db.operation", "rpc.method")
@@ -124,7 +124,7 @@ def find_own_operations(places: Places) -> list[tuple[Mapping, Int64]]:
     found = []
     for own in np.split(mine[np.argsort(history, kind="stable")], ends[:-1]):
         row = own[0]
-        initial, complete, level, settling = (
+        initial, complete, unique, level, settling = (
             _first(pool, said[key], own) for key in _SAID_ONCE[2:]
         )
         object_ = "register" if objects[0][row] < 0 else str(objects[1][objects[0][row]])
@@ -145,6 +145,7 @@ def find_own_operations(places: Places) -> list[tuple[Mapping, Int64]]:
             ret={"": _RESULT},
             call=SELF,
             complete=complete is True,
+            unique=unique is True,
             exact=True,
             assumed=frozenset({Assumed.OBJECT} if objects[0][row] < 0 else ()),
             initial=initial,

@@ -127,6 +127,7 @@ class Mapping:
     call       "outermost": a span within another of the same function and key is a part of that
                call; "self": each span is one; a source: those that share it are one
     complete   no operation is missing
+    unique     no key gets an earlier value again, and no element is added twice
     exact      values are as written: 1 and "1" are two
     initial    what every object holds at first; `...`: as the object says
     level      what clients were promised, with commas between several; "" if nothing
@@ -149,6 +150,7 @@ class Mapping:
     missing: str = UNKNOWN
     call: str | Source = OUTERMOST
     complete: bool = False
+    unique: bool = False
     exact: bool = False
     initial: Any = ...
     level: str = ""

@@ -84,6 +84,7 @@ def _history(places: Places, mapping: Mapping, found: Gathered, who: Sessions) -
         keys=views.strings(found.keys[code] for code in used.tolist()),
         row=asked.row.astype(np.int64),
         complete=mapping.complete and not found.lacking,
+        unique=mapping.unique,
         settling=mapping.settling_ns,
         heard=_heard(places, asked.row),
     )

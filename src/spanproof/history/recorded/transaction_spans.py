@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -60,11 +61,12 @@ def whole(places: Places, mapping: Mapping, chosen: Mask, told: OperationLists) 
         )
         for i in order.tolist()
     ]
+    history = transactions_of(
+        mapping.object, found, initial=first, complete=mapping.complete, repeats=False
+    )
     return Recorded(
         name=mapping.name,
-        history=transactions_of(
-            mapping.object, found, initial=first, complete=mapping.complete, repeats=False
-        ),
+        history=replace(history, unique=mapping.unique),
         spans=len(places),
         left_out=left(
             {

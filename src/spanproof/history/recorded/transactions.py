@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Final
 
 import numpy as np
@@ -37,15 +38,13 @@ def transactions(places: Places, mapping: Mapping, edges: Edges = NO_EDGES) -> R
     place = np.empty_like(order)
     place[order] = np.arange(order.size)
     told = _written(found, asked, whole, alone, order)
+    complete = mapping.complete and not found.lacking
+    history = transactions_of(
+        mapping.object, told, initial=mapping.initial, complete=complete, repeats=False
+    )
     return Recorded(
         name=mapping.name,
-        history=transactions_of(
-            mapping.object,
-            told,
-            initial=mapping.initial,
-            complete=mapping.complete and not found.lacking,
-            repeats=False,
-        ),
+        history=replace(history, unique=mapping.unique),
         spans=len(places),
         left_out=found.left_out,
         notes=found.notes,
