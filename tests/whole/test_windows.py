@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import gzip
 import json
-from functools import cache
+from functools import cache, partial
 
 import numpy as np
 import pytest
 from tests.support import lossy_worlds as worlds
 from tests.support import summary_spans
 from tests.support.executions import recorded_spans
+from tests.support.field_worlds import US, calls, host
+from tests.support.parts import differences
 from tests.support.paths import ROOT
+from tests.support.span_worlds import Span, traced
 from tests.support.turing_worlds import ran
 from tests.support.windows import failures, ranks
 
@@ -26,6 +29,7 @@ from spanproof.topics.machines.pram.api import PROGRAMS
 from spanproof.topics.machines.turing.line import parse
 from spanproof.topics.machines.turing.spans import trace_of
 from spanproof.vocabulary import concurrency as names
+from spanproof.vocabulary import parallel, turing
 from spanproof.vocabulary.attributes import THREAD_ID
 
 SHOP = ROOT / "examples/shop/recorded"
@@ -194,6 +198,30 @@ def test_a_restart_outside_the_window_explains_a_fall_without_numbers():
     spans = summary_spans.written([summary_spans.election("a", 1, "b"), *commits])
     assert "raft.commit_monotonic" in spanproof.check(spans, only="consensus").counts
     assert not spanproof.check(spans, only="consensus", missing="both").counts
+
+
+def test_calls_outside_the_window_may_show_that_servers_start_early_by_habit():
+    table = calls((host("a", "h"), host("b", "h", offset_ns=-800 * US)), times=9).table
+    one_call = table.keep(ranks(table, "trace's start") == 0)
+    assert "skew.impossible" not in spanproof.check(table, only="skew").counts
+    assert "skew.impossible" in spanproof.check(one_call, only="skew").counts
+    assert spanproof.check(one_call, only="skew", missing="after").verdict is Verdict.UNKNOWN
+    assert differences(one_call, 2, reading={"missing": "after"}, only="skew") == []
+
+
+def test_the_only_configuration_in_a_window_need_not_be_the_last():
+    first = {turing.STATE: "q0", turing.SYMBOL_READ: "_", turing.HEAD: 0, turing.HALTED: False}
+    run = Span(1, 9, {turing.RESULT: "accept"}, turing.EXECUTION)
+    table = traced([run, Span(2, 3, first, parent=1)])
+    assert spanproof.check(table, only="turing").verdict is Verdict.VIOLATED
+    assert spanproof.check(table, only="turing", missing="after").verdict is Verdict.UNKNOWN
+
+
+def test_tasks_outside_the_window_may_keep_a_worker_busy():
+    run = Span(1, 99, {parallel.WORKERS: 2, parallel.TASK_COUNT: 3}, parallel.PARALLEL_EXECUTION)
+    tasks = [Span(2, end, {}, f"{parallel.TASK}{end}", parent=1) for end in (10, 98)]
+    check = partial(spanproof.check, traced([run, *tasks]), only="parallelism")
+    assert (check().counts, check(missing="after").counts) == ({"parallelism.stragglers": 1}, {})
 
 
 def test_a_missing_parent_is_no_finding_in_a_window():

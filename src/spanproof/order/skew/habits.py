@@ -53,13 +53,18 @@ def late_servers(found: Constraints, doubted: Mask) -> Integers:
     return rows[late & (unnamed | (server != caller))]
 
 
-def read_apart(found: Constraints) -> Integers:
-    """Rows of servers that start just before their callers on one clock, as most of theirs do."""
-    identity = found.identity
-    kind, service = identity.table.numbers("spans", "kind"), identity.service.astype(np.int64) + 1
+def find_early_servers(found: Constraints) -> Integers:
+    """Rows of servers that start just before their callers on one clock."""
     early = (found.kind == Relation.PARENT_START) & (found.source == found.target)
     rows = np.flatnonzero(early & (found.slack_ns < 0) & (found.face_ns > -READING_NS))
-    rows = rows[kind[found.effect[rows]] == SpanKind.SERVER]
+    kind = found.identity.table.numbers("spans", "kind")
+    return rows[kind[found.effect[rows]] == SpanKind.SERVER]
+
+
+def read_apart(found: Constraints) -> Integers:
+    """Rows of early servers, where most calls between the same services are early."""
+    identity, rows = found.identity, find_early_servers(found)
+    service = identity.service.astype(np.int64) + 1
     if found.count(rows) < 2:
         return rows[:0]
 

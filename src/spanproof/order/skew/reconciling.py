@@ -39,6 +39,7 @@ from spanproof.order.skew.grades import Grade
 from spanproof.order.skew.offsets import graph_of
 from spanproof.order.skew.summary import UnsearchedError
 from spanproof.order.skew.system import System
+from spanproof.vocabulary.windows import OUTSIDE
 
 _ROUNDS: Final = 6  # of contradictions that are told apart in one group of clocks
 
@@ -74,7 +75,7 @@ class Reconciled:
     lacking    what could not be decided
     """
 
-    def __init__(self, system: System) -> None:
+    def __init__(self, system: System, *, is_window: bool = False) -> None:
         self.system, self.conflicts = system, list[Conflict]()
         found, clocks = system.constraints, system.clocks
         self._between = found.source != found.target
@@ -83,6 +84,7 @@ class Reconciled:
         self.lacking = ""
         self._left = ~self.visiting
         self._doubted = clocks.assumed & (not system.vouched.service_clock)
+        self._is_window = is_window
         self.fitting = self._peeled()
 
     @property
@@ -108,6 +110,8 @@ class Reconciled:
         if judged.all.constant:
             return judged.all
         self._aside(Conflict(Why.READ_APART, habits.read_apart(found)))
+        if self._is_window:
+            self._excuse_early_servers()
         self._aside(Conflict(Why.LATE, habits.late_servers(found, self._doubted)))
         self._plainly_shared()
         for turn in range(1, 2 * _ROUNDS + 1):
@@ -121,6 +125,13 @@ class Reconciled:
             if not judged.all.infeasible.size:
                 return judged.all
         return self._judged().all
+
+    def _excuse_early_servers(self) -> None:
+        """The calls outside a window may show that these are a habit, too."""
+        rows = habits.find_early_servers(self.system.constraints)
+        if self._left[rows].any():
+            self._left[rows] = False
+            self.lacking = f"a server starts less than 1 ms before its caller, but {OUTSIDE}"
 
     # -- several machines behind a name
 

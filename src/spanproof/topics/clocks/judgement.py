@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from spanproof.arrays import Int64
@@ -29,12 +30,12 @@ def judge_whole(limit: int | None, recording: Recording) -> Judgement:
     identity = order.identity
     if (part := order.table.part) is not None:  # its surveys are of times that may have been moved
         identity = replace(identity, table=replace(order.table, part=part._replace(surveys={})))
+    judge = partial(judged, identity, order.vouched, limit, is_window=recording.is_window)
     try:
-        judgement = judged(identity, order.vouched, limit, clocks=order.clocks)[0]
+        judgement = judge(clocks=order.clocks)[0]
         if not has_conflicts(judgement) or not recording.has_several_runs:
             return judgement
-        clocks = recording.runs.split(order.clocks)
-        return judged(identity, order.vouched, limit, clocks=clocks)[0]
+        return judge(clocks=recording.runs.split(order.clocks))[0]
     except LimitError as error:  # of clocks, whose number no other check minds
         return give_up(len(order.table), error)
 
@@ -58,13 +59,14 @@ def judged(
     resolution: bool = True,
     reference: str | None = None,
     clocks: Clocks | None = None,
+    is_window: bool = False,
 ) -> tuple[Judgement, Reconciled]:
     """The judgement of the times as they were recorded, and the clocks behind it."""
     table, by = identity.table, moved(identity.table)
     system = system_of(
         restored(identity, by), vouched, resolution=resolution, reference=reference, clocks=clocks
     )
-    reconciled, found = Reconciled(system), system.constraints
+    reconciled, found = Reconciled(system, is_window=is_window), system.constraints
     covered = describe_coverage(len(table), len(system.clocks.names), found.n, found.left_out)
     start = table.numbers("spans", "start_time_unix_nano")
     return add_findings(covered, reconciled, by, start, limit), reconciled

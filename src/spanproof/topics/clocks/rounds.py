@@ -163,7 +163,8 @@ def _judge_condensed(
     start = spans.spans.numbers("spans", "start_time_unix_nano")
     covered, limit = _describe_coverage(collected), collected.digest.request.limit
     try:
-        return add_findings(covered, Reconciled(system), by, start, limit, one_run=one_run)
+        reconciled = Reconciled(system, is_window=spans.is_window)
+        return add_findings(covered, reconciled, by, start, limit, one_run=one_run)
     except DetailError as error:
         return error.wanted
     except LimitError as error:

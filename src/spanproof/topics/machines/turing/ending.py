@@ -65,6 +65,8 @@ def _is_last(run: TracedRun, seen: Seen) -> bool:
     """Whether no configuration can have come after it."""
     if seen.halted or (run.steps is not None and seen.step >= run.steps):
         return True
+    if run.is_cut and len(run.seen) == 1:
+        return False
     # Where nothing counts the steps, the end is where the transitions stop.
     return run.steps is None and seen.told is None and all(s.told for s in run.seen[-2:-1])
 

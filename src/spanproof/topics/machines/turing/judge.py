@@ -8,6 +8,7 @@ read off the trace. Source: Sipser, 3rd ed., §3.1.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import chain
 
@@ -41,7 +42,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 
     O(spans log spans + cells recorded).
     """
-    runs = runs_of(recording.order)
+    runs = [replace(run, is_cut=recording.is_window) for run in runs_of(recording.order)]
     found = (fault for run in runs for fault in chain(faults(run), wrong_end(run)))
     return Judgement.of(
         "turing",

@@ -56,6 +56,7 @@ class TracedRun:
     seen: list[Seen] = field(default_factory=list)
     n_unreadable: int = 0
     numbered: bool = True  # by the trace; else by their starts, and a lost one leaves no gap
+    is_cut: bool = False  # by the edge of a window, perhaps
 
     @property
     def steps(self) -> int | None:

@@ -51,7 +51,7 @@ def _judge_part(limit: int | None, recording: Recording) -> Judgement:
     rules: dict[str, Callable[[Run], _Fault | None]] = {
         "parallelism.claim": claims.fault,
         "parallelism.loss": _loss,
-        "parallelism.stragglers": _stragglers,
+        "parallelism.stragglers": partial(_stragglers, is_window=recording.is_window),
     }
     positions = recording.positions
     findings = (
@@ -97,8 +97,10 @@ def _loss(run: Run) -> _Fault | None:
     )
 
 
-def _stragglers(run: Run) -> _Fault | None:
+def _stragglers(run: Run, *, is_window: bool) -> _Fault | None:
     """The last tasks keep few workers busy, and the others idle."""
+    if is_window and not run.n_recorded >= run.n_tasks > 0:  # missing tasks may keep them busy
+        return None
     if (run.workers or 1) < 2 or run.idle < IDLE:
         return None
     idle_ns = round(run.idle * run.length_ns)
