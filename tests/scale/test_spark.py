@@ -63,6 +63,21 @@ def test_without_java_17_there_is_one_line_and_no_file(tmp_path, monkeypatch, ja
 
 
 @needs_spark
+@pytest.mark.parametrize(
+    ("cause", "message"),
+    [
+        ("ModuleNotFoundError: No module named 'spanproof'", "executors lack spanproof"),
+        (': java.io.IOException: Cannot run program "/v/bin/python"', "executors lack spanproof"),
+        (": PythonException\nModuleNotFoundError: No module named 'own'", "failed: Mod.*'own'"),
+        (": Aborted\nCaused by: java.io.IOException: No space left", "failed: java.*No space"),
+    ],
+)
+def test_a_failure_of_spark_names_its_cause(cause, message):
+    with pytest.raises(UsageError, match=message), engine_module.translating_errors():
+        raise ConnectionError(f"An error occurred.\n{cause}\n\tat somewhere")
+
+
+@needs_spark
 @pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="it finds the executor in /proc")
 def test_an_executor_is_killed_and_the_report_is_the_same(tmp_path, monkeypatch, capfd):
@@ -110,6 +125,7 @@ class TestInASession:
         spanproof.convert(SHOP, str(tmp_path / "shop.parquet"))
         whole = read_mixed(tmp_path / "shop.parquet")
         spark.conf.set("spark.sql.execution.arrow.maxRecordsPerBatch", 200)
+        spark.conf.set("spark.sql.execution.arrow.useLargeVarTypes", "True")
         rows = spark.read.parquet(str(tmp_path / "shop.parquet"))
         wanted = without_inputs(spanproof.check(whole))
         assert wanted["findings"]
@@ -126,9 +142,18 @@ class TestInASession:
         path = tmp_path / "otel_traces.parquet"
         path.write_bytes(gzip.decompress((OURS / "clickhouse/map.Parquet.gz").read_bytes()))
         spark.conf.set("spark.sql.legacy.parquet.nanosAsLong", "true")
+        spark.conf.unset("spark.sql.execution.arrow.useLargeVarTypes")
         rows = spark.read.parquet(str(path)).repartition(3)
         got, wanted = (without_inputs(spanproof.check(source)) for source in (rows, path))
         assert (got["inputs"], got["counts"]) == (wanted["inputs"], wanted["counts"])
+
+    def test_a_dataframe_without_partitions_and_a_stream(self, spark, tmp_path):
+        spanproof.convert(SHOP.with_name("one.jsonl.gz"), str(tmp_path / "one.parquet"))
+        rows = spark.read.parquet(str(tmp_path))
+        report = spanproof.check(rows.limit(0), only="structure", parts=1)
+        assert report.verdict is spanproof.Verdict.UNKNOWN
+        with pytest.raises(UsageError, match="streaming DataFrame"):
+            spanproof.check(spark.readStream.schema(rows.schema).parquet(str(tmp_path)))
 
     def test_other_columns_and_another_master_are_refused(self, spark):
         with pytest.raises(TraceError, match="DataFrame: a table, but not spanproof's"):

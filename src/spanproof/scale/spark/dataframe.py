@@ -15,7 +15,7 @@ from uuid import uuid4
 import numpy as np
 import pyarrow as pa
 
-from spanproof.errors import TraceError
+from spanproof.errors import TraceError, UsageError
 from spanproof.formats.clickhouse import blocks, layout
 from spanproof.formats.clickhouse.reader import table_of
 from spanproof.formats.how import AS_USUAL, How
@@ -40,6 +40,8 @@ class DataFrameFeed:
         self._keep_going, self._is_clickhouse = how.keep_going, layout.looks_like(dataframe.columns)
         self.reads = (f"rows {uuid4()}",)
         with translating_errors():
+            if dataframe.isStreaming:
+                raise UsageError("a streaming DataFrame has no end", "check it in foreachBatch")
             try:
                 names = self._choose_columns(dataframe)
             except TraceError as error:
@@ -107,4 +109,4 @@ def _arrow_schema(dataframe: Any) -> pa.Schema:
 
     is_large = dataframe.sparkSession.conf.get("spark.sql.execution.arrow.useLargeVarTypes")
     zone = {"timezone": "UTC"} if "timezone" in signature(to_arrow_schema).parameters else {}
-    return to_arrow_schema(dataframe.schema, prefers_large_types=is_large == "true", **zone)
+    return to_arrow_schema(dataframe.schema, prefers_large_types=is_large.lower() == "true", **zone)

@@ -41,6 +41,12 @@ _COLLECTED_BYTES: Final = 2**25  # of results at once
 _DEPTH_MAX: Final = 8  # of stages without a shuffle between them: Spark recurses through them
 _PARTITIONER_ID: Final = 2**40  # equal partitioners let Spark join channels without a shuffle
 _PROGRESS_SECONDS: Final = 0.5
+_WRONG_PYTHON: Final = (
+    r"No module named '(spanproof|numpy|pyarrow)\b|PYTHON_VERSION_MISMATCH"
+    r'|Cannot run program "[^"]*python'
+)
+_PYTHON_CAUSE: Final = r"(?m)^\w+Error: .+"  # the last line of a worker's traceback
+_JVM_CAUSE: Final = r"(?m)^(?:: |Caused by: )(.+)"
 
 
 def _ignore(_message: str) -> None:
@@ -124,6 +130,8 @@ class SparkEngine:
         A stage with a task for each partition may read it, and no other channel. A task receives
         its partition once, as Spark computes it, and cannot ask for its size.
         """
+        if not messages.getNumPartitions():  # an empty input is still an input, with one task
+            messages = self._make_empty(1)
         self._attached[channel] = messages
         return int(messages.getNumPartitions())
 
@@ -152,7 +160,7 @@ class SparkEngine:
 
     def _define(self, stage: Stage) -> tuple[Any, int]:
         """(the pairs that the stage's tasks give, how many stages led here without a shuffle)."""
-        n, context = stage.n_tasks, self._context
+        n = stage.n_tasks
         reads = {name: self._channels[name] for name in stage.reads if name in self._channels}
         expected = {name: np.zeros(n, np.int64) for name in stage.reads}
         inputs, depth = [], 0
@@ -174,7 +182,7 @@ class SparkEngine:
         elif inputs:
             chunks = self._jvm.PythonRDD.valueOfPair(reduce(lambda a, b: a.union(b), inputs))
         else:
-            chunks = context._jsc.parallelize(self._jvm.java.util.ArrayList(), n)
+            chunks = self._make_empty(n)
         work = pickle.dumps(stage.work, pickle.HIGHEST_PROTOCOL)
         runner = Runner(work, expected, streamed, _COLLECTED_BYTES // n, str(Path.cwd()))
         records = self._wrap(chunks).mapPartitionsWithIndex(runner.run, preservesPartitioning=True)
@@ -193,6 +201,9 @@ class SparkEngine:
         settings = spark.SparkConf(False).set("spark.serializer.objectStreamReset", "1")
         shuffled.setSerializer(spark.serializer.JavaSerializer(settings))
         return spark.api.java.JavaPairRDD(shuffled, tag, tag)
+
+    def _make_empty(self, n_partitions: int) -> Any:
+        return self._context._jsc.parallelize(self._jvm.java.util.ArrayList(), n_partitions)
 
     def _wrap(self, chunks: Any) -> Any:
         from pyspark import RDD
@@ -269,11 +280,12 @@ def translating_errors() -> Iterator[None]:
         yield
     except (Py4JError, PySparkException, ConnectionError) as error:
         text = str(error)
-        if "ModuleNotFoundError" in text or "PYTHON_VERSION_MISMATCH" in text:
+        if re.search(_WRONG_PYTHON, text):
             raise UsageError(
                 "Spark's executors lack spanproof, or have another version of Python",
                 "install it on every machine, and set PYSPARK_PYTHON to its interpreter",
             ) from error
-        causes = re.findall(r"(?m)^(?:: |Caused by: )(.+)", text) or [text.partition("\n")[0]]
+        causes = re.findall(_PYTHON_CAUSE, text) or re.findall(_JVM_CAUSE, text)
+        cause = causes[-1] if causes else text.partition("\n")[0]
         hint = "see Spark's logs; if memory or disk ran out, raise --parts or give Spark more"
-        raise UsageError(f"Spark failed: {causes[-1][:300]}", hint) from error
+        raise UsageError(f"Spark failed: {cause[:300]}", hint) from error
