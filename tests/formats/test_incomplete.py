@@ -88,6 +88,8 @@ INCOMPLETE = {
     "node left": [{"responses": [search(), {"error": FAILURE["reason"], "status": 500}]}],
     "search timed out": [search(), {"took": 9, "timed_out": True, "hits": {"hits": []}}],
     'partial trace: "big"': [{"trace": REQUESTS[0], "status": "PARTIAL", "message": "big"}],
+    'trace: "late"': [*REQUESTS, {"trace": {}, "status": "PARTIAL", "message": "late"}],
+    'trace: "m': [{"message": "m" * 300, "status": "PARTIAL", "trace": REQUESTS[0]}],
     "Tempo": [{"message": "big", "status": 1, "trace": REQUESTS[0]}],
     "not found.*404": [jaeger(errors=[{"code": 404, "msg": "trace not found"}])],
     "truncated": [jaeger(SPAN | {"warnings": [TRUNCATED]})],

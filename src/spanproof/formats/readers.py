@@ -47,7 +47,6 @@ if TYPE_CHECKING:
 
 _TABLES: Final[dict[str, Any]] = {"traces": Table, "metrics": Metrics, "logs": Logs}
 _ANSWERED: Final = ("jaeger", "langfuse", "grafana")  # and Tempo's OTLP
-_HEAD: Final = 256
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -185,15 +184,21 @@ def _remove_hole(source: Source, how: How) -> None:
 
 def _read_answers(source: Source, name: str, how: How) -> Reading:
     """JSON, and what it says that it lacks if it is a backend's answer."""
-    head = source.data[:_HEAD].tobytes()
-    if not name.startswith(_ANSWERED) and b'"trace"' not in head and b'"batches"' not in head:
+    if name.startswith("otlp-json"):
+        return _otlp_json(source, name, how, may_be_answers=True)
+    if not name.startswith(_ANSWERED):
         return _read_as(source, name, how)
+    add_gaps = _find_gaps(source)
+    return add_gaps(_read_as(source, name, how))
+
+
+def _find_gaps(source: Source) -> Callable[[Reading], Reading]:
+    """A function that adds the gaps to the source's reading, since reading frees the text."""
     from spanproof.formats.incomplete import find_gaps
 
     notes = Counter[str]()
     gaps = [gap.within(source.path) for gap in find_gaps(source.data, notes)]
-    read = _read_as(source, name, how)
-    return replace(read, notes=read.notes + notes, left_out=(*read.left_out, *gaps))
+    return lambda read: replace(read, notes=read.notes + notes, left_out=(*read.left_out, *gaps))
 
 
 def read_document(source: Source, how: How) -> Reading:
@@ -259,7 +264,7 @@ def _remove_bom(source: Source) -> None:
         source.data = source.data[3:]
 
 
-def _otlp_json(source: Source, name: str, how: How) -> Reading:
+def _otlp_json(source: Source, name: str, how: How, *, may_be_answers: bool = False) -> Reading:
     from spanproof.formats.otlp.json_reader import is_lines, to_wire
 
     _remove_bom(source)
@@ -274,7 +279,10 @@ def _otlp_json(source: Source, name: str, how: How) -> Reading:
             known |= {error.args for error in wire.left_out}
             wires[signal] = wire
     name = name if name != "otlp-json" else "otlp-jsonl" if lines else name
+    is_tempo = may_be_answers and wires["traces"].notes["tempo_envelope"]
+    add_gaps = _find_gaps(source) if is_tempo else None
     read = read_wires(source, name, wires, how)
+    read = add_gaps(read) if add_gaps else read
     parents = raw_ids(read.table, "spans", "parent_span_id")
     if not (zeros := {row: text for row, text in parents.items() if set(text) == set(b"0")}):
         return read

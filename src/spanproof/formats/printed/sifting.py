@@ -50,6 +50,9 @@ _FIRST_KEYS: Final = (  # what may stand in a trace before any mark of _OF_A_TRA
     b"kind timestamp duration localEndpoint operationName processes Timestamp TraceId"
 ).split()
 _FAILED_ANSWER: Final = re.compile(rb'\{\s*+"(?:errors?|took|_scroll_id|pit_id|timed_out)"')
+_EMPTY_PARTIAL: Final = re.compile(  # a partial answer of Tempo without any span
+    rb'\{\s*+"trace":\s*+\{\s*+\},\s*+"status":\s*+"PARTIAL"'
+)
 _BETWEEN: Final = re.compile(rb"[\s,`]*+")
 _PLACE: Final = re.compile(r"(?:line (\d+))?[,: ]*+(?:byte \d+)?")
 _FAILURES_MAX: Final = 8  # values that are looked for in vain in one line
@@ -97,7 +100,7 @@ class Sifted:
         """Keep the traces in a JSON value; whether there are any."""
         found = list(traces_in(value, self.notes))
         self.pieces += (Piece(name, json.replace(b"\n", b" "), line) for name, json in found)
-        if found:
+        if found or _EMPTY_PARTIAL.match(value):
             self.answers.add(value, f"line {line}")
         elif _FAILED_ANSWER.match(value):
             self.failed_answers.append((value, line))
