@@ -11,10 +11,10 @@ import pytest
 from tests.support import lossy_worlds as worlds
 from tests.support import summary_spans
 from tests.support.executions import recorded_spans
-from tests.support.field_worlds import US, calls, host
+from tests.support.field_worlds import MS, US, calls, host
 from tests.support.parts import differences
 from tests.support.paths import ROOT
-from tests.support.span_worlds import Span, traced
+from tests.support.span_worlds import NOW, Span, traced
 from tests.support.turing_worlds import ran
 from tests.support.windows import failures, ranks
 
@@ -207,6 +207,22 @@ def test_calls_outside_the_window_may_show_that_servers_start_early_by_habit():
     assert "skew.impossible" in spanproof.check(one_call, only="skew").counts
     assert spanproof.check(one_call, only="skew", missing="after").verdict is Verdict.UNKNOWN
     assert differences(one_call, 2, reading={"missing": "after"}, only="skew") == []
+
+
+def test_spans_outside_the_window_may_show_that_times_are_in_milliseconds():
+    def request(n, early_ms):
+        start = -NOW % MS + 20 * n * MS
+        yield Span(start, start + 9 * MS, {}, trace=n)
+        yield Span(start - early_ms * MS, start + 5 * MS, {}, trace=n, parent=2 * n - 1)
+
+    def verdict(*early_ms, missing=None):
+        table = traced(span for n, ms in enumerate(early_ms, 1) for span in request(n, ms))
+        assert differences(table, 2, reading={"missing": missing}, only="skew") == []
+        return spanproof.check(table, only="skew", missing=missing).verdict
+
+    assert verdict(1, *[0] * 11) is Verdict.HOLDS
+    assert verdict(1, missing="after") is Verdict.UNKNOWN
+    assert verdict(1, 2, 3, missing="after") is Verdict.VIOLATED
 
 
 def test_the_only_configuration_in_a_window_need_not_be_the_last():

@@ -20,6 +20,7 @@ import numpy as np
 from spanproof.arrays import Bytes, Int64, Integers, Mask
 from spanproof.order.clocks import Clocks, of_one_process
 from spanproof.order.relations import Relation
+from spanproof.order.resolution import MILLISECOND_NS
 from spanproof.order.skew.affine import Affine
 from spanproof.order.skew.constraints import KINDS, LATE_NS, Constraints, find_worst_reversed
 from spanproof.order.skew.habits import READING_NS, outlasting_ns, start_outside
@@ -141,6 +142,7 @@ def _refine(edges: Edges, found: Constraints, traits: Traits) -> Int64:
         *(inner, local, server, outside, edges.twin, edges.off),
         *(edges.face_ns < 0, edges.early_ns > 0, edges.outlasting_ns > 0),
         *(edges.slack_ns < 0, edges.slack_ns < -LATE_NS, server & (edges.face_ns > -READING_NS)),
+        inner & (edges.face_ns == -MILLISECOND_NS),
     ]
     return hash_columns(
         edges.group,

@@ -31,6 +31,7 @@ import numpy as np
 from spanproof.arrays import Int32, Integers, Mask, distinct
 from spanproof.order.clocks import of_one_process
 from spanproof.order.relations import DEFINITE, Relation
+from spanproof.order.resolution import MILLISECOND_NS
 from spanproof.order.skew import habits
 from spanproof.order.skew.answer import Cycle, Skew, Step
 from spanproof.order.skew.constraints import DRIFTS_APART, LATE_NS, Constraints
@@ -111,7 +112,7 @@ class Reconciled:
             return judged.all
         self._aside(Conflict(Why.READ_APART, habits.read_apart(found)))
         if self._is_window:
-            self._excuse_early_servers()
+            self._excuse_slight()
         self._aside(Conflict(Why.LATE, habits.late_servers(found, self._doubted)))
         self._plainly_shared()
         for turn in range(1, 2 * _ROUNDS + 1):
@@ -126,12 +127,14 @@ class Reconciled:
                 return judged.all
         return self._judged().all
 
-    def _excuse_early_servers(self) -> None:
-        """The calls outside a window may show that these are a habit, too."""
-        rows = habits.find_early_servers(self.system.constraints)
-        if self._left[rows].any():
-            self._left[rows] = False
-            self.lacking = f"a server starts less than 1 ms before its caller, but {OUTSIDE}"
+    def _excuse_slight(self) -> None:
+        """The spans outside a window may show a habit of servers, or times in milliseconds."""
+        found = self.system.constraints
+        slight = ~self._between & (found.slack_ns < 0) & (found.face_ns == -MILLISECOND_NS)
+        slight[habits.find_early_servers(found)] = True
+        if self._left[slight].any():
+            self._left[slight] = False
+            self.lacking = f"one clock's times are out of order by at most 1 ms, but {OUTSIDE}"
 
     # -- several machines behind a name
 
