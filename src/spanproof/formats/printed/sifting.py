@@ -23,7 +23,7 @@ from spanproof.formats.incomplete import Answers
 from spanproof.formats.otlp.json_reader import KEEP_GOING
 from spanproof.formats.printed.relaxed import Parsed, parse
 from spanproof.formats.printed.scraps import Scraps
-from spanproof.formats.printed.streams import Stream, streams_of, without
+from spanproof.formats.printed.streams import EMPTY_PARTIAL, Stream, streams_of, without
 from spanproof.formats.printed.wrappers import resembles_span, traces_in
 from spanproof.formats.recognition import UTF8_BOM
 
@@ -50,9 +50,7 @@ _FIRST_KEYS: Final = (  # what may stand in a trace before any mark of _OF_A_TRA
     b"kind timestamp duration localEndpoint operationName processes Timestamp TraceId"
 ).split()
 _FAILED_ANSWER: Final = re.compile(rb'\{\s*+"(?:errors?|took|_scroll_id|pit_id|timed_out)"')
-_EMPTY_PARTIAL: Final = re.compile(  # a partial answer of Tempo without any span
-    rb'\{\s*+"trace":\s*+\{\s*+\},\s*+"status":\s*+"PARTIAL"'
-)
+_EMPTY_PARTIAL: Final = re.compile(EMPTY_PARTIAL)
 _BETWEEN: Final = re.compile(rb"[\s,`]*+")
 _PLACE: Final = re.compile(r"(?:line (\d+))?[,: ]*+(?:byte \d+)?")
 _FAILURES_MAX: Final = 8  # values that are looked for in vain in one line

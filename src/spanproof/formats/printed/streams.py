@@ -22,8 +22,10 @@ _CARRIER: Final = re.compile(
     rb"(?:\d{4}-\d\d-\d\dT[\d:.]{8,18}+(?:Z|[+-]\d\d:\d\d)"
     rb"(?: std(?:out|err) (?P<part>[FP]))?(?: |$))?"
 )
+EMPTY_PARTIAL: Final = rb'\{\s*+"trace":\s*+\{\s*+\},\s*+"status":\s*+"PARTIAL"'
+"""The beginning of a partial answer of Tempo without any span."""
 _OF_SPANS: Final = re.compile(  # such a line is no record, though it may have a `message`
-    rb'\{\s*+"resource|.*?"(?:resourceSpans|batches|_source)"\s*+:\s*+[\[{]'
+    rb'\{\s*+"resource|.*?"(?:resourceSpans|batches|_source)"\s*+:\s*+[\[{]|' + EMPTY_PARTIAL
 )
 _PREFIX_MAX: Final = 400
 
