@@ -34,7 +34,7 @@ def _nothing_is_left(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize(
     ("text", "n_bytes"),
-    [("600MB", 600 * 10**6), ("2GiB", 2**31), ("1.5g", 3 * 2**29), ("5 kb", 5000), (7, 7)],
+    [("600MB", 600 * 10**6), ("2GiB", 2**31), ("1.5g", 3 * 2**29), ("5 kb", 5000), (7e3, 7000)],
 )
 def test_sizes(text, n_bytes):
     assert parse_size(text) == n_bytes

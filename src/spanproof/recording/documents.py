@@ -32,6 +32,9 @@ def paths_or_document(source: Any) -> Paths | Document:
     for method, instead in (("read", "its bytes"), ("SerializeToString", "SerializeToString()")):
         if hasattr(source, method):
             raise UsageError(f"expected a trace, not {type(source).__name__}", f"give {instead}")
+    if type(source).__module__.startswith("pyarrow"):
+        found = f"expected a trace, not pyarrow's {type(source).__name__}"
+        raise UsageError(found, "give the path of its Parquet file")
     if hasattr(source, "get_finished_spans"):
         return _spans(list(source.get_finished_spans()))
     items = list(source) if isinstance(source, Iterable) else [source]

@@ -18,6 +18,8 @@ from spanproof.formats.source import locate
 from spanproof.table import Table
 
 _WARNINGS_MAX: Final = 5  # for one file
+SPILL_NAME: Final = r"spanproof-[0-9a-f]{24}-[0-9a-f]+"
+"""The directories of the local engine, which are no input even if they lie in one."""
 
 T = TypeVar("T")
 OnePath = str | os.PathLike[str]
@@ -100,7 +102,10 @@ def _find(path: str) -> list[tuple[str, bool]]:
 
 def _visible(path: Path, root: Path) -> bool:
     parts = path.relative_to(root).parts
-    return path.is_file() and not any(part.startswith(".") for part in parts)
+    return path.is_file() and not any(
+        part.startswith(".") or (part.startswith("spanproof-") and re.fullmatch(SPILL_NAME, part))
+        for part in parts
+    )
 
 
 def read_files(paths: Paths, how: How = AS_USUAL) -> list[Reading]:

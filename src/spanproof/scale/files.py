@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import sys
 import zlib
@@ -13,7 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
 
-from spanproof.errors import TraceError, UsageError
+from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.formats.how import How
 from spanproof.formats.pieces.content import Room
 from spanproof.formats.pieces.reading import read_share
@@ -85,6 +86,11 @@ class FileFeed:
                 return _File(str(path), found, path, stamp_of(path))
             return _File(path, found, *self._spool(number, path))
         except (OSError, ValueError) as error:
+            if getattr(error, "errno", None) in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
+                raise LimitError(
+                    f"there is no room for a copy of {'standard input' if path == '-' else path}",
+                    hint="free some space, or use --spill DIR to put the temporary files elsewhere",
+                ) from None
             where = getattr(error, "filename", None) or ("standard input" if path == "-" else path)
             reason = getattr(error, "strerror", None) or error
             raise UsageError(f"{where}: {reason}", "check the path") from None

@@ -111,9 +111,10 @@ def _refuse_unused(choice: Choice) -> None:
             )
 
 
-def parse_size(size: int | str) -> int:
+def parse_size(size: float | str) -> int:
     """A size in bytes. MB is 10^6 bytes; MiB and M are 2^20, as for Docker and the JVM."""
-    n_bytes = int(size) if _is_whole(size) else 0
+    is_number = _is_whole(size) or (isinstance(size, float) and size.is_integer())
+    n_bytes = int(size) if is_number else 0
     if isinstance(size, str) and (found := re.fullmatch(_SIZE, size)):
         number, prefix, suffix = found.groups("")
         base = 1000 if suffix.lower() == "b" else 1024

@@ -20,10 +20,10 @@ from pathlib import Path
 from typing import BinaryIO, Final, Literal, NamedTuple
 
 from spanproof.errors import LimitError, UsageError
+from spanproof.recording.files import SPILL_NAME
 from spanproof.scale.options import format_size
 
 STALE_DAYS: Final = 3
-_NAME: Final = r"spanproof-[0-9a-f]{24}-[0-9a-f]+"
 _LOCK: Final = "lock"
 _SLOTS: Final = 16  # runs with the same key at the same time that can be resumed
 FULL: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
@@ -142,7 +142,7 @@ def remove_stale_directories(parent: str) -> None:
     with suppress(OSError):
         for path in Path(parent).glob("spanproof-*"):
             with suppress(OSError):
-                is_stale = re.fullmatch(_NAME, path.name) and path.lstat().st_mtime < oldest
+                is_stale = re.fullmatch(SPILL_NAME, path.name) and path.lstat().st_mtime < oldest
                 if is_stale and (directory := _lock(path)):
                     directory.remove()
 
