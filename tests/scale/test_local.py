@@ -15,6 +15,7 @@ from tests.support import engine_works as works
 from tests.support.paths import ROOT
 
 from spanproof.errors import LimitError, UsageError
+from spanproof.recording.files import list_files
 from spanproof.scale import machine
 from spanproof.scale.engine import Stage
 from spanproof.scale.local import Budget, LocalEngine, budget, index, plan_budget
@@ -39,12 +40,40 @@ def spill(tmp_path):
 def test_the_shares_stay_within_the_bound(n_cores):
     counts = []
     for memory in (budget.LEAST_BYTES, 300 * MB, 600 * MB, 2000 * MB, 10**11):
-        _memory, n, task_bytes = plan_budget(memory, n_cores)
+        _memory, n, task_bytes, _most = plan_budget(memory, n_cores)
         interpreters = budget.DRIVER_BYTES + (n > 1) * n * budget.WORKER_BYTES
         assert interpreters + n * task_bytes < memory
         counts.append(n)
     assert counts == sorted(counts)
     assert (counts[0], counts[2] > 1, counts[-1]) == (1, n_cores > 1, n_cores)
+
+
+@pytest.mark.parametrize("n_cores", [1, 2, 3, 16])
+@pytest.mark.parametrize("need", [50 * MB, 128 * MB, 241 * MB, 700 * MB, 5000 * MB])
+def test_a_large_task_fits_in_every_bound_from_the_advised_one_on(need, n_cores):
+    least = budget.find_bound(need, n_cores)
+    assert least < 2.2 * need + budget.DRIVER_BYTES
+    for memory in range(least, least + 3000 * MB, 7 * MB):
+        planned = plan_budget(memory, n_cores)
+        wide = planned.widen(need)
+        assert wide.task_bytes >= need
+        assert wide.n_workers * wide.task_bytes <= planned.n_workers * planned.task_bytes
+
+
+def test_fewer_workers_run_larger_tasks_and_receive_what_was_sent(spill):
+    with LocalEngine(TWO, spill=str(spill)) as engine:
+        list(engine.run(Stage("sending", 3, partial(works.send_planned, PLAN))))
+        assert (engine.reserve(100 * MB), engine.n_workers) == (None, 2)
+        assert engine.reserve(201 * MB) > 400 * MB
+        assert (engine.reserve(150 * MB), engine.n_workers) == (None, 1)
+        received = engine.run(Stage("receiving", 3, partial(works.receive_all, "a"), ("a",)))
+        assert [got for _size, got in received] == [works.expect(PLAN, "a", k) for k in range(3)]
+
+
+def test_the_files_of_a_run_are_no_input(spill):
+    (spill / "spans.json").touch()
+    with LocalEngine(ALONE, spill=str(spill)):
+        assert list_files(spill) == [(str(spill / "spans.json"), True)]
 
 
 def test_a_bound_that_is_too_small_is_refused_with_the_least():
@@ -64,6 +93,7 @@ def test_the_default_bound_does_not_follow_small_changes(monkeypatch):
 def test_a_limit_on_addresses_bounds_each_task(monkeypatch):
     monkeypatch.setattr(machine, "measure_free_addresses", lambda: 600 * MB)
     assert plan_budget(10**10, 2).task_bytes <= 200 * MB
+    assert plan_budget(10**10, 2).widen(201 * MB) is None
 
 
 @pytest.mark.parametrize(

@@ -49,6 +49,9 @@ class InProcessEngine:
         self.collected.append((stage.name, sum(map(len, results))))
         return map(pickle.loads, results)
 
+    def reserve(self, n_bytes: int) -> int | None:
+        return n_bytes if n_bytes > self.task_bytes else None
+
     def discard(self, channel: str) -> None:
         self.messages.pop(channel, None)
 

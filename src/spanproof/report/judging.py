@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 import numpy as np
 
 from spanproof.drawing.spans import SpanLines
-from spanproof.errors import LimitError
 from spanproof.findings import FINDINGS_MAX, Judgement
 from spanproof.findings.spans import NamedSpan
 from spanproof.order.clocks import clocks_of
@@ -23,7 +22,6 @@ from spanproof.recording.steps import Steps, collect, together
 from spanproof.recording.totals import count_repairs
 from spanproof.report.failures import concerns, judge_or_give_up
 from spanproof.report.plan import Plan
-from spanproof.scale.options import format_size
 from spanproof.topics.registry import CHECKS, check_of
 
 if TYPE_CHECKING:
@@ -171,13 +169,12 @@ def _find_incomplete(wanted: set[str], judgements: Sequence[Judgement]) -> list[
 def _refuse_long_list(judgements: Sequence[Judgement], recording: Parted) -> None:
     """Raise LimitError if all findings of these checks would not fit in one process."""
     counts = Counter({code: n for each in judgements for code, n in each.counts.items()})
-    if (need := counts.total() * _FINDING_BYTES) > recording.task_bytes:
-        raise LimitError(
-            f"listing {counts.total():,} findings, mostly {counts.most_common(1)[0][0]}, takes "
-            f"about {format_size(need)}, and a process has {format_size(recording.task_bytes)}",
-            hint="raise --memory; --all, baselines and --ignore CODE:service list every finding, "
-            "but --ignore CODE does not",
-        )
+    recording.require_memory(
+        counts.total() * _FINDING_BYTES,
+        f"listing {counts.total():,} findings, mostly {counts.most_common(1)[0][0]},",
+        "; --all, baselines and --ignore CODE:service list every finding, but --ignore CODE "
+        "does not",
+    )
 
 
 def _restrict(judgement: Judgement, codes: frozenset[str]) -> Judgement:

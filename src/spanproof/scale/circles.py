@@ -76,7 +76,7 @@ def find_circles(engine: Engine, n_parts: int, channel: str, n_edges: int) -> Ci
         channel, n_before, n_edges = f"{channel}+", n_edges, sum(engine.run(stage))
     if not n_edges:
         return Circles()
-    if n_edges * _EDGE_BYTES > engine.task_bytes:
+    if engine.reserve(n_edges * _EDGE_BYTES) is not None:
         return Circles(
             lacking=f"{n_edges:,} parents and links form chains across traces, too many to search "
             "for cycles in this memory (raise --memory)"

@@ -7,6 +7,9 @@ from typing import Any, NamedTuple, Protocol
 
 import pyarrow as pa
 
+from spanproof.errors import LimitError
+from spanproof.scale.options import format_size
+
 
 class Task(Protocol):
     """One task of a stage, as its work sees it. Messages are Arrow IPC, or other opaque bytes."""
@@ -48,8 +51,25 @@ class Engine(Protocol):
     def task_bytes(self) -> int:
         """The memory that a task, or the driver, may use beyond an interpreter's own."""
 
+    def reserve(self, n_bytes: int) -> int | None:
+        """Raise `task_bytes` to this by running fewer tasks at a time, between two stages.
+
+        Returns None if a task now has that much, and else the bound on memory that would do.
+        """
+
     def run(self, stage: Stage) -> Iterator[Any]:
         """The result of each task, in order. Raises what the first task that fails raised."""
 
     def discard(self, channel: str) -> None:
         """No later stage reads this channel."""
+
+
+def require_memory(engine: Engine, n_bytes: int, task: str, alternative: str = "") -> None:
+    """Reserve so much for each task, or raise a LimitError that says "`task` takes about …"."""
+    if (bound := engine.reserve(n_bytes)) is not None:
+        step = 10 ** max(len(str(bound)) - 2, 0)
+        advice = f"raise --memory to {format_size(-(-bound // step) * step).replace(' ', '')}"
+        raise LimitError(
+            f"{task} takes about {format_size(n_bytes)} in one process",
+            hint=advice + alternative,
+        )

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeVar
 import numpy as np
 
 from spanproof.arrays import Int64
-from spanproof.errors import LimitError, TraceError
+from spanproof.errors import TraceError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.readers import Reading
 from spanproof.order.vouched import NOTHING, Vouched
@@ -23,9 +23,9 @@ from spanproof.recording.rules.time_unit import TIME_RANGES
 from spanproof.recording.steps import Steps, execute
 from spanproof.scale.circles import find_circles
 from spanproof.scale.contents import Layout
-from spanproof.scale.engine import Engine, Stage
+from spanproof.scale.engine import Engine, Stage, require_memory
 from spanproof.scale.feed import Feed
-from spanproof.scale.options import PARTS_MAX, format_size
+from spanproof.scale.options import PARTS_MAX
 from spanproof.scale.prepare import Kept, Prepare, Prepared
 from spanproof.scale.rounds import MEMORY_PER_BYTE, Mailboxes, Rounds
 from spanproof.scale.routing import Router, find_aliases
@@ -105,9 +105,9 @@ class Parted:
     def n_parts(self) -> int:
         return self._input.layout.n_parts
 
-    @property
-    def task_bytes(self) -> int:
-        return self._input.engine.task_bytes
+    def require_memory(self, n_bytes: int, task: str, alternative: str = "") -> None:
+        """Raise LimitError unless one process can have so much."""
+        require_memory(self._input.engine, n_bytes, task, alternative)
 
 
 class _Input:
@@ -161,7 +161,7 @@ class _Input:
         channels, readings, census = self._scatter(router)
         needs = _estimate_memory(census)
         if needs.max() > self.engine.task_bytes:
-            self._refuse_large_trace(census)
+            self._make_room_for_largest_trace(census)
             if self._n_parts is None:
                 n_parts = max(self._count_parts(int(needs.sum())), 2 * n_parts)
         wanted = router
@@ -172,12 +172,12 @@ class _Input:
                 self.engine.discard(channel)
             router = wanted._replace(n_parts=n_parts)
             channels, readings, census = self._scatter(router)
-        if (need := int(_estimate_memory(census).max())) > self.engine.task_bytes:
-            raise LimitError(
-                f"the largest of {n_parts:,} parts takes about {format_size(need)} of memory, and "
-                f"a process has {format_size(self.engine.task_bytes)}",
-                hint="raise --memory or --parts; a part holds whole traces and whole metrics",
-            )
+        require_memory(
+            self.engine,
+            int(_estimate_memory(census).max()),
+            f"the largest of {n_parts:,} parts",
+            ", or raise --parts; a part holds whole traces and whole metrics",
+        )
         return router, channels, self._feed.join(readings), census
 
     def _scatter(self, router: Router) -> tuple[Channels, list[list[Reading]], Census]:
@@ -197,16 +197,12 @@ class _Input:
         n_workers = self.engine.n_workers
         return min(max(-(-memory // int(size * n_workers)), 1) * n_workers, PARTS_MAX)
 
-    def _refuse_large_trace(self, census: Census) -> None:
+    def _make_room_for_largest_trace(self, census: Census) -> None:
         for trace_id, n_spans in census.largest.most_common(1):
             need = int(_estimate_memory(census).sum() / census.n_spans.sum() * n_spans)
-            if need > self.engine.task_bytes:
-                whose = f"trace {trace_id}" if trace_id.strip("0") else "no trace"
-                raise LimitError(
-                    f"at least {n_spans:,} spans belong to {whose}; checking them takes about "
-                    f"{format_size(need)}, and a process has {format_size(self.engine.task_bytes)}",
-                    hint="a trace is never split, so raise --memory",
-                )
+            whose = f"trace {trace_id}" if trace_id.strip("0") else "no trace"
+            task = f"at least {n_spans:,} spans belong to {whose}; checking them"
+            require_memory(self.engine, need, task, "; a trace is never split")
 
 
 def _estimate_memory(census: Census) -> np.ndarray:

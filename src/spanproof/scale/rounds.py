@@ -16,7 +16,7 @@ from spanproof.recording import Recording
 from spanproof.recording.recording import Context
 from spanproof.recording.steps import Answers, Columns, On, Scattered, Step
 from spanproof.scale.contents import Layout, PartContents, SomeSpans
-from spanproof.scale.engine import Engine, Stage, Task
+from spanproof.scale.engine import Engine, Stage, Task, require_memory
 from spanproof.scale.fragments import cut_table, join_tables, receive_rows, send_rows, types_of
 from spanproof.scale.options import format_size
 from spanproof.table import Table
@@ -24,6 +24,7 @@ from spanproof.table.parts import merged_by_position, order_texts
 
 MEMORY_PER_BYTE: Final = 7  # of a table of lean spans, while they are checked
 _MEMORY_PER_ROW_BYTE: Final = 4
+_OR_LESS: Final = ", or check a shorter period"
 
 
 @dataclass(frozen=True)
@@ -110,9 +111,14 @@ class Rounds:
 
     def _answer_gathered(self, step: Step, channel: str, sizes: dict[int, int]) -> Any:
         """`sizes`: the bytes of each group's spans. Inputs without spans belong to group 0."""
-        if (size := max(sizes.values(), default=0)) * MEMORY_PER_BYTE > self._engine.task_bytes:
+        try:
+            need = max(sizes.values(), default=0) * MEMORY_PER_BYTE
+            require_memory(
+                self._engine, need, "its spans must be checked together, which", _OR_LESS
+            )
+        except LimitError as error:
             self._engine.discard(channel)
-            return _too_large("its spans must be checked together", size * MEMORY_PER_BYTE)
+            return error
         if not sizes:  # here, since a user's monitor may not be picklable
             spans = join_tables(Table, [], self._layout.surveys)
             recording = self._context.open(SomeSpans(self._layout, spans))
@@ -168,7 +174,8 @@ def _run_work(shared: _Shared, work: _Work, task: Task, part: Recording) -> Any:
     arguments: list[Recording | Columns] = [] if work.on is On.GROUPS else [part]
     if work.inbox:
         if (need := task.size(work.inbox.channel) * _MEMORY_PER_ROW_BYTE) > shared.task_bytes:
-            return _Failure(_too_large("some spans must be compared with each other", need))
+            found = f"some spans must be compared with each other, which takes {format_size(need)}"
+            return _Failure(LimitError(f"{found} in one process", hint="raise --memory" + _OR_LESS))
         arguments.append(receive_rows(task, work.inbox.channel, work.inbox.types))
     result, n = _attempt(work.function, *arguments), shared.layout.n_parts
     if isinstance(result, _Failure):
@@ -197,10 +204,3 @@ def _run_gathered(
         return []
     spans = merged_by_position([join_tables(Table, task.receive(channel), layout.surveys)])
     return [_attempt(work, shared.context.open(SomeSpans(layout, order_texts(spans))))]
-
-
-def _too_large(reason: str, n_bytes: int) -> LimitError:
-    return LimitError(
-        f"{reason}, which takes about {format_size(n_bytes)} in one process",
-        hint="raise --memory, or check a shorter period",
-    )

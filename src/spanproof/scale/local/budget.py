@@ -6,6 +6,7 @@ same way, and a run that was killed can be resumed.
 
 from __future__ import annotations
 
+import math
 from typing import Final, NamedTuple
 
 from spanproof.errors import UsageError
@@ -29,6 +30,16 @@ class Budget(NamedTuple):
     memory: int
     n_workers: int
     task_bytes: int
+    task_bytes_max: int | None = None  # that the limit on a process's addresses allows
+
+    def widen(self, n_bytes: int) -> Budget | None:
+        """With as many workers as can have so much each; None if not even one can."""
+        total = self.n_workers * self.task_bytes
+        if n_bytes > min(total, self.task_bytes_max or total):
+            return None
+        n_workers = min(total // max(n_bytes, 1), self.n_workers)
+        task_bytes = min(total // n_workers, self.task_bytes_max or total)
+        return self._replace(n_workers=n_workers, task_bytes=task_bytes)
 
 
 def plan_budget(memory: int | None = None, n_cores: int | None = None) -> Budget:
@@ -42,9 +53,21 @@ def plan_budget(memory: int | None = None, n_cores: int | None = None) -> Budget
         )
     n_workers = max(n for n in range(1, n_cores + 1) if n == 1 or _share(memory, n) >= _TASK_SHARED)
     task_bytes = _share(memory, n_workers)
-    if (addresses := machine.measure_free_addresses()) is not None:
-        task_bytes = min(task_bytes, _round_down(addresses // _ADDRESSES_PER_BYTE, _TASK_LEAST))
-    return Budget(memory, n_workers, task_bytes)
+    if (addresses := machine.measure_free_addresses()) is None:
+        return Budget(memory, n_workers, task_bytes)
+    most = _round_down(addresses // _ADDRESSES_PER_BYTE, _TASK_LEAST)
+    return Budget(memory, n_workers, min(task_bytes, most), most)
+
+
+def find_bound(n_bytes: int, n_cores: int | None = None) -> int:
+    """A bound from which on one task can have so much, if it runs alone."""
+    n_cores = n_cores or machine.count_cores()
+    least = [DRIVER_BYTES + math.ceil((n_bytes + 1) * (1 + _DRIVER_SHARE))]
+    for n in range(2, n_cores + 1):
+        if n * _TASK_SHARED < n_bytes + n:  # else it is enough as soon as the n-th worker starts
+            each = (n_bytes + n) / n
+            least.append(DRIVER_BYTES + n * WORKER_BYTES + math.ceil(each * (n + _DRIVER_SHARE)))
+    return max(least)
 
 
 def _share(memory: int, n_workers: int) -> int:

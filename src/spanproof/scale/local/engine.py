@@ -22,7 +22,7 @@ import pyarrow as pa
 from spanproof.scale import machine
 from spanproof.scale.engine import Stage
 from spanproof.scale.local.allocators import Tidier
-from spanproof.scale.local.budget import Budget
+from spanproof.scale.local.budget import Budget, find_bound
 from spanproof.scale.local.directory import (
     STALE_DAYS,
     Directory,
@@ -92,7 +92,7 @@ class LocalEngine:
         progress: Callable[[str], None] = _ignore,
         notify: Callable[[str], None] = _ignore,
     ) -> None:
-        self.n_workers, self.task_bytes = budget.n_workers, budget.task_bytes
+        self._budget = budget
         self._parent = find_parent(spill)
         self._progress, self._notify, self._can_resume = progress, notify, key is not None
         versions = (VERSION, sys.version, np.__version__, pa.__version__, os.geteuid())
@@ -126,6 +126,23 @@ class LocalEngine:
             self._notify(
                 f"the same command resumes from {self._directory.path} within {STALE_DAYS} days"
             )
+
+    @property
+    def n_workers(self) -> int:
+        return self._budget.n_workers
+
+    @property
+    def task_bytes(self) -> int:
+        return self._budget.task_bytes
+
+    def reserve(self, n_bytes: int) -> int | None:
+        if (budget := self._budget.widen(n_bytes)) is None:
+            return find_bound(n_bytes)
+        if budget.n_workers < self.n_workers:
+            self._pool.close()
+            self._pool = Workers(self._directory, budget.n_workers)
+        self._budget = budget
+        return None
 
     def warn_of_spill_in_memory(self) -> None:
         if machine.is_in_memory(self._parent):

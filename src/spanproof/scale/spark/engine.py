@@ -104,6 +104,9 @@ class SparkEngine:
     def n_workers(self) -> int:
         return int(self._context.defaultParallelism)
 
+    def reserve(self, n_bytes: int) -> int | None:
+        return n_bytes if n_bytes > self.task_bytes else None
+
     def run(self, stage: Stage) -> Iterator[Any]:
         if not stage.n_tasks:
             return
