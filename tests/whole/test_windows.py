@@ -144,7 +144,9 @@ def test_a_stale_read_fails_a_window_if_the_mapping_says_that_values_are_unique(
         + "".join(f'{key} = "attr:spanproof.history.{name}"\n' for key, name in told.items())
     )
     options = {"only": "consistency", "missing": "both", "names": str(tmp_path / "stock.toml")}
-    assert spanproof.check(SHOP / "stale.jsonl.gz", **options).verdict.word == word
+    report = spanproof.check(SHOP / "stale.jsonl.gz", **options)
+    assert report.verdict.word == word
+    assert ("declare the values unique" in report.text()) == (word == "unknown")
 
 
 @pytest.mark.parametrize("code", summary_spans.FAILING)

@@ -458,7 +458,7 @@ class Recording:
 
         identity, edges = self.identity, self.edges
         found = histories(identity, self.mappings, coarse_ns=self.resolution_ns, edges=edges)
-        shared = accesses(identity, is_window=self.is_window)
+        shared = accesses(identity, self.operations)
         return tuple(found) if shared is None else (*found, shared)
 
 

@@ -30,12 +30,12 @@ UNKNOWN_CHANGE: Final = "accesses of variables that were changed in an unknown w
 _READ, _WRITE = 0, 1
 
 
-def accesses(identity: Identity, *, is_window: bool = False) -> Recorded | None:
+def accesses(identity: Identity, records: Records | None = None) -> Recorded | None:
     """Every access whose value was recorded; None where there is none. O(n log n).
 
     Variables get the same values again and again, so in a window no value is taken to be unique.
     """
-    records = Records(identity)
+    records = Records(identity) if records is None else records
     if not len(records) or not (records.codes(names.MEMORY_VALUE) >= 0).any():
         return None
     task, where = records.codes(names.PROC), records.codes(names.MEMORY_LOCATION)
@@ -58,7 +58,7 @@ def accesses(identity: Identity, *, is_window: bool = False) -> Recorded | None:
     return Recorded(
         name=NAME,
         of_one_process=True,
-        history=replace(history, assumed=frozenset()) if is_window else history,
+        history=replace(history, assumed=frozenset()) if records.is_window else history,
         spans=len(identity.table),
         left_out=left({NO_VALUE: span[value < 0], UNKNOWN_CHANGE: span[unknown & (value >= 0)]}),
     )

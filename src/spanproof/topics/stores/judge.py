@@ -32,7 +32,7 @@ from spanproof.topics.stores.codes import CODES
 from spanproof.topics.stores.decision import Answer, Assumption, Budget
 from spanproof.topics.stores.lattice import strongest
 from spanproof.topics.stores.levels import are_adjectives, levels_of, no_level
-from spanproof.topics.stores.missing import NO_REPEATS, rests_on_no_repeats
+from spanproof.topics.stores.missing import NO_REPEATS, advise_unique, rests_on_no_repeats
 from spanproof.topics.stores.recorded import Timing, decide_recorded
 from spanproof.topics.stores.runs import split_by_run
 from spanproof.topics.stores.together import AND
@@ -104,7 +104,10 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         answers = _answers(recorded, timing)
         if best := _best(recorded, answers):
             levels[recorded.title] = best
-        lacking += (f"{recorded.title}: {why}" for why in _undecided(recorded, answers))
+        for why in _undecided(recorded, answers):
+            may_declare = recording.is_window and not recorded.of_one_process
+            advised = advise_unique(recorded.history, why) if may_declare else why
+            lacking.append(f"{recorded.title}: {advised}")
         for each in assumptions(recorded.history, spans=True):
             assumed.setdefault(_in_check(each), []).append(recorded.title)
         if _promised(recorded) and rests_on_no_repeats(recorded.history, answers):

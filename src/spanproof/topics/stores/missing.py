@@ -78,6 +78,14 @@ def rests_on_no_repeats(history: History | Transactions, answers: Mapping[str, A
     return assumed and violated and history.object not in (*_UNIQUE, *_UNAFFECTED)
 
 
+def advise_unique(history: History | Transactions, reason: str) -> str:
+    """Why a window is unknown, with what would decide it if its values are not declared unique."""
+    may_help = isinstance(history, Transactions) or history.object in (*_REGISTERS, *_SEQUENCES)
+    if history.unique or not may_help or not reason.endswith(EXCUSE):
+        return reason
+    return reason + ", or declare the values unique; see docs/verdicts.md"
+
+
 def _inexplicable(history: History | Transactions) -> History | Transactions | None:
     """With the same rows, and without what missing operations explain; None if that is all."""
     unique = Assumed.NO_REPEATS in history.assumed
