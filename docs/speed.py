@@ -41,6 +41,8 @@ SECTIONS: Final = (
                 "starting Python and importing NumPy and PyArrow: {1}", LONGER),
             Row("shop_start", 2, "`spanproof check` on the shop's 485 spans, which give work to "
                 "most checks", "the same imports: {1}", LONGER),
+            Row("shop", 2, "All checks on 200,000 of the shop's spans, as one long run",
+                "only `causality`, `structure` and `skew`: {1}", LONGER),
             Row("large", 0, "`spanproof check` on 1,000,000 spans (265 MB of protobuf)",
                 "only parsing the file with the official protobuf classes: {1}", LONGER),
             Row("requests", 1, "`spanproof check` on 1,000,000 spans of HTTP services and "
@@ -56,8 +58,9 @@ SECTIONS: Final = (
             Row("critical_path", 1, "Find critical paths",
                 "CRISP's algorithm in Python: {1} spans/s"),
         ),
-        "The `requests` row is the processor time of the whole command. Commands are timed without "
-        "a terminal. On a terminal they also import rich, which adds to their start-up time.",
+        "Rows that compare all checks with a few give the processor time of the whole command. "
+        "Commands are timed without a terminal. On a terminal they also import rich, which adds to "
+        "their start-up time.",
     ),
     Section(
         "Large inputs",

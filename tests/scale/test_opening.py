@@ -182,6 +182,15 @@ def test_one_trace_has_its_spans_whose_id_was_cut(tmp_path):
     assert (len(answer[1]), answer) == (2, answer_for_trace(tmp_path / "*.json", "ab"))
 
 
+def test_show_finds_one_trace_on_the_local_engine(capsys):
+    def show(*more):
+        return cli.main(["show", SHOP, *more]), capsys.readouterr().out.splitlines()
+
+    (_, whole), (status, alone) = show("165046e9"), show("165046e9", "--memory", "200MB")
+    assert (status, alone[0], len(alone)) == (0, whole[0], len(whole))
+    assert show("--memory", "200MB") == (2, [])
+
+
 def test_one_trace_within_limits(monkeypatch):
     monkeypatch.setattr(one_trace, "_IDS_MAX", 2)
     assert answer_for_trace(SHOP, "0", **SMALL)[0] == "over 2 traces begin with '0'"

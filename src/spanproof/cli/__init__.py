@@ -230,6 +230,8 @@ def _run(command: str, arguments: list[str]) -> int:
         hint = "--max-bytes N refuses large input"
         if command in ("check", "critical-path", "info"):
             hint = "--engine local works within a bound, such as --memory 600MB"
+        elif command == "show":
+            hint = "--trace ID --engine local finds one trace in input of any size"
         complain(f"spanproof: out of memory\n  help: {hint}\n")
         return 2
     except OSError as error:  # of the output: the input's are told by those who read it

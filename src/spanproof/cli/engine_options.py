@@ -1,4 +1,4 @@
-"""The options for large input, of `check`, `critical-path` and `info`."""
+"""The options for large input, of `check`, `critical-path`, `info` and `show`."""
 
 from __future__ import annotations
 
@@ -12,15 +12,17 @@ if TYPE_CHECKING:
     from spanproof.scale.options import Scaling
 
 
-def add_scaling(parser: argparse.ArgumentParser) -> None:
+def add_scaling(
+    parser: argparse.ArgumentParser, default: str = "memory if the input fits, else local"
+) -> None:
     """The options that choose an engine; `read_scaling` reads them."""
     group = parser.add_argument_group("large input")
     group.add_argument(
         "--engine",
         choices=("memory", "local", "spark"),
         help="memory reads all input at once; local cuts it into parts by trace, keeps them on "
-        "disk and uses all cores; spark does so on a Spark cluster. The answer is the same "
-        "(default: memory if the input fits, else local)",
+        "disk and uses all cores; spark does so on a Spark cluster "
+        f"(default: {default})",
     )
     group.add_argument(
         "--memory",

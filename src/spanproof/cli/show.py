@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import argparse
+from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 from spanproof.cli import options, usage
 from spanproof.cli.answers import Answer, Styled, as_text
+from spanproof.cli.engine_options import add_scaling, read_scaling
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -36,13 +38,25 @@ def parser() -> argparse.ArgumentParser:
     )
     options.add_ascii(options.add_output(parser, ("text",), color=True))
     options.add_reading(parser)
+    add_scaling(parser, default="memory")
     return parser
 
 
 def run(args: argparse.Namespace) -> int:
     args.paths, args.trace = options.split_files_and_trace(args)
     output = options.output(args, args.paths)
+    if _names_engine(args) and (args.list or not args.trace):
+        from spanproof.errors import UsageError
+
+        hint = "name it with --trace ID; check and critical-path print ids"
+        raise UsageError("on an engine, show draws one trace", hint)
     return output.write(_list(args) if args.list else _waterfall(args))
+
+
+def _names_engine(args: argparse.Namespace) -> bool:
+    from spanproof.scale.options import validate
+
+    return validate(read_scaling(args)).engine in ("local", "spark")
 
 
 def _list(args: argparse.Namespace) -> Answer:
@@ -72,11 +86,20 @@ def _list(args: argparse.Namespace) -> Answer:
 
 def _waterfall(args: argparse.Namespace) -> Answer:
     from spanproof.drawing.waterfall.text import ROWS_MAX, print_waterfall
+    from spanproof.recording import Recording
     from spanproof.report.picture import waterfall
 
     limit = ROWS_MAX if args.rows is None and not args.all else args.rows
-    with options.reading(args, *args.paths) as how:
-        drawing, n_traces = waterfall(args.paths, args.trace, room=limit, group=not args.all, **how)
+    with options.reading(args, *args.paths) as how, ExitStack() as stack:
+        source = Recording(args.paths, names=False, **how)
+        if _names_engine(args):
+            from spanproof.scale.opening import opened
+
+            scaling = read_scaling(args)
+            one = stack.enter_context(opened(args.paths, trace=args.trace, scaling=scaling, **how))
+            assert isinstance(one, Recording)  # as one trace always is
+            source = one
+        drawing, n_traces = waterfall(source, args.trace, room=limit, group=not args.all)
 
     def draw(console: Console) -> None:
         rows_max = limit or len(drawing.bars)
