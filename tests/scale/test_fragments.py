@@ -5,6 +5,7 @@ import pytest
 from tests.support.paths import ROOT
 
 import spanproof
+from spanproof.formats.otlp.wire import block, key_value, number
 from spanproof.scale.fragments import cut_rows, cut_table, join_rows, join_tables, types_of
 from spanproof.table import Table, views
 from spanproof.table.contents import span_contents
@@ -45,12 +46,26 @@ def test_each_part_receives_its_spans_from_all_senders(read, n_parts):
         join_tables(Table, (message for receiver, message in messages if receiver == part), {})
         for part in range(n_parts)
     ]
-    for number, part in enumerate(parts[:4]):
-        assert part.positions.tolist() == np.flatnonzero(to == number).tolist()
+    for k, part in enumerate(parts[:4]):
+        assert part.positions.tolist() == np.flatnonzero(to == k).tolist()
         assert_same_spans(part, whole)
     again = merged_by_position([*parts, parts[0]])
     assert again.positions.tolist() == list(range(len(whole)))
     assert_same_spans(again, whole)
+
+
+@pytest.mark.parametrize("unknown", [b"", number(99, 7)], ids=["plain", "with a residue"])
+def test_repeated_resources_are_kept_once(unknown):
+    def request(k):
+        span = block(1, bytes([k + 1] * 16)) + block(2, bytes([k + 1] * 8))
+        resource = key_value(1, "service.name", "abc"[k % 3]) + unknown
+        return block(1, block(1, resource) + block(2, block(2, span)))
+
+    whole = spanproof.Recording(b"".join(map(request, range(12)))).spans
+    shared = share_scopes(whole)
+    assert (whole.resources.num_rows, shared.resources.num_rows) == (12, 3)
+    assert shared.residue.num_rows == 3 * bool(unknown)
+    assert_same_spans(shared, whole)
 
 
 @pytest.mark.parametrize("signal", ["logs", "metrics"])

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 import numpy as np
 import pyarrow as pa
@@ -21,6 +21,7 @@ from spanproof.table.part import Part
 from spanproof.table.table import Table
 
 B = TypeVar("B", bound=Batches)
+_SHARED: Final = ("resources", "resource_attributes", "scopes", "scope_attributes")
 
 
 def take_groups(table: B, records: Integers, group: Integers) -> tuple[B, dict[str, Integers]]:
@@ -75,14 +76,29 @@ def compacted(table: B) -> B:
 
 
 def share_scopes(table: Table) -> Table:
-    """With each span under the first of the equal scopes. The others stay, unused."""
+    """With only the first of equal scopes and resources. Each message of a part repeats them."""
     if table.scopes.num_rows < 2:
         return table
     resource, scope = scope_contents(table)
     for name, column, same in (("scopes", "resource", resource), ("spans", "scope", scope)):
         first = np.unique(same, return_index=True)[1].astype(np.int32)[same]
         table = table.with_columns(name, {column: views.column(first[table.numbers(name, column)])})
-    return table
+    return _drop_unused_scopes(table)
+
+
+def _drop_unused_scopes(table: Table) -> Table:
+    """And unused resources. The spans are copied only if one of those has a residue."""
+    used, place = _number(table.numbers("spans", "scope"))
+    if used.size == table.scopes.num_rows:
+        return table
+    owners = [kind for kind, name in table.signal.owners.items() if name in _SHARED]
+    if np.isin(table.numbers("residue", "owner"), owners).any():
+        return take(table, np.arange(len(table)))
+    examples = np.empty(used.size, np.int64)
+    examples[place] = np.arange(place.size)
+    kept = take(table, examples).batches
+    table = table.replacing(**{name: kept[name] for name in _SHARED})
+    return table.with_columns("spans", {"scope": views.column(place)})
 
 
 def concat_parts(tables: Iterable[Table]) -> Table:
