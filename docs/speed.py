@@ -43,6 +43,8 @@ SECTIONS: Final = (
                 "most checks", "the same imports: {1}", LONGER),
             Row("shop", 2, "All checks on 200,000 of the shop's spans, as one long run",
                 "only `causality`, `structure` and `skew`: {1}", LONGER),
+            Row("shop", 3, "The same, not counting start-up and reading",
+                "the same three checks: {1}", LONGER),
             Row("large", 0, "`spanproof check` on 1,000,000 spans (265 MB of protobuf)",
                 "only parsing the file with the official protobuf classes: {1}", LONGER),
             Row("requests", 1, "`spanproof check` on 1,000,000 spans of HTTP services and "
@@ -58,7 +60,7 @@ SECTIONS: Final = (
             Row("critical_path", 1, "Find critical paths",
                 "CRISP's algorithm in Python: {1} spans/s"),
         ),
-        "Rows that compare all checks with a few give the processor time of the whole command. "
+        "Rows that compare all checks with a few give processor time. "
         "Commands are timed without a terminal. On a terminal they also import rich, which adds to "
         "their start-up time.",
     ),
