@@ -137,11 +137,11 @@ def test_a_window_that_holds_a_fault_fails(path, code):
 def test_a_stale_read_fails_a_window_if_the_mapping_says_that_values_are_unique(
     tmp_path, unique, word
 ):
-    told = {"key": "key", "f": "function", "arg": "argument", "ret": "result"}
+    fields = {"key": "key", "f": "function", "arg": "argument", "ret": "result"}
     (tmp_path / "stock.toml").write_text(
         f'[history.stock]\nlevel = "linearizable"\ninitial = 1000\nunique = {unique}\n'
         'select = { kind = "*", "spanproof.history.id" = "stock" }\n'
-        + "".join(f'{key} = "attr:spanproof.history.{name}"\n' for key, name in told.items())
+        + "".join(f'{key} = "attr:spanproof.history.{name}"\n' for key, name in fields.items())
     )
     options = {"only": "consistency", "missing": "both", "names": str(tmp_path / "stock.toml")}
     report = spanproof.check(SHOP / "stale.jsonl.gz", **options)
