@@ -1,0 +1,1 @@
+"""`spanproof serve`: receives OTLP, stores it, answers queries and checks complete traces."""

@@ -1,0 +1,39 @@
+"""Requests and responses of the page and the API, without I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import TypeAlias
+
+import msgspec
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """`path` is still percent-encoded, since a service's name may contain a slash."""
+
+    method: str
+    path: str
+    query: Mapping[str, list[str]] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Response:
+    status: int
+    content_type: str
+    body: bytes
+    headers: tuple[tuple[str, str], ...] = ()
+
+
+Site: TypeAlias = Callable[[Request], Response]
+"""Answers everything but OTLP. It is called in worker threads, and may block."""
+
+
+def json_response(value: object, status: int = 200) -> Response:
+    return Response(status, "application/json", msgspec.json.encode(value))
+
+
+def error_response(status: int, message: str) -> Response:
+    """An error in the form of Jaeger's API v3."""
+    return json_response({"error": {"httpCode": status, "message": message}}, status)
