@@ -93,6 +93,12 @@ def _add_choice(parser: argparse.ArgumentParser) -> None:
         help="the lowest severity that fails a check (default: error)",
     )
     group.add_argument(
+        "--budget",
+        type=float,
+        metavar="SECONDS",
+        help="stop each check that takes longer, and report it as unknown (default: no limit)",
+    )
+    group.add_argument(
         "--baseline", metavar="FILE", help="leave out the known findings that FILE lists"
     )
     group.add_argument(
@@ -251,6 +257,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
             fail_on=args.fail_on and Severity[args.fail_on.upper()],
             limit=None if args.all else FINDINGS_MAX,
             draw=draw,
+            budget=args.budget,
             **how,
             **read_scaling(args),
         )

@@ -1,1 +1,1 @@
-"""Safeguards: size limits on input, time limits on patterns, and atomic output."""
+"""Safeguards: size limits on input, time limits on patterns and checks, and atomic output."""

@@ -13,13 +13,15 @@ nothing outside their part: results refer to spans by `Recording.positions`.
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum, auto
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import numpy.typing as npt
 
 from spanproof.arrays import Int64
+from spanproof.guards.budget import Allowance
 
 if TYPE_CHECKING:
     from spanproof.recording.recording import Recording
@@ -133,6 +135,29 @@ def together(analyses: Iterable[Steps[Any]]) -> Steps[list[Any]]:
         if not running:
             return results
         answers = yield waiting
+
+
+def limit_time(analysis: Steps[T], seconds: float) -> Steps[T]:
+    """The same analysis, which raises OutOfTimeError once it has taken so many seconds.
+
+    Its own time counts, and that of its steps in this process. In another process, a step has
+    for each part what was left when it began.
+    """
+    allowance = Allowance(seconds)
+    limited: dict[Step, Step] = {}
+    answers: Any = None
+    while True:
+        try:
+            steps = allowance.spend(analysis.send, answers)
+        except StopIteration as end:
+            result: T = end.value
+            return result
+        limited = {
+            step: limited.get(step) or replace(step, work=partial(allowance.spend, step.work))
+            for step in steps
+        }
+        given = yield list(limited.values())
+        answers = {step: given[twin] for step, twin in limited.items() if twin in given}
 
 
 def keep_first(first: T, _second: T) -> T:

@@ -1,4 +1,4 @@
-"""A check that raises has no answer, and the other checks still give theirs."""
+"""A check that raises or is over its budget has no answer; the other checks still give theirs."""
 
 from __future__ import annotations
 
@@ -6,9 +6,10 @@ import warnings
 
 from spanproof.errors import TraceError, UsageError, locate
 from spanproof.findings import Judgement
+from spanproof.guards.budget import OutOfTimeError
 from spanproof.kernels import KernelsError
 from spanproof.recording import Recording
-from spanproof.recording.steps import Steps
+from spanproof.recording.steps import Steps, limit_time
 from spanproof.topics.registry import Check
 
 
@@ -22,13 +23,19 @@ def concerns(check: Check, recording: Recording) -> bool:
         return True
 
 
-def judge_or_give_up(check: Check, limit: int | None, n_left_out: int) -> Steps[Judgement]:
+def judge_or_give_up(
+    check: Check, limit: int | None, n_left_out: int, budget: float | None = None
+) -> Steps[Judgement]:
     """Its answer, or why there is none. A bug of ours is a RuntimeWarning too.
 
     Raises what is the caller's mistake: UsageError, and whatever the caller's monitor raises.
     """
+    analysis = check.analyse(limit, n_left_out)
     try:
-        return (yield from check.analyse(limit, n_left_out))
+        return (yield from (analysis if budget is None else limit_time(analysis, budget)))
+    except OutOfTimeError:
+        lacking = f"stopped after its budget of {budget:g} s; help: raise --budget"
+        return Judgement(check=check.name, lacking=lacking)
     except (UsageError, KernelsError):
         raise
     except Exception as error:

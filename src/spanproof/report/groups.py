@@ -192,7 +192,7 @@ def _amounts(report: Report) -> str:
 
 def partly_checked(report: Report) -> tuple[list[str], str]:
     """(the checks of requests, if they could not use every span; why not)."""
-    results = [result for result in report.checks if result.check in _OF_REQUESTS]
+    results = [r for r in report.checks if r.check in _OF_REQUESTS and r.covered]  # not if stopped
     reasons = []
     for covered in (result.covered for result in results[:1]):  # all see the same spans
         if covered["without_kind"] == covered["spans"] > 0:

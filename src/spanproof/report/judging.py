@@ -86,7 +86,7 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
     if limit is None and not isinstance(recording, Recording):  # count them before listing all
         limit = FINDINGS_MAX
     judgements, repairs = recording.run(
-        together([run_checks(recording, checks, limit), count_repairs()])
+        together([run_checks(recording, checks, limit, plan.budget), count_repairs()])
     )
     wanted = plan.known.one_by_one
     if limit != plan.limit:
@@ -94,7 +94,8 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
     if again := _find_incomplete(wanted, judgements):
         if not isinstance(recording, Recording):
             _refuse_long_list([each for each in judgements if each.check in again], recording)
-        complete = dict(zip(again, recording.run(run_checks(recording, again, None)), strict=True))
+        listed = recording.run(run_checks(recording, again, None, plan.budget))
+        complete = dict(zip(again, listed, strict=True))
         judgements = [complete.get(each.check, each) for each in judgements]
     judgements = recording.run(_name_spans([_restrict(each, plan.codes) for each in judgements]))
     inputs, remarks = recording.inputs, [_ONE_TRACE] if recording.trace else []
@@ -110,9 +111,12 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
 
 
 def run_checks(
-    recording: Recording | Parted, checks: Iterable[str], limit: int | None
+    recording: Recording | Parted,
+    checks: Iterable[str],
+    limit: int | None,
+    budget: float | None = None,
 ) -> Steps[list[Judgement]]:
-    """The answer of each of these checks.
+    """The answer of each of these checks, which has `budget` seconds.
 
     With one trace, a check that would take the absence of the others for a fault has no answer.
     """
@@ -121,7 +125,7 @@ def run_checks(
     def run_check(name: str) -> Steps[Judgement]:
         if recording.trace and CHECKS[name].home.partition(".")[0] in _NEED_WHOLE_RUN:
             return Judgement(check=name, lacking="one trace is not enough; help: remove --trace")
-        judgement = yield from judge_or_give_up(CHECKS[name], limit, left_out)
+        judgement = yield from judge_or_give_up(CHECKS[name], limit, left_out, budget)
         if recording.how.missing:
             from spanproof.report.windows import assume_outside
 

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal
 
+from spanproof.errors import UsageError
 from spanproof.findings import Severity
 from spanproof.order.vouched import Vouched
 from spanproof.recording.assumptions import Groups, Threads, assumptions, listed, vouched_for
@@ -29,6 +30,7 @@ class Plan:
     thresholds: Thresholds
     fail_on: Severity
     limit: int | None
+    budget: float | None = None  # seconds for each check
 
 
 def make_plan(
@@ -44,8 +46,11 @@ def make_plan(
     threads: Threads,
     fail_on: Severity | None,
     limit: int | None,
+    budget: float | None = None,
 ) -> Plan:
     """The arguments of `check` override the settings file `names`. Raises UsageError."""
+    if budget is not None and not (isinstance(budget, int | float) and budget > 0):
+        raise UsageError(f"the budget cannot be {budget!r:.40}", "give seconds, more than 0")
     usual = settled(names or None, wanted=names is not False)
     checks, codes = chosen(only or usual.only)
     file = usual.baseline if baseline is None else baseline or None
@@ -66,4 +71,5 @@ def make_plan(
         thresholds=usual.thresholds,
         fail_on=fail_on or usual.fail_on,
         limit=limit,
+        budget=budget,
     )

@@ -39,6 +39,7 @@ def check(
     fail_on: Severity | None = None,
     limit: int | None = FINDINGS_MAX,
     draw: bool = False,
+    budget: float | None = None,
     **options: Unpack[ScalingOptions],
 ) -> Report:
     """Check traces, as `spanproof check` does.
@@ -56,6 +57,7 @@ def check(
     - `fail_on`: the lowest severity that fails a check. The default is error.
     - `limit`: how many findings of each code are listed, or None for all. Counts are not limited.
     - `draw`: fill the report's `drawings`.
+    - `budget`: the seconds that each check may take. One that takes longer is stopped, and unknown.
     - `names`: the settings file to use instead of the project's. Arguments override its `[check]`.
     - `trace`: a prefix of the id of the only trace to check.
     - `engine`, `memory`, `parts`, `master`, `spill`: for input of any size; see `Scaling`.
@@ -75,6 +77,7 @@ def check(
         threads=threads,
         fail_on=fail_on,
         limit=limit,
+        budget=budget,
     )
     work = partial(follow_plan, plan, draw=draw)
     return run_opened(work, source, names=names, trace=trace, scaling=scaling, **reading)
