@@ -1,0 +1,1 @@
+"""Checks complete traces in a child process, and keeps one finding for each fault."""

@@ -1,0 +1,80 @@
+"""The stored findings, one for each fault, as any thread or process may read them."""
+
+from __future__ import annotations
+
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from spanproof.errors import UsageError
+from spanproof.findings import Severity
+
+SCHEMA_VERSION: Final = 1
+
+
+class Example(msgspec.Struct, frozen=True):
+    """Spans that show a fault, by their ids in hex."""
+
+    trace_id: str
+    span_ids: list[str]
+
+
+class StoredFinding(msgspec.Struct, frozen=True):
+    """One fault over time.
+
+    `count` is what `check` would count. `first_seen` and `last_seen` are arrival times in ns since
+    the epoch. `explained` says that other findings account for every occurrence.
+    """
+
+    fingerprint: str
+    code: str
+    severity: str
+    message: str
+    advice: str
+    services: list[str]
+    count: int
+    first_seen: int
+    last_seen: int
+    examples: list[Example]
+    explained: bool
+
+
+def locate_database(directory: Path) -> Path:
+    return directory / "findings" / "findings.sqlite"
+
+
+def read_version(connection: sqlite3.Connection, path: Path) -> int:
+    """The version of the schema, or 0 if there is none yet. Raises UsageError for a newer one."""
+    version: int = connection.execute("PRAGMA user_version").fetchone()[0]
+    if version > SCHEMA_VERSION:
+        raise UsageError(
+            f"{path} was written by a newer spanproof",
+            f"upgrade spanproof, or delete {path.parent} to check the stored spans again",
+        )
+    return version
+
+
+def read_findings(directory: Path) -> list[StoredFinding]:
+    """The findings of a store, worst first. Raises UsageError if they cannot be read."""
+    path = locate_database(directory)
+    if not path.exists():
+        return []
+    try:
+        with closing(sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True)) as database:
+            if not read_version(database, path):
+                return []
+            rows = database.execute("SELECT finding FROM findings").fetchall()
+        findings = [msgspec.json.decode(row[0], type=StoredFinding) for row in rows]
+    except (sqlite3.Error, msgspec.DecodeError) as error:
+        raise UsageError(
+            f"cannot read {path}: {error}", f"delete {path.parent} to check the stored spans again"
+        ) from None
+    return sorted(findings, key=_rank)
+
+
+def _rank(finding: StoredFinding) -> tuple[bool, int, int, str]:
+    severity = Severity[finding.severity.upper()]
+    return finding.explained, -severity, finding.first_seen, finding.fingerprint

@@ -1,0 +1,45 @@
+"""What the judge's process tells the server, as lines of JSON."""
+
+from __future__ import annotations
+
+from typing import NamedTuple, TypeAlias
+
+import msgspec
+
+from spanproof.serve.judge.findings import StoredFinding
+
+
+class Unchecked(NamedTuple):
+    """Spans on which a check gave no answer. `check` is "all" if none did."""
+
+    check: str
+    reason: str
+    spans: int
+
+
+class Progress(msgspec.Struct, frozen=True, tag=True):
+    """`due_since` is when the oldest work that is left became due, in ns since the epoch."""
+
+    due_since: int | None = None
+    spans_checked: int = 0
+    spans_waiting: int = 0
+    unchecked: list[Unchecked] = []
+
+
+class Checking(msgspec.Struct, frozen=True, tag=True):
+    """The number of the window whose checks begin now, or None when they have ended."""
+
+    window: int | None
+
+
+class NewFinding(msgspec.Struct, frozen=True, tag=True):
+    finding: StoredFinding
+
+
+class Notice(msgspec.Struct, frozen=True, tag=True):
+    """A line for the user."""
+
+    text: str
+
+
+Message: TypeAlias = Progress | Checking | NewFinding | Notice

@@ -1,0 +1,26 @@
+"""What the server's judge checks, and when."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal
+
+if TYPE_CHECKING:
+    from spanproof.report.plan import Plan
+
+
+@dataclass(frozen=True, slots=True)
+class JudgeOptions:
+    """Picklable. Times are in seconds.
+
+    - `names`: the settings file, None for the project's, or False for none.
+    - `quiet`: how long nothing must arrive of a trace with a root. SDKs export every 5 s.
+    - `rootless`: the same for a trace without a root.
+    - `budget`: how long one check may take on one window.
+    """
+
+    plan: Plan
+    names: str | Literal[False] | None = None
+    quiet: float = 7
+    rootless: float = 60
+    budget: float = 10
