@@ -4,6 +4,8 @@
 count rows, once to fill columns of exactly that size. What a field means stands in
 `fields`, which the caller makes from its table of messages; see `ACTION`s below. No
 recursion: one explicit stack for the messages, one for what lies below an attribute.
+`outline` checks a request by the same rules without decoding it, and `select` copies some of
+its items.
 
 Acceptance is that of the official parsers (upb): any order of fields, the last scalar wins,
 messages given twice merge, a known field of another wire type is an unknown one, unknown
@@ -80,6 +82,15 @@ A_PLAIN_AT, A_PLAIN_END = 6, 7  # the last AnyValue that the typed columns say a
 A_START, A_START_COMPLEX, A_START_MEMBER = 8, 9, 10  # the AnyValue that is open
 A_PARTS_ROW, A_PARTS = 11, 12  # the last record with a oneof or a body, plus one; which
 A_STATE = 13
+
+# rules[(kind * 32 + number) * 4 + …] of `outline`: wire type (−1: no such field), role, child
+# message kind (or the numbers' wire type), and the bytes of cells that `scan` takes for its row.
+RULE_WIDTH = 4
+ROLE_NONE, ROLE_TEXT = 0, 1
+ROLE_MESSAGE, ROLE_ITEM, ROLE_ONE_OF, ROLE_POINT = 2, 3, 4, 5  # these four are messages
+ROLE_TRACE_ID, ROLE_SPAN_ID, ROLE_PARENT_ID, ROLE_START, ROLE_END = 6, 7, 8, 9, 10
+HAS_TRACE_ID, HAS_SPAN_ID, HAS_PARENT = 1, 2, 4  # an item's flags
+TAG_RESOURCE, TAG_WITHIN = 0x0A, 0x12  # a request's resources; their scopes, and the items of these
 
 
 @inline
@@ -712,3 +723,270 @@ def scan(
         cursor[2] = message
         cursor[3] = pos
     return -1
+
+
+@inline
+def bits_of(data, pos, end):
+    """The bits that are set in any of these bytes."""
+    bits = 0
+    for k in range(pos, end):
+        bits |= int(data[uint64(k)])
+    return bits
+
+
+@inline
+def count_numbers(data, pos, end, wire, status):
+    """How many numbers lie back to back; −1 with `status` set where they are none."""
+    n = 0
+    while pos < end:
+        after = pos + 8 if end - pos >= 8 else -1
+        if wire == 0:
+            _value, after = varint(data, pos, end)
+        if after < 0:
+            status[0] = CAUSE_TRUNCATED if after == -1 else CAUSE_VARINT
+            status[1] = pos
+            return -1
+        pos = after
+        n += 1
+    return n
+
+
+@inline
+def note_id(data, pos, end, role, item, trace_ids, flags):
+    """An item's id replaces the one before it. One of all zero bytes is none."""
+    flag = HAS_PARENT
+    present = bits_of(data, pos, end) != 0
+    if role == ROLE_SPAN_ID:
+        flag = HAS_SPAN_ID
+        present = present and end - pos == 8
+    elif role == ROLE_TRACE_ID:
+        flag = HAS_TRACE_ID
+        present = present and end - pos == 16
+        for k in range(16):
+            trace_ids[uint64(16 * item + k)] = data[uint64(pos + k)] if present else 0
+    flags[item] = (int(flags[item]) & ~flag) | (flag if present else 0)
+
+
+@kernel(
+    i8(ro(u1), ro(i4), i8, i8, out(u1), out(i8), out(i8), out(u1), out(i8), out(i8))
+)  # fmt: skip
+def outline(data, rules, room, room_a_byte, trace_ids, starts, ends, flags, stack, status):
+    """Check one request, its texts too, and note the trace, times and ids of each item.
+
+    data       uint8[b]      read     the request
+    rules      int32[k·128]  read     what each field of each message kind is; [0] is −1, and
+                                      [3] the cost of an unknown field
+    room                              bytes that the cells of `scan` may take
+    room_a_byte                       and how many more for each byte of the request
+    trace_ids  uint8[16·n]   written  zeros where there is no valid one
+    starts     int64[n]      written  the field of ROLE_START, or 0
+    ends       int64[n]      written  the field of ROLE_END, or 0
+    flags      uint8[n]      written  HAS_ bits
+    stack      int64[STACK]  written  scratch
+    status     int64[3]      written  cause, offset, data points
+    Returns the number of items, of which the first n are written; or −1 with `status` set.
+    O(bytes), no allocation. Oracle: the official classes.
+    """
+    pos, end, kind, depth = 0, data.size, 0, 0
+    item, points, points_before, member = -1, 0, 0, 0
+    cost, allowed = 0, room
+    while True:
+        if cost > allowed:
+            status[0] = CAUSE_ROWS
+            status[1] = pos
+            return -1
+        if pos == end:
+            if depth == 0:
+                status[2] = points
+                return item + 1
+            depth -= 1
+            end = stack[uint64(NESTED_END + depth)]
+            kind = stack[uint64(NESTED_KIND + depth)]
+            continue
+        start = pos
+        tag, pos = short_varint(data, pos, end)
+        number = tag >> 3
+        if pos < 0 or number == 0:
+            status[0] = tag_cause(pos)
+            status[1] = start
+            return -1
+        entry = uint64(0)
+        if number < 32:
+            entry = uint64((kind * 32 + number) * RULE_WIDTH)
+        wire = tag & 7
+        role = rules[entry + uint64(1)]
+        if wire != 2 or rules[entry] != 2:
+            after = skip(data, pos, end, tag, depth, stack, status)
+            if after < 0:
+                return -1
+            if depth == 0:
+                allowed = room + room_a_byte * after
+            if rules[entry] == wire:
+                if role != ROLE_NONE and item < flags.size:
+                    time = fixed32(data, pos) + signed32(fixed32(data, pos + 4)) * 0x100000000
+                    if role == ROLE_START:
+                        starts[item] = time
+                    else:
+                        ends[item] = time
+            elif rules[entry] == REPEATED and (wire == 2 or wire == rules[entry + uint64(2)]):
+                if wire == 2:
+                    _size, pos = short_varint(data, pos, end)
+                n = count_numbers(data, pos, after, rules[entry + uint64(2)], status)
+                if n < 0:
+                    return -1
+                cost += n * int(rules[entry + uint64(3)])
+            else:
+                cost += int(rules[3])
+            pos = after
+            continue
+        size, pos = short_varint(data, pos, end)
+        if pos < 0 or size > end - pos:
+            status[0] = length_cause(pos)
+            status[1] = start
+            return -1
+        after = pos + size
+        cost += int(rules[entry + uint64(3)])
+        if role == ROLE_TEXT:
+            if bits_of(data, pos, after) >= 0x80:
+                status[1] = utf8_fault(data, pos, after)
+                if status[1] >= 0:
+                    status[0] = CAUSE_UTF8
+                    return -1
+        elif role >= ROLE_TRACE_ID:
+            if item < flags.size:
+                note_id(data, pos, after, role, item, trace_ids, flags)
+        elif role != ROLE_NONE:
+            if depth == DEPTH:
+                status[0] = CAUSE_DEPTH
+                status[1] = start
+                return -1
+            if depth == 0:
+                allowed = room + room_a_byte * after
+            if role == ROLE_ITEM:
+                item += 1
+                points_before = points
+                if item < flags.size:
+                    trace_ids[16 * item : 16 * item + 16] = 0
+                    starts[item] = 0
+                    ends[item] = 0
+                    flags[item] = 0
+            elif role == ROLE_POINT:
+                points += 1
+            elif role == ROLE_ONE_OF and number != member:  # it replaces the member before it
+                points = points_before
+                member = number
+            stack[uint64(NESTED_END + depth)] = end
+            stack[uint64(NESTED_KIND + depth)] = kind
+            depth += 1
+            end = after
+            kind = int(rules[entry + uint64(2)])
+            continue
+        pos = after
+
+
+@inline
+def varint_size(value):
+    """How many bytes a length takes."""
+    size = 1
+    while value >= 0x80:
+        value >>= 7
+        size += 1
+    return size
+
+
+@inline
+def next_field(data, pos, end, stack, status):
+    """(tag, where its content begins, where it ends); a broken field is tag 0 and all the rest."""
+    tag, content = short_varint(data, pos, end)
+    after = -1 if content < 0 else skip(data, content, end, tag, 0, stack, status)
+    if after < 0:
+        return 0, end, end
+    if tag & 7 == 2:
+        _size, content = short_varint(data, content, end)
+    return tag, content, after
+
+
+@inline
+def measure_scope(data, pos, end, item, keep, stack, status):
+    """(its length with the kept items alone, or −1 if there is none; the item after its last)."""
+    size, stays = end - pos, False
+    while pos < end:
+        tag, _content, after = next_field(data, pos, end, stack, status)
+        if tag == TAG_WITHIN:
+            if item < keep.size and keep[item] != 0:
+                stays = True
+            else:
+                size -= after - pos
+            item += 1
+        pos = after
+    return size if stays else -1, item
+
+
+@inline
+def measure_resource(data, pos, end, item, keep, stack, status):
+    """As `measure_scope`, of the message around the scopes."""
+    size, stays = end - pos, False
+    while pos < end:
+        tag, content, after = next_field(data, pos, end, stack, status)
+        if tag == TAG_WITHIN:
+            scope, item = measure_scope(data, content, after, item, keep, stack, status)
+            size -= after - pos
+            if scope >= 0:
+                stays = True
+                size += 1 + varint_size(scope) + scope
+        pos = after
+    return size if stays else -1, item
+
+
+@inline
+def put_header(tag, size, selected, at):
+    """Write a tag of one byte and a length; the position after them."""
+    selected[at] = tag
+    while size >= 0x80:
+        at += 1
+        selected[at] = size & 0x7F | 0x80
+        size >>= 7
+    selected[at + 1] = size
+    return at + 2
+
+
+@kernel(i8(ro(u1), ro(u1), out(u1), out(i8), out(i8)))
+def select(data, keep, selected, stack, status):
+    """Copy a request without some items, and without the resources and scopes that have none left.
+
+    data      uint8[b]      read     a request that `outline` accepts
+    keep      uint8[n]      read     for each item, whether it stays
+    selected  uint8[b]      written  the new request
+    stack     int64[STACK]  written  scratch
+    status    int64[2]      written  scratch
+    Returns the new request's length, or −1 if the request has not n items.
+    O(items + bytes copied), no allocation. Oracle: the official classes.
+    """
+    pos, end, depth, item, written = 0, data.size, 0, 0, 0
+    while pos < end or depth > 0:
+        if pos == end:
+            depth -= 1
+            end = stack[LEVEL_END + depth]
+            continue
+        tag, content, after = next_field(data, pos, end, stack, status)
+        stays = True
+        if depth == 2 and tag == TAG_WITHIN:
+            stays = item < keep.size and keep[item] != 0
+            item += 1
+        elif tag == (TAG_RESOURCE if depth == 0 else TAG_WITHIN):
+            if depth == 0:
+                size, following = measure_resource(data, content, after, item, keep, stack, status)
+            else:
+                size, following = measure_scope(data, content, after, item, keep, stack, status)
+            if size >= 0:
+                written = put_header(tag, size, selected, written)
+                stack[LEVEL_END + depth] = end
+                pos, end, depth = content, after, depth + 1
+                continue
+            stays, item = False, following
+        if stays:
+            for k in range(after - pos):
+                selected[uint64(written + k)] = data[uint64(pos + k)]
+            written += after - pos
+        pos = after
+    return written if item == keep.size else -1

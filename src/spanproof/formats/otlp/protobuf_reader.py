@@ -35,7 +35,7 @@ LEFT_OUT_MAX: Final = 1000
 ROOM_A_BYTE: Final = {"traces": 6, "metrics": 16, "logs": 6}  # a bucket's count may be one byte
 ROOM_BYTES: Final = 16 * 2**20
 
-_CAUSES: Final = (
+CAUSES: Final = (
     "",
     "cut off: the file ends within a field",
     "a length runs past the end of its message",
@@ -130,10 +130,10 @@ def collect(
                 position, together = int(starts[message]), True
                 continue
             if cause == _ROWS:
-                raise LimitError(_CAUSES[cause], f"byte {offset}", "split the file") from None
+                raise LimitError(CAUSES[cause], f"byte {offset}", "split the file") from None
             # What is cut off may break at the very end of its field: go by where that begins.
             inside = position + fault.field if isinstance(fault, _Broken) else offset
-            told = _CAUSES[cause]
+            told = CAUSES[cause]
             if cause == _LENGTH and inside == offset:
                 told = "cut off: a length runs past the end of the data"
             error = TraceError(told, f"byte {offset}", _HINT)
