@@ -1,0 +1,121 @@
+"""The names in a store's directory, and its format version.
+
+    FORMAT                     the version, as a number
+    LOCK                       locked by the process that writes
+    NUMBER-MARKER.log          records as they came; only the highest number is appended to
+    NUMBER-MARKER.segment      a sealed log
+    evicted-END-SPANS-BYTES-UNTIL   the totals of `Evicted`
+    damaged/                   bytes that could not be read as records
+
+Every other name is ignored. The totals are in the name of an empty file because renaming is
+atomic and needs no room: eviction must work on a full disk.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from spanproof.errors import TraceError
+from spanproof.formats.store.records import POSITIONS_PER_FILE
+
+VERSION: Final = 1
+FORMAT: Final = "FORMAT"
+LOCK: Final = "LOCK"
+DAMAGED: Final = "damaged"
+LOG: Final = ".log"
+SEGMENT: Final = ".segment"
+PARTIAL: Final = "writing.partial"  # a file before it is renamed into place
+PROBE: Final = "probe.partial"
+_DATA_NAME: Final = re.compile(r"([0-9]{10})-[0-9a-f]{16}\.(?:log|segment)")
+_EVICTED_NAME: Final = re.compile(r"evicted-([0-9]+)-([0-9]+)-([0-9]+)-([0-9]+)")
+
+
+class Evicted(NamedTuple):
+    """The totals of all that retention has ever removed."""
+
+    end: int = 0  # no record before this position is left
+    spans: int = 0
+    bytes: int = 0
+    until: int = 0  # the newest arrival
+
+    @property
+    def name(self) -> str:
+        """The name of the file that holds these totals."""
+        return "evicted-" + "-".join(map(str, self))
+
+
+class Listing(NamedTuple):
+    """A directory's logs and segments at one moment."""
+
+    files: dict[int, str]  # by ascending number; a log counts until it is removed after sealing
+    evicted: Evicted
+    leftovers: list[str]  # evicted, but not yet removed
+
+
+def is_store(path: str | os.PathLike[str]) -> bool:
+    """Whether the path is a store's directory, of any version."""
+    return read_version(Path(path)) is not None
+
+
+def read_version(directory: Path) -> int | None:
+    """The number in FORMAT, or None if there is none."""
+    try:
+        if not (directory / FORMAT).is_file():
+            return None
+        with (directory / FORMAT).open("rb") as file:
+            text = file.read(16).strip()
+    except (OSError, ValueError):
+        return None
+    return int(text) if text.isdigit() else None
+
+
+def require_readable(directory: Path) -> None:
+    """Raise TraceError unless the directory is a store of a version that this release reads."""
+    version = read_version(directory)
+    if version is None:
+        found = f"not a store: it has no readable file {FORMAT} with a version"
+        raise TraceError(found, path=str(directory))
+    if version > VERSION:
+        found = f"the store has format {version}, which is newer than this release's {VERSION}"
+        raise TraceError(found, hint="upgrade spanproof", path=str(directory))
+
+
+def name_log(number: int, marker: bytes) -> str:
+    """The name of a log."""
+    return f"{number:010}-{marker.hex()}{LOG}"
+
+
+def parse_marker(path: Path) -> bytes:
+    """The marker in the name of a log or segment."""
+    return bytes.fromhex(path.stem.partition("-")[2])
+
+
+def list_names(directory: Path) -> list[str]:
+    """The names in a directory, in the system's order."""
+    return os.listdir(directory)  # noqa: PTH208 - making paths of them would slow every lookup
+
+
+def parse_names(names: Iterable[str]) -> Listing:
+    """Sort a directory's names by what they are."""
+    data, evicted = [], Evicted()
+    for name in names:
+        if match := _DATA_NAME.fullmatch(name):
+            data.append((int(match[1]), name.endswith(LOG), name))
+        elif match := _EVICTED_NAME.fullmatch(name):
+            evicted = max(evicted, Evicted(*map(int, match.groups())))
+    first = evicted.end // POSITIONS_PER_FILE
+    files = {number: name for number, _, name in sorted(data) if number >= first}
+    return Listing(files, evicted, [name for number, _, name in data if number < first])
+
+
+def list_damage(directory: Path) -> list[str]:
+    """One line for each piece that was set aside."""
+    try:
+        names = sorted(list_names(directory / DAMAGED))
+    except OSError:
+        return []
+    return [f"damaged bytes were set aside as {DAMAGED}/{name}" for name in names]

@@ -1,0 +1,103 @@
+"""Creating a store, and the lock that lets only one process write to it."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+from typing import BinaryIO, Final
+
+from spanproof.errors import TraceError, UsageError
+from spanproof.formats.store import disk
+from spanproof.formats.store.directory import (
+    FORMAT,
+    LOCK,
+    PARTIAL,
+    VERSION,
+    is_store,
+    list_names,
+    require_readable,
+)
+
+_NAMES_IN_NEW_STORE: Final = {LOCK, PARTIAL, "lost+found", "findings", "catalog"}
+_held: Final[set[BinaryIO]] = set()
+
+
+class StoreLock:
+    """The right to write to a directory, which is made a store if it is empty or missing.
+
+    The kernel holds the lock, so it ends with the process, however that ends. No child inherits it.
+    Raises UsageError; a directory that is foreign or newer is left untouched.
+    """
+
+    def __init__(self, directory: Path) -> None:
+        try:
+            _make_directory(directory)
+            _require_usable(directory)
+            self._file = (directory / LOCK).open("ab", buffering=0)
+            _held.add(self._file)
+            try:
+                _lock(self._file, directory)
+                if not is_store(directory):
+                    with disk.write_atomically(directory, FORMAT) as file:
+                        file.write(b"%d\n" % VERSION)
+            except BaseException:
+                self.release()
+                raise
+        except OSError as error:
+            message = f"cannot keep a store in {directory}: {disk.describe_error(error)}"
+            raise UsageError(message, "choose another directory") from None
+
+    def release(self) -> None:
+        """Let another process write."""
+        _held.discard(self._file)
+        self._file.close()
+
+
+def _make_directory(directory: Path) -> None:
+    missing = [path for path in (directory, *directory.parents) if not path.exists()]
+    directory.mkdir(0o700, parents=True, exist_ok=True)  # telemetry often holds personal data
+    for path in missing:
+        disk.sync_directory(path.parent)
+
+
+def _require_usable(directory: Path) -> None:
+    if is_store(directory):
+        try:
+            require_readable(directory)
+        except TraceError as error:
+            raise UsageError(f"{directory}: {error.found}", error.hint) from None
+        return
+    names = {name for name in list_names(directory) if not name.startswith(".")}
+    if FORMAT in names and not (directory / FORMAT).stat().st_size:
+        names.remove(FORMAT)
+    if names - _NAMES_IN_NEW_STORE:
+        hint = "choose a new or empty directory"
+        if LOCK in names:
+            hint += f"; if this release wrote it, restore the file {FORMAT} with the line {VERSION}"
+        raise UsageError(f"{directory} is not empty and is not a store", hint)
+
+
+def _lock(file: BinaryIO, directory: Path) -> None:
+    try:
+        if sys.platform == "win32":
+            import msvcrt
+
+            msvcrt.locking(file.fileno(), msvcrt.LK_NBLCK, 1)
+        else:
+            import fcntl
+
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except (BlockingIOError, PermissionError):
+        message = f"another server is writing to {directory}"
+        raise UsageError(message, "stop it, or choose another directory") from None
+
+
+def _close_inherited_locks() -> None:
+    """A forked child shares its parent's lock and would keep it after the parent's death."""
+    while _held:
+        _held.pop().close()
+
+
+if sys.platform != "win32":
+    os.register_at_fork(after_in_child=_close_inherited_locks)

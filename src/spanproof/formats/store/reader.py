@@ -1,0 +1,86 @@
+"""Reading a store, also while a server writes to it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from spanproof.formats.store.directory import SEGMENT, list_damage, require_readable
+from spanproof.formats.store.files import StoreFiles
+from spanproof.formats.store.frames import hash_trace_ids
+from spanproof.formats.store.records import POSITIONS_PER_FILE, Record
+
+_NO_STOP: Final = 2**63
+_TRACE_ID_BYTES: Final = 16
+
+
+@dataclass(frozen=True, slots=True)
+class Usage:
+    """What a store holds, and what it has lost."""
+
+    bytes: int  # of logs and segments
+    segments: int
+    first: int  # the oldest record's position; `end` if there is none
+    end: int  # one past the newest record's position
+    oldest_arrival: int | None
+    evicted_spans: int
+    evicted_bytes: int
+    evicted_until: int | None  # the arrival of the newest record that was evicted
+    damage: list[str]  # what was set aside, and what this reader has met so far
+
+
+class StoreReader:
+    """Takes no lock and writes nothing. Thread-safe. Raises TraceError for a newer format.
+
+    Each call sees all that was acknowledged before it and is not evicted. It may also see a
+    record that a crash or a failed write takes back; that position is not used again.
+    """
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = Path(directory)
+        require_readable(self._directory)
+        self._files = StoreFiles(self._directory)
+
+    def records(self, start: int = 0, stop: int | None = None) -> Iterator[Record]:
+        """The records from position `start` up to `stop`, oldest first."""
+        end = _NO_STOP if stop is None else stop
+        for number in self._files.refresh().files:
+            if start // POSITIONS_PER_FILE <= number <= (end - 1) // POSITIONS_PER_FILE:
+                yield from self._files.read(number, lambda file: file.read_range(start, end))
+
+    def newest_spans(self, since: int, until: int) -> Iterator[Record]:
+        """The records that may have a span starting from `since` through `until`, newest first."""
+        for number in reversed(self._files.refresh().files):
+            yield from self._files.read(number, lambda file: file.read_period(since, until))
+
+    def find(self, trace_ids: Sequence[bytes]) -> list[Record]:
+        """The records that may have spans or log records of these traces, oldest first.
+
+        An id may lack its trailing zero bytes, as NumPy gives it.
+        """
+        padded = (one.ljust(_TRACE_ID_BYTES, b"\0") for one in trace_ids)
+        keys = hash_trace_ids(b"".join(one for one in padded if len(one) == _TRACE_ID_BYTES))
+        found: list[Record] = []
+        for number in self._files.refresh().files if len(keys) else ():
+            found += self._files.read(number, lambda file: file.read_traces(keys))
+        return found
+
+    def usage(self) -> Usage:
+        """The totals. This reads no payload."""
+        listing = self._files.refresh()
+        totals = [self._files.summarize(number) for number in listing.files]
+        filled = [summary for summary, _ in totals if summary.records]
+        end = filled[-1].end if filled else listing.evicted.end
+        return Usage(
+            bytes=sum(size for _, size in totals),
+            segments=sum(name.endswith(SEGMENT) for name in listing.files.values()),
+            first=filled[0].first if filled else end,
+            end=end,
+            oldest_arrival=min((summary.oldest_arrival for summary in filled), default=None),
+            evicted_spans=listing.evicted.spans,
+            evicted_bytes=listing.evicted.bytes,
+            evicted_until=listing.evicted.until if listing.evicted.end else None,
+            damage=list_damage(self._directory) + self._files.damage,
+        )

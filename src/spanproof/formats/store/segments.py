@@ -1,0 +1,213 @@
+"""Reading a sealed segment, which needs no other file.
+
+    header   MAGIC, a CRC-32 of the rest of the header and the fences, and the numbers of `Header`
+    frames   as in the log, with compressed payloads
+    table    a ROW for each record
+    index    an ENTRY for each trace of each record, sorted by key, in blocks of BLOCK_ENTRIES
+    fences   the first key of each block, then the CRC-32 of each block
+
+Only the header and the fences stay in memory, about 2 kB. Looking up a trace reads one block.
+"""
+
+from __future__ import annotations
+
+import os
+import struct
+import zlib
+from array import array
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import PurePath
+from typing import BinaryIO, Final, NamedTuple
+
+import numpy as np
+
+from spanproof.errors import TraceError
+from spanproof.formats.storage import Uri, open_binary
+from spanproof.formats.store import frames
+from spanproof.formats.store.directory import VERSION
+from spanproof.formats.store.records import Record, Summary
+
+MAGIC: Final = b"\x89SPANSEG"
+ROW: Final = np.dtype(
+    [
+        ("position", "<u8"),
+        ("earliest", "<u8"),
+        ("latest", "<u8"),
+        ("offset", "<u4"),
+        ("size", "<u4"),
+    ]
+)
+ENTRY: Final = np.dtype([("key", "<u8"), ("offset", "<u4")])
+BLOCK_ENTRIES: Final = 512
+BLOCK_BYTES: Final = BLOCK_ENTRIES * ENTRY.itemsize
+_PREFIX: Final = struct.Struct("<8sII")  # magic, version, checksum
+_FIELDS: Final = struct.Struct("<8s3Q8Q")
+HEADER_BYTES: Final = _PREFIX.size + _FIELDS.size
+_FENCE_BYTES: Final = 12
+_FEW_KEYS: Final = 4  # up to here, searching the bytes is faster than starting NumPy
+
+
+class Header(NamedTuple):
+    """Where a segment's parts are, and what it holds."""
+
+    marker: bytes
+    table_offset: int
+    table_checksum: int
+    n_entries: int
+    summary: Summary
+
+    def encode(self, fences: bytes) -> bytes:
+        """The bytes at the start of the file."""
+        fields = _FIELDS.pack(*self[:-1], *self.summary)
+        return _PREFIX.pack(MAGIC, VERSION, zlib.crc32(fields + fences)) + fields
+
+
+class DamagedIndexError(TraceError):
+    """A segment's header, table or index is damaged. Its frames may still be found by scanning."""
+
+
+class Segment:
+    """A sealed file. Thread-safe; it holds no file open between calls.
+
+    Damaged records are reported and passed over. Methods raise DamagedIndexError before their
+    first record, and FileNotFoundError if the file is gone.
+    """
+
+    def __init__(self, path: str | os.PathLike[str], report: Callable[[str], None]) -> None:
+        self._path, self._report = path if isinstance(path, str) else os.fspath(path), report
+        with self._open() as file:
+            self._size = file.seek(0, os.SEEK_END)
+            head = _read_at(file, 0, HEADER_BYTES)
+            if len(head) < HEADER_BYTES or not head.startswith(MAGIC):
+                raise self._refuse("header")
+            _, version, checksum = _PREFIX.unpack_from(head)
+            if version > VERSION:
+                found = f"the segment has format {version}, newer than this release's {VERSION}"
+                raise DamagedIndexError(found, hint="upgrade spanproof", path=self._path)
+            marker, table_offset, table_checksum, n, *totals = _FIELDS.unpack(head[_PREFIX.size :])
+            self._header = Header(marker, table_offset, table_checksum, n, Summary(*totals))
+            self._index_offset = table_offset + self._header.summary.records * ROW.itemsize
+            self._index_end = self._index_offset + n * ENTRY.itemsize
+            n_blocks = -(-n // BLOCK_ENTRIES)
+            if self._index_end + n_blocks * _FENCE_BYTES != self._size:
+                raise self._refuse("length")
+            fences = _read_at(file, self._index_end, n_blocks * _FENCE_BYTES)
+        if zlib.crc32(head[_PREFIX.size :] + fences) != checksum:
+            raise self._refuse("header")
+        numbers = struct.unpack(f"<{n_blocks}Q{n_blocks}I", fences)
+        self._fences = array("Q", numbers[:n_blocks])
+        self._checksums = array("I", numbers[n_blocks:])
+
+    def summarize(self) -> tuple[Summary, int]:
+        """The totals, and the file's size."""
+        return self._header.summary, self._size
+
+    def read_table(self) -> np.ndarray:
+        """A ROW for each record."""
+        start = self._header.table_offset
+        with self._open() as file:
+            table = _read_at(file, start, self._index_offset - start)
+        if zlib.crc32(table) != self._header.table_checksum:
+            raise self._refuse("table")
+        return np.frombuffer(table, ROW)
+
+    def read_range(self, start: int, stop: int) -> Iterator[Record]:
+        """The records from one position up to another."""
+        summary = self._header.summary
+        start, stop = max(start, summary.first), min(stop, summary.end)
+        if start >= stop:
+            return iter(())
+        table = self.read_table()
+        chosen = (table["position"] >= start) & (table["position"] < stop)
+        return self.read_offsets(table["offset"][chosen].tolist())
+
+    def read_period(self, since: int, until: int) -> Iterator[Record]:
+        """The records that may have a span starting in that time, newest first."""
+        summary = self._header.summary
+        since, until = max(since, summary.earliest_start), min(until, summary.latest_start)
+        if since > until:
+            return iter(())
+        table = self.read_table()
+        low = np.maximum(table["earliest"], np.uint64(since))
+        high = np.minimum(table["latest"], np.uint64(until))
+        return self.read_offsets(table["offset"][low <= high][::-1].tolist())
+
+    def read_traces(self, keys: np.ndarray) -> Iterator[Record]:
+        """The records that have one of the sorted keys."""
+        data = self._read_blocks(self._choose_blocks(keys))
+        if len(keys) <= _FEW_KEYS and not any(
+            key.to_bytes(8, "little") in data for key in keys.tolist()
+        ):
+            return iter(())
+        entries = np.frombuffer(data, ENTRY)
+        known = np.ascontiguousarray(entries["key"])
+        lows, highs = np.searchsorted(known, keys), np.searchsorted(known, keys, "right")
+        counts = highs - lows
+        rows = np.repeat(highs - np.cumsum(counts), counts) + np.arange(counts.sum())
+        return self.read_offsets(sorted(set(entries["offset"][rows].tolist())))
+
+    def read_offsets(self, offsets: Iterable[int]) -> Iterator[Record]:
+        """The records at these offsets."""
+        with self._open() as file:
+            for offset in offsets:
+                if record := frames.read_record(file, self._header.marker, offset, self._size):
+                    yield record
+                else:
+                    self._report(f"{PurePath(self._path).name} is damaged at byte {offset}")
+
+    def _choose_blocks(self, keys: np.ndarray) -> Iterable[int]:
+        fences = self._fences
+        if len(keys) > len(fences):
+            return range(len(fences))
+        blocks: set[int] = set()
+        for key in keys.tolist():  # the entries of one key may fill several blocks
+            blocks.update(range(max(bisect_left(fences, key) - 1, 0), bisect_right(fences, key)))
+        return sorted(blocks)
+
+    def _read_blocks(self, blocks: Iterable[int]) -> bytes:
+        pieces = []
+        with self._open(buffering=0) as file:
+            for block in blocks:
+                start = self._index_offset + block * BLOCK_BYTES
+                pieces.append(_read_at(file, start, min(BLOCK_BYTES, self._index_end - start)))
+                if zlib.crc32(pieces[-1]) != self._checksums[block]:
+                    raise self._refuse("index")
+        return b"".join(pieces)
+
+    def _open(self, buffering: int = -1) -> BinaryIO:
+        if isinstance(self._path, Uri):
+            return open_binary(self._path)
+        return open(self._path, "rb", buffering)  # noqa: PTH123 - a Path costs more than the call
+
+    def _refuse(self, part: str) -> DamagedIndexError:
+        return DamagedIndexError(f"the segment's {part} is damaged", path=self._path)
+
+
+def read_segment(
+    path: str | os.PathLike[str],
+    start: int = 0,
+    stop: int | None = None,
+    report: Callable[[str], None] | None = None,
+) -> Iterator[Record]:
+    """A segment's records, or those from the `start`th up to the `stop`th.
+
+    A damaged record raises TraceError, unless there is a `report` to receive a line about it.
+    """
+
+    def refuse(line: str) -> None:
+        raise TraceError(line, path=str(path))
+
+    segment = Segment(path, report or refuse)
+    return segment.read_offsets(segment.read_table()["offset"][start:stop].tolist())
+
+
+def read_record_sizes(path: str | os.PathLike[str]) -> list[int]:
+    """The bytes of each of a segment's requests when unpacked, to divide it into ranges."""
+    sizes: list[int] = Segment(path, lambda _line: None).read_table()["size"].tolist()
+    return sizes
+
+
+def _read_at(file: BinaryIO, offset: int, size: int) -> bytes:
+    file.seek(offset)
+    return file.read(size)
