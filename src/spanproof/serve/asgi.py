@@ -1,0 +1,206 @@
+"""The ASGI application of the HTTP door: guards, then OTLP or the site.
+
+The event loop only validates small protobuf requests; all other work runs in threads.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any, Final, TypeAlias
+from urllib.parse import parse_qs
+
+from spanproof.serve.access import Access
+from spanproof.serve.limits import Reservation
+from spanproof.serve.protocol import COMPRESSIONS, Receiver, Reply
+from spanproof.serve.replies import JSON, PROTOBUF, RETRY_SECONDS, Reason, RefusalError
+from spanproof.serve.web import Request, Response, Site, error_response
+
+Message: TypeAlias = Mapping[str, Any]
+Receive: TypeAlias = Callable[[], Awaitable[Message]]
+Send: TypeAlias = Callable[[Message], Awaitable[None]]
+Headers: TypeAlias = tuple[tuple[str, str], ...]
+
+OVER_LIMIT: Final = "over_limit"  # in a connection's state: it is one too many
+_SIGNALS: Final = {"/v1/traces": "traces", "/v1/metrics": "metrics", "/v1/logs": "logs"}
+_PROBES: Final = ("/healthz", "/readyz")
+_INLINE_BYTES_MAX: Final = 1 << 20  # about 2 ms; a thread would cost a small request more
+_QUERIES_MAX: Final = 64  # running or waiting
+_CLOSE: Final = ("connection", "close")
+_POLICY: Final = (
+    "default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'self'; "
+    "frame-ancestors 'none'"
+)
+_SAFETY_HEADERS: Final = (
+    ("content-security-policy", _POLICY),
+    ("x-content-type-options", "nosniff"),
+)
+_REFUSAL_HEADERS: Final[dict[int, Headers]] = {
+    401: (("www-authenticate", "Bearer"),),
+    405: (("allow", "POST"),),
+    408: (_CLOSE,),
+    503: (("retry-after", str(RETRY_SECONDS)),),
+}
+
+
+class Application:
+    """Answers one request a call."""
+
+    def __init__(self, receiver: Receiver, site: Site, access: Access) -> None:
+        self._receiver, self._site, self._access = receiver, site, access
+        # Separate threads: exports and probes never wait behind slow queries.
+        self._export_threads = ThreadPoolExecutor(2, "export")
+        self._query_threads = ThreadPoolExecutor(4, "query")
+        self._probe_threads = ThreadPoolExecutor(1, "probe")
+        self._queries = 0
+
+    def close(self) -> None:
+        for threads in (self._export_threads, self._query_threads, self._probe_threads):
+            threads.shutdown(wait=False, cancel_futures=True)
+
+    async def __call__(self, scope: Message, receive: Receive, send: Send) -> None:
+        headers = _read_headers(scope)
+        try:
+            response = await self._answer(scope, headers, receive)
+        except ConnectionAbortedError:
+            return
+        added = [("content-length", str(len(response.body))), *_SAFETY_HEADERS]
+        if response.content_type:
+            added.append(("content-type", response.content_type))
+        if self._access.allowed_origins:
+            added.append(("vary", "Origin"))
+            if self._access.shares_with(origin := headers.get("origin", "")):
+                added.append(("access-control-allow-origin", origin))
+                added.append(("access-control-expose-headers", "Retry-After"))
+        # A client that waits for "100 Continue" may or may not send its body after a refusal.
+        if scope["state"][OVER_LIMIT] or ("expect" in headers and response.status != 200):
+            added.append(_CLOSE)
+        encoded = [(k.encode(), v.encode("latin-1")) for k, v in (*added, *response.headers)]
+        await send({"type": "http.response.start", "status": response.status, "headers": encoded})
+        await send({"type": "http.response.body", "body": response.body})
+
+    async def _answer(self, scope: Message, headers: dict[str, str], receive: Receive) -> Response:
+        path = scope["raw_path"].decode("latin-1")
+        signal = _SIGNALS.get(path)
+        media_type = headers.get("content-type", "").partition(";")[0].strip().lower()
+        reply: Reply
+        try:
+            self._check_browser(headers, is_export=signal is not None)
+            if scope["method"] == "OPTIONS" and self._access.shares_with(headers.get("origin", "")):
+                return _answer_preflight(headers)
+            if path not in _PROBES:
+                self._admit(scope, headers)
+            if signal is None:
+                return await self._query(scope, path)
+            _check_export(scope["method"], media_type)
+            reply = await self._export(signal, media_type, headers, receive)
+        except RefusalError as error:
+            if signal is None:
+                status = error.reason.http_status
+                response = error_response(status, error.message)
+                return replace(response, headers=_REFUSAL_HEADERS.get(status, ()))
+            reply = self._receiver.refuse(error.reason, error.message)
+        status = reply.reason.http_status if isinstance(reply, RefusalError) else 200
+        media_type = JSON if media_type == JSON else PROTOBUF
+        body = reply.encode(media_type)
+        return Response(status, media_type, body, _REFUSAL_HEADERS.get(status, ()))
+
+    def _check_browser(self, headers: dict[str, str], *, is_export: bool) -> None:
+        """Exporters may use any Host, as they do from containers. Browsers always send one."""
+        host, origin = headers.get("host"), headers.get("origin")
+        if not is_export and host is not None and not self._access.accepts_host(host):
+            raise RefusalError(Reason.FORBIDDEN, "this Host is not allowed; see --allow-host")
+        if origin is not None and not self._access.accepts_origin(origin, host or ""):
+            raise RefusalError(Reason.FORBIDDEN, "this Origin is not allowed; see --allow-origin")
+
+    def _admit(self, scope: Message, headers: dict[str, str]) -> None:
+        if not self._access.accepts_authorization(headers.get("authorization", "")):
+            raise RefusalError(Reason.UNAUTHENTICATED, "the bearer token is missing or wrong")
+        if scope["state"][OVER_LIMIT]:
+            raise RefusalError(Reason.OVERLOADED, "too many connections are open")
+
+    async def _export(
+        self, signal: str, media_type: str, headers: dict[str, str], receive: Receive
+    ) -> Reply:
+        compression = headers.get("content-encoding", "").lower() or "identity"
+        if compression not in COMPRESSIONS:
+            raise RefusalError(Reason.UNSUPPORTED, "Content-Encoding must be gzip, zstd or absent")
+        with suppress(ValueError):  # the body is measured as it arrives, too
+            self._receiver.limits.check_size(int(headers.get("content-length", 0)))
+        with self._receiver.reserve() as reservation:
+            body = await self._read_body(receive, reservation)
+            request = (signal, body, reservation, media_type, compression)
+            is_plain = media_type == PROTOBUF and compression == "identity"
+            if is_plain and len(body) <= _INLINE_BYTES_MAX:
+                reply = self._receiver.receive(*request)
+            else:
+                work = self._export_threads.submit(self._receiver.receive, *request)
+                reply = await asyncio.wrap_future(work)
+            return reply.result() if reply.done() else await asyncio.wrap_future(reply)
+
+    async def _read_body(self, receive: Receive, reservation: Reservation) -> bytes:
+        limits = self._receiver.limits
+        body = bytearray()
+        try:
+            async with asyncio.timeout(limits.body_seconds):
+                while (message := await receive())["type"] == "http.request":
+                    piece: bytes = message["body"]
+                    limits.check_size(len(body) + len(piece))
+                    reservation.grow(len(piece))
+                    if not message["more_body"]:
+                        return b"".join((body, piece)) if body else piece
+                    body += piece
+        except TimeoutError:
+            raise RefusalError(
+                Reason.TOO_SLOW, f"the body did not arrive within {limits.body_seconds:g} s"
+            ) from None
+        raise ConnectionAbortedError
+
+    async def _query(self, scope: Message, path: str) -> Response:
+        is_probe = path in _PROBES
+        if self._queries >= _QUERIES_MAX * (2 if is_probe else 1):
+            raise RefusalError(Reason.OVERLOADED, "too many queries are waiting")
+        threads = self._probe_threads if is_probe else self._query_threads
+        self._queries += 1
+        try:
+            return await asyncio.wrap_future(threads.submit(self._call_site, scope, path))
+        finally:
+            self._queries -= 1
+
+    def _call_site(self, scope: Message, path: str) -> Response:
+        """The server leaves out the body of an answer to HEAD."""
+        method = "GET" if scope["method"] == "HEAD" else scope["method"]
+        query = parse_qs(scope["query_string"].decode(errors="replace"), keep_blank_values=True)
+        try:
+            return self._site(Request(method, path, query))
+        except Exception as error:  # noqa: BLE001 - one query must not end the server
+            return error_response(500, self._receiver.report_failure(error))
+
+
+def _check_export(method: str, media_type: str) -> None:
+    if method != "POST":
+        raise RefusalError(Reason.WRONG_METHOD, "OTLP is sent by POST")
+    if media_type not in (PROTOBUF, JSON):
+        raise RefusalError(Reason.UNSUPPORTED, f"Content-Type must be {PROTOBUF} or {JSON}")
+
+
+def _read_headers(scope: Message) -> dict[str, str]:
+    """Repeated headers are joined, so that a guard never judges only one of two."""
+    headers: dict[str, str] = {}
+    for raw_name, raw_value in scope["headers"]:
+        name, value = raw_name.decode("latin-1"), raw_value.decode("latin-1").strip(" \t")
+        headers[name] = f"{headers[name]}, {value}" if name in headers else value
+    return headers
+
+
+def _answer_preflight(headers: dict[str, str]) -> Response:
+    """A browser sends no credentials with it (Fetch Standard, "CORS-preflight fetch")."""
+    allowed = (
+        ("access-control-allow-methods", "GET, POST"),
+        ("access-control-allow-headers", headers.get("access-control-request-headers", "")),
+        ("access-control-max-age", "600"),
+    )
+    return Response(200, "", b"", allowed)
