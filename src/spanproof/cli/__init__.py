@@ -16,6 +16,7 @@ from spanproof.cli.terminal import Inert, complain, fitting
 
 COMMANDS: Final = {  # name: what it does; its code is the module of that name here, - as _
     "check": "find N+1 calls, lost context, clock skew, deadlocks and more",
+    "serve": "receive telemetry over OTLP, store it and check it live",
     "info": "count spans, services, missing parents and more",
     "show": "draw a trace in the terminal, with its findings marked",
     "draw": "draw a trace, or threads and locks, as a space-time diagram",
@@ -47,7 +48,8 @@ COMMANDS: Final = {  # name: what it does; its code is the module of that name h
 }
 RETIRED: Final = {"warmup": "do nothing (kept for old scripts)"}  # released; not in the manual
 _COMMON: Final = (
-    "check", "show", "critical-path", "record", "consistency", "info", "convert", "explain",
+    "check", "serve", "show", "critical-path", "record", "consistency", "info", "convert",
+    "explain",
 )  # fmt: skip
 _READING: Final = ("check", "show", "critical-path", "consistency", "info", "convert")
 """Commands that need no linear algebra, and start no program of the user's that might."""
@@ -125,7 +127,7 @@ def _avoid_idle_work() -> None:
 
 def _main_showing_life() -> int:
     name = "".join(sys.argv[1:2])
-    if name not in COMMANDS or name in ("record", "node"):  # a program's streams; a server
+    if name not in COMMANDS or name in ("record", "node", "serve"):  # programs and servers
         return main()
     if sys.stderr.isatty() and {"/dev/stdout", "/dev/stderr", "/dev/tty"} & {*sys.argv}:
         return main()  # the answer would pass by the line that is to give way to it

@@ -7,7 +7,7 @@ import sys
 from contextlib import ExitStack
 from functools import partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import options, usage
 from spanproof.cli.answers import Answer, Forms, Output, Styled
@@ -48,6 +48,32 @@ def parser() -> argparse.ArgumentParser:
         "what they can explain is unknown instead of an error",
     )
     options.add_config(parser, "--names")
+    _add_output(parser)
+    _add_choice(parser)
+    _add_threads(parser)
+    _add_monitors(parser)
+    options.add_model(parser)
+    options.add_vouching(parser)
+    options.add_reading(parser)
+    add_scaling(parser)
+    return parser
+
+
+def add_report_options(parser: argparse.ArgumentParser) -> None:
+    """What `run` needs besides `paths`, for a command that provides the input itself."""
+    parser.set_defaults(
+        trace="", missing=None, monitor=None, sort=False, keep_going=False, max_bytes=None
+    )
+    options.add_config(parser)
+    _add_output(parser)
+    _add_choice(parser)
+    _add_threads(parser)
+    options.add_model(parser)
+    options.add_vouching(parser)
+    add_scaling(parser)
+
+
+def _add_output(parser: argparse.ArgumentParser) -> None:
     output = options.add_output(
         parser, FORMATS, "ndjson checks each file separately, one report per line", color=True
     )
@@ -62,14 +88,6 @@ def parser() -> argparse.ArgumentParser:
         action="store_true",
         help="also list the inputs, what each check covered, and statistics",
     )
-    _add_choice(parser)
-    _add_threads(parser)
-    _add_monitors(parser)
-    options.add_model(parser)
-    options.add_vouching(parser)
-    options.add_reading(parser)
-    add_scaling(parser)
-    return parser
 
 
 def _add_choice(parser: argparse.ArgumentParser) -> None:
@@ -96,7 +114,8 @@ def _add_choice(parser: argparse.ArgumentParser) -> None:
         "--budget",
         type=float,
         metavar="SECONDS",
-        help="stop each check that takes longer, and report it as unknown (default: no limit)",
+        help="stop each check that takes longer, and report it as unknown (default: no limit; "
+        "10 for the live checks of `serve`)",
     )
     group.add_argument(
         "--baseline", metavar="FILE", help="leave out the known findings that FILE lists"
@@ -223,8 +242,6 @@ def _write_baseline(args: argparse.Namespace, output: Output) -> int:
 
 def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) -> Report:
     from spanproof.errors import UsageError
-    from spanproof.findings import FINDINGS_MAX, Severity
-    from spanproof.recording.assumptions import Threads
     from spanproof.report.run import check
 
     if args.sort and args.monitor is None:
@@ -238,29 +255,32 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
 
             how["monitor"] = loaded(args.monitor, Monitor, "a monitor")
             stack.enter_context(owned(args.monitor))
-        return check(
-            paths,
-            names=args.config,
-            trace=args.trace,
-            only=args.only,
-            ignore=args.ignore,
-            baseline=args.baseline,
-            trust=args.trust,
-            distrust=args.distrust,
-            same_clock=args.same_clock,
-            model=args.model,
-            threads=Threads(
-                complete=args.recording == "complete",
-                non_reentrant=[n for n in args.non_reentrant.split(",") if n],
-                exact=args.exact,
-            ),
-            fail_on=args.fail_on and Severity[args.fail_on.upper()],
-            limit=None if args.all else FINDINGS_MAX,
-            draw=draw,
-            budget=args.budget,
-            **how,
-            **read_scaling(args),
-        )
+        chosen: dict[str, Any] = {**read_plan_options(args), **read_scaling(args)}
+        return check(paths, names=args.config, trace=args.trace, draw=draw, **chosen, **how)
+
+
+def read_plan_options(args: argparse.Namespace) -> dict[str, Any]:
+    """The keywords that `check` and `make_plan` share."""
+    from spanproof.findings import FINDINGS_MAX, Severity
+    from spanproof.recording.assumptions import Threads
+
+    return {
+        "only": args.only,
+        "ignore": args.ignore,
+        "baseline": args.baseline,
+        "trust": args.trust,
+        "distrust": args.distrust,
+        "same_clock": args.same_clock,
+        "model": args.model,
+        "threads": Threads(
+            complete=args.recording == "complete",
+            non_reentrant=[n for n in args.non_reentrant.split(",") if n],
+            exact=args.exact,
+        ),
+        "fail_on": args.fail_on and Severity[args.fail_on.upper()],
+        "limit": None if args.all else FINDINGS_MAX,
+        "budget": args.budget,
+    }
 
 
 def _check_each_file(args: argparse.Namespace, output: Output) -> int:

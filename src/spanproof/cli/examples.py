@@ -24,6 +24,12 @@ _TRACES: Final = {
         "spanproof check one-day/ --engine local --memory 2GB",
         "curl -s jaeger:16686/api/v3/traces/TRACE_ID | spanproof check -",
     ),
+    "serve": Brief(
+        "--data --http --max-size --webhook",
+        "spanproof serve",
+        "spanproof serve --fail-on warning -o report.html -- pytest",
+        "spanproof serve --http 0.0.0.0:4318 --token-file token.txt",
+    ),
     "info": Brief(
         "--format --keep-going",
         "spanproof info traces.json",

@@ -1,0 +1,243 @@
+"""`spanproof serve [-- COMMAND…]`: receive telemetry, store it and check it."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import signal
+import sys
+import threading
+import time
+from contextlib import ExitStack, suppress
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, TextIO
+
+from spanproof.cli import check, options, serve_options, usage
+
+if TYPE_CHECKING:
+    from spanproof.formats.store.retention import Retention
+    from spanproof.serve.judge.findings import StoredFinding
+    from spanproof.serve.server import Server
+    from spanproof.serve.status import Status
+
+_LIBRARIES: Final = ("uvicorn", "httptools", "grpc")
+_ONLY_WITH_COMMAND: Final = (
+    "output", "format", "all", "fail_on", "write_baseline", "engine", "memory", "parts", "master",
+    "spill",
+)  # fmt: skip
+_ONLY_WITHOUT_COMMAND: Final = (
+    "max_size", "max_age", "quiet_time", "webhook", "no_check", "tls_cert", "tls_key",
+    "tls_client_ca",
+)  # fmt: skip
+
+_EPILOG: Final = """\
+Every command that reads files also reads the directory, even while the server runs:
+  spanproof check spanproof-data -o report.html
+
+Exit status: 0 after Ctrl-C or SIGTERM, 2 if the server cannot start. With a command: its status \
+if it failed, else that of `check`.
+"""
+
+
+def parser() -> argparse.ArgumentParser:
+    parser = usage.parser(
+        "serve",
+        "Receive OpenTelemetry traces, metrics and logs over OTLP, store them, and print each new "
+        "finding. Jaeger's API answers queries.\n\n"
+        "With -- COMMAND, run the command with its exporter pointed at a temporary server, and "
+        "then print the report of `check`.",
+        _EPILOG,
+    )
+    parser.add_argument(
+        "command", nargs="*", metavar="COMMAND", help="a program and its arguments, after --"
+    )
+    serve_options.add_server_options(parser)
+    check.add_report_options(parser)
+    return parser
+
+
+def run(args: argparse.Namespace) -> int:
+    from spanproof.errors import UsageError
+
+    if not all(map(find_spec, _LIBRARIES)):
+        raise UsageError("serve needs more packages: pip install 'spanproof[serve]'")
+    _refuse_unused_options(args)
+    return _run_command(args) if args.command else _serve(args)
+
+
+def _refuse_unused_options(args: argparse.Namespace) -> None:
+    from spanproof.errors import UsageError
+
+    defaults = parser()
+    for name in _ONLY_WITHOUT_COMMAND if args.command else _ONLY_WITH_COMMAND:
+        if getattr(args, name) != defaults.get_default(name):
+            flag = "--" + name.replace("_", "-")
+            if args.command:
+                raise UsageError(f"{flag} cannot be used with a command")
+            hint = f"add -- COMMAND, or use it with `spanproof check {serve_options.DIRECTORY}`"
+            raise UsageError(f"{flag} is for the report at the end of a command", hint)
+
+
+def _serve(args: argparse.Namespace) -> int:
+    """Serve until Ctrl-C or SIGTERM."""
+    from spanproof.serve.announcing import format_line
+    from spanproof.serve.server import Server
+    from spanproof.serve.webhook import Webhook
+
+    options.report_config(args)
+    chosen = serve_options.read_server_options(args, Path(args.data or serve_options.DIRECTORY))
+    url = args.webhook or os.environ.get(serve_options.WEBHOOK_VARIABLE)
+    webhook = Webhook(url, _warn) if url else None
+    stopping = threading.Event()
+
+    def announce(finding: StoredFinding) -> None:
+        if webhook:
+            webhook.send(finding)
+        _write(sys.stdout, f"{time.strftime('%H:%M:%S')} {format_line(finding)}\n")
+
+    with ExitStack() as stack:
+        if webhook:
+            stack.callback(webhook.close)
+        for number in (signal.SIGINT, signal.SIGTERM):
+            previous = signal.signal(number, lambda *_: stopping.set())
+            stack.callback(signal.signal, number, previous)
+        server = stack.enter_context(Server(chosen, announce, _warn))
+        if not args.quiet:
+            _write(sys.stdout, _describe_start(server))
+        while not stopping.wait(1):  # on Windows, signals interrupt no endless wait
+            pass
+        status = server.read_status()
+    if not args.quiet:
+        _write(sys.stderr, _describe_end(status, chosen.directory))
+    return 0
+
+
+def _describe_start(server: Server) -> str:
+    from spanproof.findings.printable import shell_line
+
+    chosen = server.options
+    http, grpc = server.http_url, server.grpc_url
+    lines = [
+        "spanproof is receiving OTLP. Start your services with:",
+        "",
+        f"  export OTEL_EXPORTER_OTLP_ENDPOINT={http}",
+        "  export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
+    ]
+    if chosen.access.token:
+        lines.append("  export OTEL_EXPORTER_OTLP_HEADERS='authorization=Bearer%20YOUR_TOKEN'")
+    lines += [
+        "",
+        f"gRPC:  {grpc}",
+        f"page:  {http}/",
+        f"store: {shell_line(str(chosen.directory))} ({_describe_retention(chosen.retention)})",
+    ]
+    if chosen.http.is_loopback and chosen.grpc.is_loopback:
+        lines.append(
+            "Only this machine can connect. For containers: --http 0.0.0.0:4318 --token-file FILE"
+        )
+    appearing = "New findings appear below. " if chosen.judging else ""
+    return "\n".join([*lines, f"{appearing}Ctrl-C stops the server.", "", ""])
+
+
+def _describe_retention(retention: Retention) -> str:
+    from spanproof.findings.durations import duration, plural
+    from spanproof.scale.options import format_size
+
+    assert retention.max_bytes
+    assert retention.max_age
+    days, rest = divmod(retention.max_age, 86400)
+    age = duration(round(retention.max_age * 1e9)) if rest else plural(int(days), "day")
+    return f"keeps up to {format_size(retention.max_bytes)}, for {age}"
+
+
+def _describe_end(status: Status, directory: Path) -> str:
+    from spanproof.findings.durations import plural
+    from spanproof.findings.printable import shell_line
+
+    text = f"stopped after receiving {plural(status.received.accepted.get('traces', 0), 'span')}"
+    if status.checking and status.checking.spans_waiting:
+        text += f"; the next start checks the last {status.checking.spans_waiting:,}"
+    if status.stored.bytes:
+        text += f"\nfull report: {shell_line('spanproof', 'check', str(directory))}"
+    return text + "\n"
+
+
+def _run_command(args: argparse.Namespace) -> int:
+    from tempfile import TemporaryDirectory
+
+    from spanproof.cli.terminal import complain
+    from spanproof.errors import SpanproofError
+
+    options.output(args)  # refuse a wrong -o before the command runs
+    with TemporaryDirectory(prefix="spanproof-") as temporary:
+        directory = Path(args.data or Path(temporary, "telemetry"))
+        command_status, status = _receive_from_command(args, directory)
+        args.paths = [str(directory)]
+        try:
+            check_status = _check_received(args, status)
+        except SpanproofError as error:
+            complain(f"spanproof: {error}\n")
+            check_status = 2
+    if command_status:
+        complain(f"spanproof: {args.command[0]} ended with status {command_status}\n")
+    return command_status or check_status
+
+
+def _receive_from_command(args: argparse.Namespace, directory: Path) -> tuple[int, Status]:
+    from spanproof.serve import shared_port
+    from spanproof.serve.command import point_exporters, run_command
+    from spanproof.serve.server import Server
+
+    chosen = serve_options.read_server_options(args, directory)
+    with Server(chosen, lambda _finding: None, _warn) as server:
+        port = shared_port.SharedPort(server.http_url, server.grpc_url)
+        try:
+            endpoint = f"http://{shared_port.HOST}:{port.port}"
+            environment = point_exporters(os.environ, endpoint, chosen.access.token)
+            command_status = run_command(args.command, environment)
+        finally:
+            port.stop()
+    return command_status, server.read_status()
+
+
+def _check_received(args: argparse.Namespace, status: Status) -> int:
+    """The status of `check`, but unknown instead of passed if some telemetry was not stored."""
+    from spanproof.errors import UsageError
+    from spanproof.findings import Verdict
+    from spanproof.findings.durations import plural
+
+    received, losses = status.received, []
+    if n_rejected := sum(received.rejected.values()):
+        losses.append(f"rejected {plural(n_rejected, 'item')} with an invalid id")
+    losses += [
+        f"refused {plural(n, 'request')} ({reason.replace('_', ' ')})"
+        for reason, n in sorted(received.refused_requests.items())
+        if n
+    ]
+    if not any(received.accepted.values()):
+        raise UsageError(
+            f"{args.command[0]} sent no usable telemetry: the server {' and '.join(losses)}"
+            if losses
+            else f"{args.command[0]} sent no telemetry, so nothing was checked",
+            "its OTLP exporter must take its address from OTEL_EXPORTER_OTLP_ENDPOINT, and its "
+            "SDK must be shut down before it exits",
+        )
+    check_status = check.run(args)
+    if losses:
+        _warn(f"the server {' and '.join(losses)}; the report does not cover that telemetry")
+        return check_status or Verdict.UNKNOWN.exit_status
+    return check_status
+
+
+def _warn(sentence: str) -> None:
+    from spanproof.findings.printable import printable
+
+    _write(sys.stderr, f"warning: {printable(sentence, 1000)}\n")
+
+
+def _write(stream: TextIO, text: str) -> None:
+    """A closed terminal or a full disk does not stop the server."""
+    with suppress(OSError, ValueError):
+        stream.write(text)
+        stream.flush()

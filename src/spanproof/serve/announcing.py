@@ -1,0 +1,25 @@
+"""A new finding as one line of text and as JSON."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from spanproof.findings.durations import moment
+from spanproof.findings.printable import printable
+
+if TYPE_CHECKING:
+    from spanproof.serve.judge.findings import StoredFinding
+
+
+def format_line(finding: StoredFinding) -> str:
+    line = f"{finding.severity} {finding.code}: {printable(finding.message, 400)}"
+    trace = next((example.trace_id for example in finding.examples if example.trace_id), None)
+    return f"{line} (trace {trace})" if trace else line
+
+
+def to_json(finding: StoredFinding) -> dict[str, Any]:
+    """Times become text, since JavaScript would round their nanoseconds."""
+    times = {"first_seen": moment(finding.first_seen), "last_seen": moment(finding.last_seen)}
+    return msgspec.to_builtins(finding) | times

@@ -1,0 +1,72 @@
+"""`/metrics`, in Prometheus' text format.
+
+https://prometheus.io/docs/instrumenting/exposition_formats/
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any, Final
+
+from spanproof.serve.status import Status
+
+if TYPE_CHECKING:
+    from spanproof.serve.judge.findings import StoredFinding
+
+CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
+_ESCAPES: Final = str.maketrans({"\\": r"\\", '"': r"\"", "\n": r"\n"})
+_ITEMS: Final = {"traces": "spans", "metrics": "data_points", "logs": "log_records"}
+
+
+def render_metrics(status: Status, findings: Iterable[StoredFinding]) -> str:
+    return "".join(f"{line}\n" for line in _list_lines(status, findings))
+
+
+def _list_lines(status: Status, findings: Iterable[StoredFinding]) -> Iterator[str]:
+    received, stored, checking = status.received, status.stored, status.checking
+    for signal, items in _ITEMS.items():
+        noun = items.replace("_", " ").capitalize()
+        accepted, rejected = received.accepted.get(signal, 0), received.rejected.get(signal, 0)
+        yield from _format(f"{items}_received_total", f"{noun} stored, with retries.", accepted)
+        yield from _format(f"{items}_rejected_total", f"{noun} with an invalid id.", rejected)
+    refused = {(reason,): n for reason, n in received.refused_requests.items()}
+    yield from _format("requests_refused_total", "Requests refused whole.", refused, "reason")
+    yield from _format("store_bytes", "Size of the stored telemetry.", stored.bytes)
+    yield from _format("store_free_bytes", "Free space on the store's disk.", stored.free_bytes)
+    yield from _format("store_writable", "1 if telemetry can be stored.", int(not stored.problem))
+    yield from _format("spans_evicted_total", "Spans deleted by retention.", stored.evicted_spans)
+    if checking is None:
+        return
+    yield from _format("checks_running", "1 if the checks are running.", int(checking.running))
+    yield from _format("check_restarts_total", "Restarts of the checks.", checking.restarts)
+    yield from _format("check_lag_seconds", "How far the checks are behind.", checking.lag_seconds)
+    yield from _format("spans_checked_total", "Spans that were checked.", checking.spans_checked)
+    yield from _format("spans_waiting", "Spans not yet checked.", checking.spans_waiting)
+    unchecked = Counter[tuple[str]]()
+    for gap in checking.unchecked:
+        unchecked[gap.check,] += gap.spans
+    yield from _format("spans_unchecked", "Spans on which a check gave up.", unchecked, "check")
+    counts = Counter[tuple[str, str, str]]()
+    for finding in findings:
+        if not finding.explained:
+            for service in finding.services or [""]:
+                counts[finding.code, finding.severity, service] += finding.count
+    meaning = "Occurrences of findings; late spans can withdraw them."
+    yield from _format("findings", meaning, counts, "code", "severity", "service")
+
+
+def _format(
+    name: str, meaning: str, values: float | Mapping[Any, int], *labels: str
+) -> Iterator[str]:
+    """One metric: a number, or a number for each tuple of the labels' values."""
+    name = f"spanproof_{name}"
+    yield f"# HELP {name} {meaning}"
+    yield f"# TYPE {name} {'counter' if name.endswith('_total') else 'gauge'}"
+    if not isinstance(values, Mapping):
+        yield f"{name} {values}"
+        return
+    for key, value in sorted(values.items()):
+        pairs = zip(labels, key, strict=True)
+        text = ",".join(f'{label}="{part.translate(_ESCAPES)}"' for label, part in pairs)
+        yield f"{name}{{{text}}} {value}"

@@ -1,0 +1,123 @@
+"""Puts the server together: the store, both doors, the site and the judge."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import dataclass
+from ipaddress import ip_address
+from pathlib import Path
+from typing import Self
+
+from spanproof.findings.durations import moment
+from spanproof.formats.store.reader import StoreReader
+from spanproof.formats.store.retention import Retention
+from spanproof.formats.store.writer import StoreWriter
+from spanproof.serve.access import Access, Address, join_host_port
+from spanproof.serve.api.routes import QueryApi
+from spanproof.serve.grpc import GrpcDoor
+from spanproof.serve.http import HttpDoor
+from spanproof.serve.judge.findings import StoredFinding, read_findings
+from spanproof.serve.judge.options import JudgeOptions
+from spanproof.serve.judge.process import JudgeProcess
+from spanproof.serve.protocol import Limits, Receiver
+from spanproof.serve.site import Routes
+from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ServerOptions:
+    """Without `judging`, the server only stores."""
+
+    directory: Path
+    http: Address
+    grpc: Address
+    access: Access
+    limits: Limits
+    retention: Retention
+    segment_bytes: int
+    judging: JudgeOptions | None
+
+
+class Server:
+    """Serves from entering it to leaving it. Entering raises UsageError if it cannot start.
+
+    `on_finding` gets each new finding and `notify` each warning, both from other threads.
+    """
+
+    def __init__(
+        self,
+        options: ServerOptions,
+        on_finding: Callable[[StoredFinding], None],
+        notify: Callable[[str], None],
+    ) -> None:
+        self.options, self._notify = options, notify
+        self._judge: JudgeProcess | None = None
+        if options.judging:
+            self._judge = JudgeProcess(options.directory, options.judging, on_finding, notify)
+
+    def __enter__(self) -> Self:
+        options, directory = self.options, self.options.directory
+        for address in (options.http, options.grpc):  # before the directory is made
+            options.access.check_address(address)
+        with ExitStack() as stack:
+            self._writer = StoreWriter(
+                directory, options.retention, notify=self._notify, seal_bytes=options.segment_bytes
+            )
+            stack.callback(self._writer.close)
+            self._reader = StoreReader(directory)
+            self._receiver = Receiver(self._writer.append, options.limits, self._notify)
+            query = QueryApi(directory, self._reader)
+            routes = Routes(self.read_status, lambda: read_findings(directory), query.answer)
+            self.http = HttpDoor(options.http, self._receiver, routes.answer, options.access)
+            stack.callback(self.http.stop)
+            self.grpc = GrpcDoor(options.grpc, self._receiver, options.access)
+            stack.callback(self.grpc.stop)
+            if self._judge:
+                self._judge.start()
+                stack.callback(self._judge.stop)
+            self.http.start()
+            self.grpc.start()
+            self.http_url = self._locate(options.http, self.http.port)
+            self.grpc_url = self._locate(options.grpc, self.grpc.port)
+            self._stack = stack.pop_all()
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        self._stack.close()
+
+    def _locate(self, address: Address, port: int) -> str:
+        """The URL by which a client on this machine reaches a door."""
+        host = address.hosts[0]
+        if ip_address(host).is_unspecified:
+            host = "::1" if ":" in host else "127.0.0.1"
+        return f"{'https' if self.options.access.tls else 'http'}://{join_host_port(host, port)}"
+
+    def read_status(self) -> Status:
+        counts, usage = self._receiver.counts, self._reader.usage()
+        received = Received(dict(counts.received), dict(counts.rejected), dict(counts.refused))
+        stored = Stored(
+            bytes=usage.bytes,
+            free_bytes=shutil.disk_usage(self.options.directory).free,
+            segments=usage.segments,
+            evicted_spans=usage.evicted_spans,
+            evicted_bytes=usage.evicted_bytes,
+            evicted_until=moment(usage.evicted_until) if usage.evicted_until else None,
+            damage=list(usage.damage),
+            problem=self._writer.problem,
+        )
+        return Status(received, stored, self._read_checking())
+
+    def _read_checking(self) -> Checking | None:
+        if self._judge is None:
+            return None
+        status = self._judge.status()
+        return Checking(
+            running=status.running,
+            restarts=status.restarts,
+            lag_seconds=status.lag_seconds,
+            spans_checked=status.spans_checked,
+            spans_waiting=status.spans_waiting,
+            unchecked=[Unchecked(*gap) for gap in status.unchecked],
+        )

@@ -1,0 +1,51 @@
+"""The state of a running server, as the page, the API and the metrics show it."""
+
+from __future__ import annotations
+
+import msgspec
+
+
+class Received(msgspec.Struct, frozen=True):
+    """Since the server started. Items are spans, data points and log records, by signal."""
+
+    accepted: dict[str, int]
+    rejected: dict[str, int]
+    refused_requests: dict[str, int]  # by reason
+
+
+class Stored(msgspec.Struct, frozen=True):
+    """`problem` is why nothing can be written now. Times are in RFC 3339."""
+
+    bytes: int
+    free_bytes: int
+    segments: int
+    evicted_spans: int
+    evicted_bytes: int
+    evicted_until: str | None
+    damage: list[str]
+    problem: str | None
+
+
+class Unchecked(msgspec.Struct, frozen=True):
+    """Spans on which a check gave no verdict."""
+
+    check: str
+    reason: str
+    spans: int
+
+
+class Checking(msgspec.Struct, frozen=True):
+    running: bool
+    restarts: int
+    lag_seconds: float
+    spans_checked: int
+    spans_waiting: int
+    unchecked: list[Unchecked]
+
+
+class Status(msgspec.Struct, frozen=True):
+    """`checking` is None if the server only stores."""
+
+    received: Received
+    stored: Stored
+    checking: Checking | None
