@@ -54,15 +54,9 @@ def truth(name: str, seconds: float | None, folder: Path) -> dict[str, object]:
     return {"fault": name, "what": what, "seconds": seconds, "where": fault.where, "when": when}
 
 
-def record(args: argparse.Namespace, folder: Path) -> None:
-    from examples.shop import collector, launch
+def run_shop(args: argparse.Namespace, hosts: list[str], folder: Path, endpoint: str = "") -> None:
+    from examples.shop import launch
 
-    hosts = hosts_for(args)
-    try:  # before the run, which would be lost
-        args.output.parent.mkdir(parents=True, exist_ok=True)
-        tempfile.TemporaryFile(dir=args.output.parent).close()
-    except OSError:
-        raise OSError(f"cannot write into the folder {args.output.parent}") from None
     settings = {
         "SHOP_FAULTS": json.dumps(args.faults),
         "SHOP_VISITS": str(0 if args.one_request else args.visits),
@@ -71,7 +65,28 @@ def record(args: argparse.Namespace, folder: Path) -> None:
     }
     with database.created(folder, args.postgresql) as tables:
         say(f"starting {', '.join(hosts)}; faults: {', '.join(args.faults) or 'none'}")
-        launch.run(hosts, folder, settings | tables)
+        launch.run(hosts, folder, settings | tables, endpoint)
+
+
+def run_live(args: argparse.Namespace, folder: Path) -> None:
+    from examples.shop import live
+
+    with live.serving(args.data) as endpoint:
+        run_shop(args, hosts_for(args), folder, endpoint)
+        for name, seconds in args.faults.items():
+            truth(name, seconds, folder)
+
+
+def record(args: argparse.Namespace, folder: Path) -> None:
+    from examples.shop import collector
+
+    hosts = hosts_for(args)
+    try:  # before the run, which would be lost
+        args.output.parent.mkdir(parents=True, exist_ok=True)
+        tempfile.TemporaryFile(dir=args.output.parent).close()
+    except OSError:
+        raise OSError(f"cannot write into the folder {args.output.parent}") from None
+    run_shop(args, hosts, folder)
 
     files = {"jsonl": "".join(collector.lines).encode()}
     if args.all_formats:
@@ -94,7 +109,7 @@ def main() -> int:
         signal.signal(number, signal.default_int_handler)
     try:
         with tempfile.TemporaryDirectory() as folder:
-            record(args, Path(folder))
+            (run_live if args.live else record)(args, Path(folder))
     except ModuleNotFoundError as error:
         say(f"{error}\n  help: ./run install shop, then .venv/bin/python -m examples.shop")
         return 2

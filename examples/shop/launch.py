@@ -18,8 +18,11 @@ LOOPBACK = "127.0.0.1"
 PATIENCE_S = 120
 
 
-def run(hosts: list[str], folder: Path, settings: dict[str, str]) -> None:
-    """Hosts are named SERVICE-NUMBER. Their output goes to `folder`. Raises OSError."""
+def run(hosts: list[str], folder: Path, settings: dict[str, str], endpoint: str = "") -> None:
+    """Hosts are named SERVICE-NUMBER. Their output goes to `folder`. Raises OSError.
+
+    They export to the endpoint, or else to `collector`.
+    """
     logging.getLogger("werkzeug").setLevel(logging.ERROR)
     receiver = make_server(LOOPBACK, 0, collector.app, threaded=True)
     threading.Thread(target=receiver.serve_forever, daemon=True).start()
@@ -34,7 +37,7 @@ def run(hosts: list[str], folder: Path, settings: dict[str, str]) -> None:
         "no_proxy": "*",
         "SHOP_FOLDER": str(folder),
         "SHOP_PORTS": json.dumps(ports),
-        "OTEL_EXPORTER_OTLP_ENDPOINT": f"http://{LOOPBACK}:{receiver.port}",
+        "OTEL_EXPORTER_OTLP_ENDPOINT": endpoint or f"http://{LOOPBACK}:{receiver.port}",
         "OTEL_EXPORTER_ZIPKIN_ENDPOINT": f"http://{LOOPBACK}:{receiver.port}/api/v2/spans",
         "OTEL_SEMCONV_STABILITY_OPT_IN": "http,database",
         "OTEL_NODE_RESOURCE_DETECTORS": "env",

@@ -58,6 +58,14 @@ def parser(description: str) -> argparse.ArgumentParser:
         metavar="NAME",
         help="write NAME.jsonl.gz and NAME.truth.json (default: %(default)s)",
     )
+    add("--live", action="store_true", help="send to `spanproof serve` instead of writing files")
+    add(
+        "--data",
+        type=Path,
+        default=".demo/live",
+        metavar="DIR",
+        help="the server's directory, with --live (default: %(default)s)",
+    )
     add("--all-formats", action="store_true", help="also protobuf, Zipkin JSON and console text")
     add("--visits", type=visits, default=4, metavar="N", help="of each customer (default: 4)")
     add("--one-request", action="store_true", help="no visits, one look at a cart: five spans")
