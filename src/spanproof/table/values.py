@@ -47,15 +47,15 @@ def parsed(wire: bytes) -> Value:
             stack.pop()
             continue
         start = at
-        tag, at = _varint_at(wire, at, end)
+        tag, at = varint_at(wire, at, end)
         number, wire_type = tag >> 3, tag & 7
         field = NUMBERS[kind].get(number)
         if number == 0 or number >= 2**29:
             raise TraceError(f"field number {number}", str(start), _HINT)
         if field is None or WIRE_TYPE[field.type] != wire_type:
-            at = _skipped(wire, at, end, tag)
+            at = skip_field(wire, at, end, tag)
         elif wire_type == WireType.LEN:
-            size, at = _varint_at(wire, at, end)
+            size, at = varint_at(wire, at, end)
             if size > end - at:
                 raise TraceError(f"a length of {size}, {end - at} bytes left", str(start), _HINT)
             if field.message is None:
@@ -70,7 +70,7 @@ def parsed(wire: bytes) -> Value:
             word, at = _bytes(wire, at, end, 8)
             _hold(kind, target, number, struct.unpack("<d", word)[0])
         else:
-            value, at = _varint_at(wire, at, end)
+            value, at = varint_at(wire, at, end)
             if number == 2:
                 _hold(kind, target, number, value != 0)
             else:
@@ -120,10 +120,10 @@ def pieces(wire: bytes) -> Iterator[tuple[int, int, int, int, int]]:
     at, end = 0, len(wire)
     while at < end:
         start = at
-        tag, content = _varint_at(wire, at, end)
-        at = _skipped(wire, content, end, tag)
+        tag, content = varint_at(wire, at, end)
+        at = skip_field(wire, content, end, tag)
         if tag & 7 == WireType.LEN:
-            _, content = _varint_at(wire, content, end)
+            _, content = varint_at(wire, content, end)
         yield tag >> 3, tag & 7, start, content, at
 
 
@@ -148,19 +148,19 @@ def _within(kind: Message, target: Any, number: int) -> Any:
     return target[-1]
 
 
-def _skipped(wire: bytes, at: int, end: int, tag: int) -> int:
+def skip_field(wire: bytes, at: int, end: int, tag: int) -> int:
     """Behind an unknown field, a group with all that it holds."""
     groups: list[int] = []
     while True:
         number, wire_type = tag >> 3, tag & 7
         if wire_type == WireType.VARINT:
-            _, at = _varint_at(wire, at, end)
+            _, at = varint_at(wire, at, end)
         elif wire_type == WireType.FIXED64:
             _, at = _bytes(wire, at, end, 8)
         elif wire_type == WireType.FIXED32:
             _, at = _bytes(wire, at, end, 4)
         elif wire_type == WireType.LEN:
-            size, at = _varint_at(wire, at, end)
+            size, at = varint_at(wire, at, end)
             _, at = _bytes(wire, at, end, size)
         elif wire_type == WireType.GROUP and len(groups) < DEPTH_MAX:
             groups.append(number)
@@ -168,10 +168,11 @@ def _skipped(wire: bytes, at: int, end: int, tag: int) -> int:
             raise TraceError(f"wire type {wire_type} where none belongs", str(at), _HINT)
         if not groups:
             return at
-        tag, at = _varint_at(wire, at, end)
+        tag, at = varint_at(wire, at, end)
 
 
-def _varint_at(wire: bytes, at: int, end: int) -> tuple[int, int]:
+def varint_at(wire: bytes, at: int, end: int) -> tuple[int, int]:
+    """The number that begins at `at`, and where it ends."""
     value = 0
     for shift in range(0, 70, 7):
         if at >= end:

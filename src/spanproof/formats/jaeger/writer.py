@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import io
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, BinaryIO, Final
 
 import msgspec
@@ -46,28 +46,33 @@ class _Sourced(msgspec.Struct, rename="camel"):
 
 def write_jaeger(table: Table, out: BinaryIO) -> None:
     """One document, traces in the order of their first spans. O(bytes)."""
+    lines = io.BytesIO()
+    write_json_lines(table, lines)
+    lines.seek(0)
+    out.write(b'{"data":[')
+    out.writelines(b"," * (i > 0) + trace for i, trace in enumerate(convert_traces(lines)))
+    out.write(b"]}\n")
+
+
+def convert_traces(lines: Iterable[bytes]) -> Iterator[bytes]:
+    """The JSON of each trace in documents of canonical OTLP/JSON."""
     spans: dict[str, list[bytes]] = defaultdict(list)
     processes: dict[str, dict[bytes, str]] = defaultdict(dict)
-    for process, span in _spans(table):
+    for process, span in _spans(lines):
         known = processes[span["traceID"]]
         span["processID"] = known.setdefault(process, f"p{len(known) + 1}")
         spans[span["traceID"]].append(msgspec.json.encode(span))
-    out.write(b'{"data":[')
-    for i, (trace_id, encoded) in enumerate(spans.items()):
+    for trace_id, encoded in spans.items():
         trace = {
             "traceID": trace_id,
             "spans": [msgspec.Raw(span) for span in encoded],
             "processes": {name: msgspec.Raw(each) for each, name in processes[trace_id].items()},
         }
-        out.write(b"," * (i > 0) + msgspec.json.encode(trace))
-    out.write(b"]}\n")
+        yield msgspec.json.encode(trace)
 
 
-def _spans(table: Table) -> Iterator[tuple[bytes, Fields]]:
+def _spans(lines: Iterable[bytes]) -> Iterator[tuple[bytes, Fields]]:
     """Each span with the JSON of its process."""
-    lines = io.BytesIO()
-    write_json_lines(table, lines)
-    lines.seek(0)
     for line in lines:
         for source in msgspec.json.decode(line, type=dict[str, list[_Sourced]])["resourceSpans"]:
             tags = _tags(source.resource)

@@ -17,9 +17,7 @@ from spanproof.serve.api.summary import Calls, Operation
 NAME_CHARACTERS_MAX: Final = 1000
 SERVICES_MAX: Final = 10_000
 OPERATIONS_MAX: Final = 100_000
-OPERATIONS_OF_A_SERVICE_MAX: Final = (
-    2000  # so that ids in one service's names leave room for others
-)
+OPERATIONS_OF_A_SERVICE_MAX: Final = 2000  # ids in the names of one must leave room for others
 CALL_ROWS_MAX: Final = 1_000_000
 
 _SCHEMA: Final = """
@@ -40,7 +38,7 @@ _EVERY_SERVICE: Final = ""
 
 
 class Tables:
-    """The caller owns the connection and its transactions. `first` is the store's first position."""
+    """The caller owns the connection and its transactions. `first` is where the store begins."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self.connection = connection

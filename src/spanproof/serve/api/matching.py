@@ -1,0 +1,179 @@
+"""Which spans a search asks for. One span must meet every condition.
+
+Source: jaeger-idl, proto/api_v3/query_service.proto, `TraceQueryParameters`. The tags that stand
+for a span's fields are those of `formats.jaeger.writer`, so what an answer shows can be searched.
+"""
+
+from __future__ import annotations
+
+import re
+from base64 import b64encode
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Final
+
+import msgspec
+import numpy as np
+
+from spanproof.arrays import Integers, Mask
+from spanproof.formats.otlp.outline import read_outline
+from spanproof.serve.api.summary import KINDS, UNKNOWN_SERVICE, number_services
+from spanproof.table import Table, views
+from spanproof.table.values import python_value
+from spanproof.vocabulary.otlp import SpanKind, StatusCode, ValueType
+
+TIME_END: Final = 2**64
+_INTEGER: Final = re.compile(r"-?[0-9]{1,19}")
+_MAYBE_NOT_TEXT: Final = re.compile(r"true|false|[\[{].*|([A-Za-z0-9+/=]{4})*", re.DOTALL)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Query:
+    """An empty name matches all. Times are in ns; a span starts from `since` to before `until`."""
+
+    service: str = ""
+    operation: str = ""
+    attributes: Mapping[str, str] = field(default_factory=dict)
+    since: int = 0
+    until: int = TIME_END
+    duration_min: int = 0
+    duration_max: int = TIME_END
+    limit: int = 100
+
+
+def may_match(query: Query, data: bytes) -> bool:
+    """Whether a request is worth decoding: False only if none of its spans matches."""
+    texts = [query.operation, "" if query.service == UNKNOWN_SERVICE else query.service]
+    for key, value in query.attributes.items():
+        if key not in _FIELDS:
+            is_text = _parse_number(value) is None and not _MAYBE_NOT_TEXT.fullmatch(value)
+            texts += [key, value if is_text else ""]
+    if not all(text.encode() in data for text in texts):
+        return False
+    if (query.duration_min, query.duration_max) == (0, TIME_END):
+        return True
+    outline = read_outline("traces", data)
+    return bool(_match_times(query, outline.starts, outline.ends).any())
+
+
+def match_spans(query: Query, table: Table) -> Mask:
+    """bool[spans]"""
+    times = (table.numbers("spans", f"{point}_time_unix_nano") for point in ("start", "end"))
+    found = _match_times(query, *times)
+    if query.service:
+        service, services = number_services(table)
+        found &= np.array([name == query.service for name in services], np.bool_)[service]
+    if query.operation:
+        found &= _match_text(table, "spans", "name", query.operation)
+    for key, value in query.attributes.items():
+        if found.any():
+            is_field = _FIELDS[key](table, value) if key in _FIELDS else False
+            found &= _match_attribute(table, key, value) | is_field
+    return found
+
+
+def _match_times(query: Query, starts: Integers, ends: Integers) -> Mask:
+    """A span that ends before its start lasts 0 ns. Times from the year 2262 on count as equal."""
+    starts, ends = (np.minimum(times, 2**63 - 1).astype(np.int64) for times in (starts, ends))
+    durations = np.maximum(ends - starts, 0)
+    started = (starts >= query.since) & (starts < query.until)
+    return started & (durations >= query.duration_min) & (durations <= query.duration_max)
+
+
+def _match_attribute(table: Table, key: str, value: str) -> Mask:
+    """The spans that have it themselves, or whose resource, scope, event or link has it."""
+
+    def find_owners(owner: str) -> Mask:
+        batch = f"{owner}_attributes"
+        rows = np.flatnonzero(_match_text(table, batch, "key", key))
+        owners = np.zeros(getattr(table, f"{owner}s").num_rows, np.bool_)
+        if rows.size:
+            rows = rows[_match_values(table, batch, rows, value)]
+            owners[table.numbers(batch, "parent_id")[rows]] = True
+        return owners
+
+    scopes = find_owners("scope") | find_owners("resource")[table.numbers("scopes", "resource")]
+    spans: Mask = find_owners("span") | scopes[table.numbers("spans", "scope")]
+    for owner in ("event", "link"):
+        spans |= _find_spans(table, f"{owner}s", find_owners(owner))
+    return spans
+
+
+def _match_values(table: Table, batch: str, rows: Integers, text: str) -> Mask:
+    """Numbers are compared as numbers, bytes as base64, and lists and maps as compact JSON."""
+    types = table.numbers(batch, "type")[rows]
+    found: Mask = (types == ValueType.STR) & _match_text(table, batch, "str", text)[rows]
+    scalars = [
+        (ValueType.INT, "int", int(text) if _INTEGER.fullmatch(text) else None),
+        (ValueType.DOUBLE, "double", _parse_number(text)),
+        (ValueType.BOOL, "bool", {"true": True, "false": False}.get(text)),
+    ]
+    for kind, column, value in scalars:
+        if value is not None:
+            found |= (types == kind) & (table.numbers(batch, column)[rows] == value)
+    for kind, column, spell in (
+        (ValueType.BYTES, "bytes", b64encode),
+        (ValueType.SLICE, "ser", _spell_nested),
+        (ValueType.MAP, "ser", _spell_nested),
+    ):
+        at = np.flatnonzero(types == kind)
+        values = views.taken(getattr(table, batch).column(column), rows[at]).to_pylist()
+        equal = {value for value in set(values) if spell(value or b"") == text.encode()}
+        found[at] = [value in equal for value in values]
+    return found
+
+
+def _spell_nested(wire: bytes) -> bytes:
+    return msgspec.json.encode(python_value(wire))
+
+
+def _parse_number(text: str) -> float | None:
+    with suppress(ValueError):
+        return float(text)
+    return None
+
+
+def _match_text(table: Table, batch: str, column: str, text: str) -> Mask:
+    codes, texts = table.codes(batch, column)
+    code = views.code_of(texts, text)
+    return np.asarray((codes == code) & (code >= 0))
+
+
+def _find_spans(table: Table, batch: str, chosen: Mask) -> Mask:
+    """The spans of the chosen events or links."""
+    spans = np.zeros(len(table), np.bool_)
+    spans[table.numbers(batch, "parent_id")[chosen]] = True
+    return spans
+
+
+def _match_status(table: Table, name: str) -> Mask:
+    code = StatusCode.__members__.get(name.upper())
+    return np.asarray((table.numbers("spans", "status_code") == code) & (code is not None))
+
+
+def _match_error(table: Table, value: str) -> Mask:
+    failed = _match_status(table, "error")
+    return (failed & (value == "true")) | (~failed & (value == "false"))
+
+
+def _match_kind(table: Table, name: str) -> Mask:
+    kind = table.numbers("spans", "kind")
+    kind = np.where(np.isin(kind, list(KINDS.values())), kind, SpanKind.INTERNAL)
+    return np.asarray(kind == KINDS.get(name, -1))
+
+
+def _match_scope(table: Table, column: str, text: str) -> Mask:
+    return _match_text(table, "scopes", column, text)[table.numbers("spans", "scope")]
+
+
+_FIELDS: Final[dict[str, Callable[[Table, str], Mask]]] = {
+    "error": _match_error,
+    "otel.status_code": _match_status,
+    "otel.status_description": lambda t, text: _match_text(t, "spans", "status_message", text),
+    "span.kind": _match_kind,
+    "w3c.tracestate": lambda t, text: _match_text(t, "spans", "trace_state", text),
+    "otel.scope.name": lambda t, text: _match_scope(t, "name", text),
+    "otel.scope.version": lambda t, text: _match_scope(t, "version", text),
+    "event": lambda t, text: _find_spans(t, "events", _match_text(t, "events", "name", text)),
+}

@@ -1,0 +1,204 @@
+"""The OpenAPI 3.1 document of everything that the HTTP port answers to GET, except the page."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any, Final
+
+from spanproof.serve.api.parameters import LIMIT_DEFAULT
+from spanproof.serve.api.schemas import (
+    KIND,
+    TEXT,
+    TIME,
+    Schema,
+    describe_components,
+    list_of,
+    object_of,
+    refer,
+    wrap_older,
+)
+from spanproof.version import VERSION
+
+_DESCRIPTION: Final = """\
+Stored traces in Jaeger's API v3 and in its older API, and the findings and state of the server.
+OTLP itself is sent by POST to /v1/traces, /v1/metrics and /v1/logs, as its specification says.
+
+A search returns whole traces that have one span which meets every condition, the last to arrive
+first. An answer that ran out of time or room has `error` (in the older API, `errors`) beside its
+data; if it has no data, its status is 503."""
+_ATTRIBUTES: Final = (
+    "A JSON object of strings. Each is an attribute of the span, its resource, scope, events or"
+    " links; or one of error, otel.status_code, otel.status_description, span.kind, event,"
+    " otel.scope.name, otel.scope.version and w3c.tracestate."
+)
+_COUNT: Final[Schema] = {"type": "integer", "minimum": 0, "maximum": 2**63 - 1}
+_DURATION: Final[Schema] = {"type": "string", "pattern": r"^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$"}
+_TRACE_ID: Final[Schema] = {
+    "type": "string",
+    "pattern": "^([0-9a-fA-F]{1,32}|[A-Za-z0-9+/_-]{22}(==)?)$",
+}
+_PAIRS: Final[Schema] = {
+    "type": "string",
+    "contentMediaType": "application/json",
+    "examples": ['{"error":"true"}'],
+}
+_LIMIT: Final = f"The most traces to return; 0 means the default, {LIMIT_DEFAULT}."
+_ERRORS: Final = {
+    400: "A parameter is malformed.",
+    404: "Nothing was found.",
+    500: "The store cannot be read.",
+    503: "Nothing was found within the budget, but there may be something.",
+}
+
+
+@cache
+def describe_api() -> dict[str, Any]:
+    paths = _describe_v3() | _describe_older() | _describe_server()
+    return {
+        "openapi": "3.1.0",
+        "info": {"title": "spanproof serve", "version": VERSION, "description": _DESCRIPTION},
+        "paths": {path: {"get": operation} for path, operation in paths.items()},
+        "security": [{}, {"token": []}],
+        "components": {
+            "schemas": describe_components(),
+            "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
+        },
+    }
+
+
+def _describe_v3() -> dict[str, Schema]:
+    def describe(
+        summary: str, key: str, data: Schema, errors: tuple[int, ...], *parameters: Schema
+    ) -> Schema:
+        answers = {200: _json("The answer.", object_of({key: data}, error=refer("Error")))}
+        refusal = object_of({"error": refer("Error")})
+        answers |= {status: _json(_ERRORS[status], refusal) for status in (*errors, 500)}
+        return _operation(summary, answers, *parameters)
+
+    traces = refer("OtlpTraces")
+    return {
+        "/api/v3/traces/{trace_id}": describe(
+            "One whole trace", "result", traces, (400, 404), _in_path("trace_id", _TRACE_ID)
+        ),
+        "/api/v3/traces": describe(
+            "Search for traces; the parameters may also be spelled in snake case",
+            "result",
+            traces,
+            (400, 404, 503),
+            _in_query("query.serviceName", TEXT, "The span's service."),
+            _in_query("query.operationName", TEXT, "The span's name."),
+            _in_query("query.attributes", _PAIRS, _ATTRIBUTES),
+            _in_query("query.startTimeMin", TIME, "The span starts at this time or later."),
+            _in_query("query.startTimeMax", TIME, "The span starts before this time."),
+            _in_query("query.durationMin", _DURATION, "The span lasts at least this long."),
+            _in_query("query.durationMax", _DURATION, "The span lasts at most this long."),
+            _in_query("query.searchDepth", _COUNT, _LIMIT),
+        ),
+        "/api/v3/services": describe("The services", "services", list_of(TEXT), (503,)),
+        "/api/v3/operations": describe(
+            "The operations of a service",
+            "operations",
+            list_of(refer("Operation")),
+            (400, 503),
+            *_of_operations(),
+        ),
+        "/api/v3/dependencies": describe(
+            "The calls between services, counted by whole minutes",
+            "dependencies",
+            list_of(refer("Dependency")),
+            (400, 503),
+            _in_query("startTime", TIME, "The start of the time range."),
+            _in_query("endTime", TIME, "Its end."),
+        ),
+    }
+
+
+def _describe_older() -> dict[str, Schema]:
+    def describe(
+        summary: str, item: Schema, errors: tuple[int, ...], *parameters: Schema
+    ) -> Schema:
+        answers = {200: _json("The answer.", wrap_older(list_of(item)))}
+        refusal = wrap_older({"type": "null"})
+        answers |= {status: _json(_ERRORS[status], refusal) for status in (*errors, 500)}
+        return _operation(f"{summary} (older API)", answers, *parameters)
+
+    trace = refer("JaegerTrace")
+    return {
+        "/api/traces/{trace_id}": describe(
+            "One whole trace", trace, (400, 404), _in_path("trace_id", _TRACE_ID)
+        ),
+        "/api/traces": describe(
+            "Search for traces",
+            trace,
+            (400, 404, 503),
+            _in_query("service", TEXT, "The span's service."),
+            _in_query("operation", TEXT, "The span's name."),
+            _in_query("tags", _PAIRS, _ATTRIBUTES),
+            _in_query("tag", list_of(TEXT | {"pattern": ":"}), "The same, as key:value."),
+            _in_query("start", _COUNT, "The span's earliest start, in microseconds since 1970."),
+            _in_query("end", _COUNT, "Its latest start."),
+            _in_query("minDuration", _DURATION, "The span lasts at least this long."),
+            _in_query("maxDuration", _DURATION, "The span lasts at most this long."),
+            _in_query("limit", _COUNT, _LIMIT),
+            _in_query("traceID", list_of(_TRACE_ID), "Return these traces instead of searching."),
+        ),
+        "/api/services": describe("The services", TEXT, (503,)),
+        "/api/services/{service}/operations": describe(
+            "The names of a service's operations", TEXT, (503,), _in_path("service", TEXT)
+        ),
+        "/api/operations": describe(
+            "The operations of a service", refer("Operation"), (400, 503), *_of_operations()
+        ),
+        "/api/dependencies": describe(
+            "The calls between services, counted by whole minutes",
+            refer("JaegerDependency"),
+            (400, 503),
+            _in_query("endTs", _COUNT, "The end, in milliseconds since 1970; by default now."),
+            _in_query("lookback", _COUNT, "The length, in milliseconds; by default a day."),
+        ),
+    }
+
+
+def _describe_server() -> dict[str, Schema]:
+    findings = object_of({"findings": list_of(refer("StoredFinding")), "status": refer("Status")})
+    readiness = {200: _text("It can store."), 503: _text("Why it cannot store.")}
+    return {
+        "/api/findings": _operation("The findings, worst first", {200: _json("All.", findings)}),
+        "/api/status": _operation(
+            "What was received, stored and checked", {200: _json("The state.", refer("Status"))}
+        ),
+        "/api/openapi.json": _operation(
+            "This document", {200: _json("OpenAPI 3.1.", {"type": "object"})}
+        ),
+        "/metrics": _operation("Metrics", {200: _text("Prometheus's text format.")}),
+        "/healthz": _operation("Whether the server runs", {200: _text("It runs.")}),
+        "/readyz": _operation("Whether the server can store", readiness),
+    }
+
+
+def _of_operations() -> tuple[Schema, Schema]:
+    service = _in_query("service", TEXT | {"minLength": 1}, "The service.") | {"required": True}
+    return service, _in_query("spanKind", KIND, "Only operations of this kind.")
+
+
+def _operation(summary: str, answers: dict[int, Schema], *parameters: Schema) -> Schema:
+    responses = {str(status): answer for status, answer in answers.items()}
+    responses["401"] = {"description": "The server requires a token."}
+    responses["403"] = {"description": "The header Host or Origin is not allowed."}
+    return {"summary": summary, "parameters": list(parameters), "responses": responses}
+
+
+def _in_path(name: str, schema: Schema) -> Schema:
+    return {"name": name, "in": "path", "required": True, "schema": schema | {"minLength": 1}}
+
+
+def _in_query(name: str, schema: Schema, description: str) -> Schema:
+    return {"name": name, "in": "query", "description": description, "schema": schema}
+
+
+def _json(description: str, schema: Schema) -> Schema:
+    return {"description": description, "content": {"application/json": {"schema": schema}}}
+
+
+def _text(description: str) -> Schema:
+    return {"description": description, "content": {"text/plain": {"schema": TEXT}}}

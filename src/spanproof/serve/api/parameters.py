@@ -1,0 +1,185 @@
+"""The parameters of both APIs, read into queries. A bad one raises UsageError.
+
+Source: jaegertracing/jaeger, jaegerquery/internal/query_parser.go (the older API) and
+apiv3/query_parser.go (camel case, and snake case as deprecated aliases). As there, an empty value
+is an absent one, and of a repeated parameter the first counts. Unlike there, neither a service
+nor a time range is required.
+"""
+
+from __future__ import annotations
+
+import re
+from base64 import b64decode
+from collections.abc import Callable, Mapping
+from typing import Final, TypeVar
+
+import msgspec
+
+from spanproof.errors import TraceError, UsageError
+from spanproof.findings.printable import printable
+from spanproof.formats.timestamps import go_duration_ns, rfc3339_ns
+from spanproof.serve.api.matching import TIME_END, Query
+from spanproof.serve.api.summary import KINDS
+from spanproof.table.schema import snake_case
+
+LIMIT_DEFAULT: Final = 100
+ATTRIBUTES_MAX: Final = 100
+_DAY_MS: Final = 86_400_000
+_HEX_ID: Final = re.compile(r"[0-9a-fA-F]{1,32}")
+_BASE64_ID: Final = re.compile(r"[A-Za-z0-9+/_-]{22}(==)?")
+_V3_SEARCH: Final = (
+    "query.serviceName", "query.operationName", "query.attributes", "query.startTimeMin",
+    "query.startTimeMax", "query.durationMin", "query.durationMax", "query.searchDepth",
+    "query.numTraces", "query.rawTraces",
+)  # fmt: skip
+
+T = TypeVar("T")
+Parameters = Mapping[str, list[str]]
+
+
+def parse_trace_id(text: str) -> bytes:
+    """Up to 32 hex digits, filled with zeros on the left; or 16 bytes in base64."""
+    if _HEX_ID.fullmatch(text):
+        return bytes.fromhex(text.zfill(32))
+    if _BASE64_ID.fullmatch(text):
+        return b64decode(text[:22].replace("-", "+").replace("_", "/") + "==")
+    raise UsageError(f"malformed trace id {_quote(text)}: expected up to 32 hex digits")
+
+
+def read_v3_search(given: Parameters) -> Query:
+    known = {*_V3_SEARCH, *map(snake_case, _V3_SEARCH)}
+    for name, values in given.items():
+        if name.startswith("query.") and name not in known and any(values):
+            # Ignoring a condition would give more traces than were asked for.
+            raise UsageError(f"the parameter {_quote(name)} is not supported")
+    since, until = read_v3_times(given, "query.startTimeMin", "query.startTimeMax")
+    depth = _read(given, "query.searchDepth", _parse_count, 0)
+    return _check(
+        Query(
+            service=read_text(given, "query.serviceName"),
+            operation=read_text(given, "query.operationName"),
+            attributes=_read(given, "query.attributes", _parse_attributes, {}),
+            since=since,
+            until=until,
+            duration_min=_read(given, "query.durationMin", _parse_duration, 0),
+            duration_max=_read(given, "query.durationMax", _parse_duration, 0) or TIME_END,
+            limit=depth or _read(given, "query.numTraces", _parse_count, 0) or LIMIT_DEFAULT,
+        )
+    )
+
+
+def read_v3_times(given: Parameters, start: str, end: str) -> tuple[int, int]:
+    return _check_times(
+        _read(given, start, _parse_time, 0), _read(given, end, _parse_time, TIME_END)
+    )
+
+
+def read_older_search(given: Parameters) -> Query:
+    """`start` and `end` are in microseconds, and both inclusive."""
+    attributes: dict[str, str] = {}
+    for name, parse in (("tag", _parse_tag), ("tags", _parse_attributes)):
+        for text in given.get(name, ()):
+            attributes |= _read({name: [text]}, name, parse, {})
+    start, end = _read(given, "start", _parse_count, 0), _read(given, "end", _parse_count, TIME_END)
+    since, until = _check_times(start * 1000, end * 1000 + 999)
+    return _check(
+        Query(
+            service=read_text(given, "service"),
+            operation=read_text(given, "operation"),
+            attributes=attributes,
+            since=since,
+            until=min(until + 1, TIME_END),
+            duration_min=_read(given, "minDuration", _parse_duration, 0),
+            duration_max=_read(given, "maxDuration", _parse_duration, 0) or TIME_END,
+            limit=_read(given, "limit", _parse_count, 0) or LIMIT_DEFAULT,
+        )
+    )
+
+
+def read_older_times(given: Parameters, now: int) -> tuple[int, int]:
+    """`lookback` milliseconds up to `endTs`; by default the last day."""
+    end = _read(given, "endTs", _parse_count, now // 10**6)
+    start = end - _read(given, "lookback", _parse_count, _DAY_MS)
+    return _check_times(start * 10**6, (end + 1) * 10**6)
+
+
+def read_service_and_kind(given: Parameters) -> tuple[str, str]:
+    if not (service := read_text(given, "service")):
+        raise UsageError("the parameter service is required")
+    return service, _read(given, "spanKind", _parse_kind, "")
+
+
+def read_text(given: Parameters, name: str) -> str:
+    return _read(given, name, str, "")
+
+
+def _read(given: Parameters, name: str, parse: Callable[[str], T], default: T) -> T:
+    for spelling in (name, snake_case(name)):
+        if text := next(iter(given.get(spelling, ())), ""):
+            try:
+                return parse(text)
+            except ValueError as error:
+                raise UsageError(
+                    f"malformed parameter {spelling} {_quote(text)}: {error}"
+                ) from None
+    return default
+
+
+def _check(query: Query) -> Query:
+    if query.duration_min > query.duration_max:
+        raise UsageError("the minimum duration is greater than the maximum")
+    if len(query.attributes) > ATTRIBUTES_MAX:
+        raise UsageError(f"a search takes at most {ATTRIBUTES_MAX} attributes")
+    return query
+
+
+def _check_times(since: int, until: int) -> tuple[int, int]:
+    if since > until:
+        raise UsageError("the time range ends before it starts")
+    return min(max(since, 0), TIME_END), min(max(until, 0), TIME_END)
+
+
+def _parse_count(text: str) -> int:
+    if not re.fullmatch(r"[0-9]{1,19}", text) or int(text) >= 2**63:
+        raise ValueError("expected a whole number that is not negative")
+    return int(text)
+
+
+def _parse_time(text: str) -> int:
+    try:
+        return min(rfc3339_ns(text, ""), TIME_END)
+    except TraceError:
+        raise ValueError("expected a time such as 2026-01-31T12:00:00Z") from None
+
+
+def _parse_duration(text: str) -> int:
+    try:
+        if not text.startswith("-"):
+            return min(go_duration_ns(text, ""), TIME_END)
+    except TraceError:
+        pass
+    raise ValueError("expected a duration such as 250ms or 1.5s")
+
+
+def _parse_attributes(text: str) -> dict[str, str]:
+    try:
+        return msgspec.json.decode(text, type=dict[str, str])
+    except msgspec.DecodeError:
+        raise ValueError('expected a JSON object of strings, such as {"error":"true"}') from None
+
+
+def _parse_tag(text: str) -> dict[str, str]:
+    key, colon, value = text.partition(":")
+    if not colon:
+        raise ValueError("expected key:value")
+    return {key: value}
+
+
+def _parse_kind(text: str) -> str:
+    if text not in KINDS:
+        raise ValueError(f"expected one of {', '.join(KINDS)}")
+    return text
+
+
+def _quote(text: str) -> str:
+    return f'"{printable(text, 80)}"'

@@ -1,0 +1,79 @@
+"""Whole traces from the store, as they were sent but without copies, in OTLP's JSON."""
+
+from __future__ import annotations
+
+import io
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+import msgspec
+import numpy as np
+
+from spanproof.formats.json_values import Fields
+from spanproof.formats.otlp.json_objects import read_objects
+from spanproof.formats.otlp.json_writer import write_json
+from spanproof.formats.otlp.outline import read_outline, select_items
+from spanproof.formats.otlp.protobuf_reader import collect
+from spanproof.formats.otlp.wire import Wire
+from spanproof.formats.store.reader import StoreReader
+from spanproof.recording.rules.duplicate_exact import drop_copies
+from spanproof.table import Table
+from spanproof.table.identity import identify
+
+SMALL_BYTES: Final = 2**18
+"""About where the writer of tables overtakes `read_objects`."""
+
+_OPENING: Final = b'{"resourceSpans":['
+_CLOSING: Final = b"]}"
+
+
+def decode_requests(requests: list[bytes]) -> Table:
+    """The bound on rows was checked for each stored request, and does not hold for their sum."""
+    return Table(**collect(Wire.of(requests), bounded=False).batches())
+
+
+def fetch_traces(reader: StoreReader, trace_ids: Sequence[bytes]) -> dict[bytes, bytes]:
+    """For each trace that is stored, one protobuf request of its spans; in the order asked for."""
+    parts: dict[bytes, list[bytes]] = defaultdict(list)
+    for record in reader.find(trace_ids):
+        if record.signal != "traces":
+            continue
+        outline = read_outline("traces", record.data)
+        for trace_id in set(trace_ids):
+            keep = outline.trace_ids == np.array(trace_id, "S16")
+            if keep.any():
+                parts[trace_id].append(select_items(record.data, outline, keep))
+    return {trace_id: b"".join(parts[trace_id]) for trace_id in trace_ids if trace_id in parts}
+
+
+def render_trace(data: bytes) -> bytes:
+    """The JSON document of one trace's request, in one line."""
+    is_small = len(data) <= SMALL_BYTES
+    if is_small and not _repeats_an_id(document := read_objects(data)):
+        return msgspec.json.encode(document)
+    table = decode_requests([data])
+    change = drop_copies(identify(table))
+    if change and change.kept is not None:
+        data = select_items(data, read_outline("traces", data), change.kept)
+    if is_small:
+        return msgspec.json.encode(read_objects(data))
+    out = io.BytesIO()
+    write_json(decode_requests([data]) if change else table, out)
+    return out.getvalue()
+
+
+def join_documents(documents: Iterable[bytes]) -> bytes:
+    """One document with the spans of several from `render_trace`."""
+    lists = (memoryview(document)[len(_OPENING) : -len(_CLOSING)] for document in documents)
+    return _OPENING + b",".join(lists) + _CLOSING
+
+
+def _repeats_an_id(document: Fields) -> bool:
+    ids = [
+        span.get("spanId")
+        for resource in document["resourceSpans"]
+        for scope in resource.get("scopeSpans", ())
+        for span in scope.get("spans", ())
+    ]
+    return len(set(ids)) < len(ids)
