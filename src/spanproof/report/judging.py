@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from spanproof.scale.parted import Parted
 
 R = TypeVar("R", Recording, "Parted")
-_NEED_WHOLE_RUN: Final = ("threads", "messages", "stores", "consensus", "monitors")
+NEED_WHOLE_RUN: Final = ("threads", "messages", "stores", "consensus", "monitors")
 _FINDING_BYTES: Final = 4000  # with its spans, while the report is made
 _ONE_TRACE: Final = "only one trace was checked, so conflicts with other traces were not looked for"
 
@@ -123,7 +123,7 @@ def run_checks(
     left_out = len(recording.left_out)
 
     def run_check(name: str) -> Steps[Judgement]:
-        if recording.trace and CHECKS[name].home.partition(".")[0] in _NEED_WHOLE_RUN:
+        if recording.trace and CHECKS[name].home.partition(".")[0] in NEED_WHOLE_RUN:
             return Judgement(check=name, lacking="one trace is not enough; help: remove --trace")
         judgement = yield from judge_or_give_up(CHECKS[name], limit, left_out, budget)
         if recording.how.missing:

@@ -1,6 +1,95 @@
-"""The judge's process. It ends as soon as its standard input is closed."""
+"""The judge's process. It reads its task from standard input, and ends when that is closed."""
 
+from __future__ import annotations
+
+import os
+import pickle
+import signal
+import sqlite3
 import sys
+import threading
+import time
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from spanproof.serve.judge.messages import Message
+
+_NICENESS: Final = 10
+_PAUSE_S: Final = 0.2
+
+
+def main() -> int:
+    """Run until the server closes the pipe. Return 1 if the store cannot be read or written."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the server ends it, after its last requests
+    if hasattr(os, "nice"):
+        with suppress(OSError):
+            os.nice(_NICENESS)
+    output = os.fdopen(os.dup(1), "wb")
+    os.dup2(2, 1)  # whatever a check prints must not get between the messages
+    try:
+        directory, options, fatal_window = pickle.load(sys.stdin.buffer)  # noqa: S301 - the parent's
+    except (EOFError, pickle.UnpicklingError):
+        return 0
+    threading.Thread(target=_end_with_parent, daemon=True).start()
+
+    from spanproof.errors import SpanproofError
+    from spanproof.serve.judge.core import Judge
+    from spanproof.serve.judge.messages import Notice
+
+    def send(message: Message) -> None:
+        _write(output, message)
+
+    try:
+        with (
+            closing(_wait_for_turn(directory)),
+            closing(Judge(directory, options, send, time.time_ns, fatal_window)) as judge,
+        ):
+            while True:
+                if not judge.step():
+                    time.sleep(_PAUSE_S)
+    except (SpanproofError, OSError, sqlite3.Error) as error:
+        send(Notice(f"cannot check the stored spans: {error}"))
+        return 1
+
+
+def _end_with_parent() -> None:
+    with suppress(OSError):
+        while os.read(0, 1):
+            pass
+    os._exit(0)  # even within a check; what is not committed is done again
+
+
+def _write(output: IO[bytes], message: Message) -> None:
+    import msgspec
+
+    try:
+        output.write(msgspec.json.encode(message) + b"\n")
+        output.flush()
+    except OSError:  # the server is gone
+        os._exit(0)
+
+
+def _wait_for_turn(directory: Path) -> sqlite3.Connection:
+    """Wait until the judge of a killed server has ended too, and hold its lock.
+
+    An open transaction on an empty SQLite file is a lock that every system drops with its process.
+    """
+    from spanproof.serve.judge.findings import locate_database
+
+    path = locate_database(directory).with_name("lock")
+    path.parent.mkdir(exist_ok=True)
+    lock = sqlite3.connect(path, isolation_level=None)
+    while True:
+        try:
+            lock.execute("BEGIN EXCLUSIVE")
+        except sqlite3.OperationalError as error:
+            if error.sqlite_errorcode != sqlite3.SQLITE_BUSY:
+                raise
+        else:
+            return lock
+
 
 if __name__ == "__main__":
-    sys.stdin.buffer.read()
+    sys.exit(main())

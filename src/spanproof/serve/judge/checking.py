@@ -1,0 +1,80 @@
+"""The checks of `check`, run on the tables of a window."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from spanproof.recording import Recording
+from spanproof.report.assembly import assemble
+from spanproof.report.failures import concerns
+from spanproof.report.judging import NEED_WHOLE_RUN, apply_plan, judge
+from spanproof.report.model import NamedFinding
+from spanproof.serve.judge.options import JudgeOptions
+from spanproof.table import Table
+from spanproof.topics.registry import CHECKS
+
+HISTORY_CHECKS: Final = tuple(
+    name
+    for name, check in CHECKS.items()
+    if check.home.partition(".")[0] in NEED_WHOLE_RUN or name == "turing"
+)
+"""The checks for which a missing trace may look like a fault."""
+TRACE_CHECKS: Final = tuple(name for name in CHECKS if name not in HISTORY_CHECKS)
+_RETRIED: Final = "structure.exported_twice"  # exporters must send again what got no answer
+_COARSE_SPANS_MIN: Final = 20  # fewer do not show whether times were rounded to milliseconds
+
+
+class Answer(NamedTuple):
+    """`unknown` has the checks that gave no answer, each with the reason."""
+
+    findings: list[NamedFinding]
+    unknown: list[tuple[str, str]]
+
+
+def choose_checks(options: JudgeOptions, recording: Recording, among: tuple[str, ...]) -> list[str]:
+    """Those that the plan allows, and for which the recording has data."""
+    return [
+        name
+        for name in among
+        if name in (options.plan.checks or CHECKS)
+        and (len(recording.spans) or CHECKS[name].signal != "traces")
+        and concerns(CHECKS[name], recording)
+    ]
+
+
+def run_checks(options: JudgeOptions, recording: Recording, checks: list[str]) -> Answer:
+    """Every finding that the plan neither ignores nor knows."""
+    unknown = []
+    if "skew" in checks and _may_be_rounded(recording.spans):
+        checks = [name for name in checks if name != "skew"]
+        unknown.append(("skew", "too few spans to tell whether their times are rounded"))
+    if not checks:
+        return Answer([], unknown)
+    plan = replace(
+        options.plan,
+        checks=tuple(checks),
+        limit=None,
+        budget=options.budget,
+        threads=options.plan.threads._replace(
+            complete=options.plan.threads.complete and not recording.is_window
+        ),
+        # A clock that the user named need not occur in every window.
+        vouched=replace(options.plan.vouched, same_clock=()),
+        usual_clocks=(*options.plan.vouched.same_clock, *options.plan.usual_clocks),
+    )
+    judged = judge(plan, apply_plan(plan, recording))
+    report, _findings = assemble(plan, judged)
+    unknown += dict.fromkeys(
+        (each.check, one.lacking)
+        for each in judged.judgements
+        for one in each.properties or [each]
+        if one.lacking
+    )
+    return Answer([finding for finding in report.findings if finding.code != _RETRIED], unknown)
+
+
+def _may_be_rounded(spans: Table) -> bool:
+    if len(spans) >= _COARSE_SPANS_MIN:
+        return False
+    return bool((spans.numbers("spans", "start_time_unix_nano") % 10**6 == 0).any())

@@ -1,0 +1,97 @@
+"""Findings of one window → what each adds to the fault that it shows."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+import msgspec
+
+from spanproof.findings.printable import printable
+from spanproof.report.known import fingerprint, services
+from spanproof.report.model import NamedFinding
+from spanproof.serve.judge.findings import Example
+from spanproof.topics.registry import about
+
+_TEXT_MAX: Final = 2000
+_NAME_MAX: Final = 200
+_LISTED_MAX: Final = 40
+
+
+class Description(msgspec.Struct, array_like=True):
+    code: str
+    severity: str
+    message: str
+    advice: str
+    services: list[str]
+    example: Example | None
+
+
+class Contribution(msgspec.Struct):
+    """The occurrences of one fault at one place.
+
+    place        the id of a trace in hex, or else a digest of the evidence
+    is_group     it stands for all cases of the fault, and counts once however many windows have it
+    is_of_trace  it rests on this trace alone, so checking the trace again replaces it
+    may_repeat   it may have come from the context, so it is dropped if another window has it
+    digest       changes when the evidence does
+    """
+
+    fingerprint: str
+    place: str
+    description: Description
+    arrival: int
+    digest: str
+    is_group: bool
+    is_of_trace: bool
+    may_repeat: bool
+    count: int = 0
+    n_explained: int = 0
+
+
+def list_contributions(
+    findings: Iterable[NamedFinding], arrivals: Mapping[str, int], *, of_histories: bool = False
+) -> list[Contribution]:
+    """`arrivals` has those of the window's own traces by id, and its last one under ""."""
+    found: dict[tuple[str, str], Contribution] = {}
+    for finding in findings:
+        is_group = bool(finding.subject) or finding.check == "skew"
+        digest = _digest(finding) if is_group or not finding.trace_id else ""
+        key = fingerprint(finding), finding.trace_id or digest
+        if key not in found:
+            is_own = bool(finding.trace_id) and finding.trace_id in arrivals and not of_histories
+            found[key] = Contribution(
+                *key,
+                _describe(finding),
+                arrivals.get(finding.trace_id, arrivals[""]),
+                digest,
+                is_group=is_group,
+                is_of_trace=not of_histories and (not is_group or _has_one_case(finding)),
+                may_repeat=not is_own,
+            )
+        found[key].count += 1
+        found[key].n_explained += bool(finding.explained_by)
+    return list(found.values())
+
+
+def _has_one_case(finding: NamedFinding) -> bool:
+    evidence = finding.evidence
+    return finding.check == "status" and evidence.get("spans", evidence.get("calls")) == 1
+
+
+def _digest(finding: NamedFinding) -> str:
+    text = repr((finding.message, finding.evidence)).encode(errors="replace")
+    return hashlib.sha256(text).hexdigest()[:16]
+
+
+def _describe(finding: NamedFinding) -> Description:
+    span_ids = [span.span_id for span in finding.spans[:_LISTED_MAX]]
+    return Description(
+        finding.code,
+        finding.severity.label,
+        printable(finding.message, _TEXT_MAX),
+        printable(finding.advice or about(finding.code).todo, _TEXT_MAX),
+        [name[:_NAME_MAX] for name in services(finding)[:_LISTED_MAX]],
+        Example(finding.trace_id, span_ids) if finding.trace_id else None,
+    )

@@ -1,0 +1,151 @@
+"""One run of checks on the open window: fetches its spans, checks them and stores the findings."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import chain
+from typing import Final
+
+from spanproof.formats.store.reader import StoreReader
+from spanproof.recording import Recording
+from spanproof.report.known import fingerprint
+from spanproof.report.model import NamedFinding
+from spanproof.serve.api.catalog import Catalog
+from spanproof.serve.judge.checking import (
+    HISTORY_CHECKS,
+    TRACE_CHECKS,
+    Answer,
+    choose_checks,
+    run_checks,
+)
+from spanproof.serve.judge.contributions import list_contributions
+from spanproof.serve.judge.database import Database
+from spanproof.serve.judge.fetching import fetch_tables
+from spanproof.serve.judge.messages import Unchecked
+from spanproof.serve.judge.options import JudgeOptions
+from spanproof.serve.judge.pending import Entry
+from spanproof.serve.judge.state import State
+from spanproof.serve.judge.window import WEIGHT_MAX, count_spans
+from spanproof.vocabulary.windows import Missing
+
+TRACES: Final = "traces"
+HISTORIES: Final = "histories"
+_MISSING_PARENT: Final = "structure.missing_parent"
+_DOUBTED: Final = "their parents are missing, but may have been evicted or may be on their way"
+_TOO_FAST: Final = (
+    "spans arrive faster than this check can follow; help: run spanproof check on the store"
+)
+_MISSING: Final[dict[tuple[bool, bool], Missing | None]] = {  # by (has a past, has a future)
+    (False, False): None,
+    (True, False): "before",
+    (False, True): "after",
+    (True, True): "both",
+}
+
+
+class EvictedError(Exception):
+    """Records of the window were evicted while they were fetched."""
+
+
+class Inspection:
+    """Commits nothing. Its methods raise EvictedError, and TraceError for unreadable spans."""
+
+    def __init__(
+        self,
+        reader: StoreReader,
+        database: Database,
+        catalog: Catalog,
+        options: JudgeOptions,
+        state: State,
+    ) -> None:
+        self._reader, self._database, self._catalog = reader, database, catalog
+        self._options, self._state = options, state
+        self._final: tuple[tuple[int, int], Answer] | None = None  # by window and size
+
+    def check_traces(self) -> None:
+        """Run the checks for which whole traces suffice."""
+        state, window = self._state, self._state.window
+        recording = self._open([*window.select_context(), *window.entries])
+        checks = choose_checks(self._options, recording, TRACE_CHECKS)
+        answer = run_checks(self._options, recording, checks)
+        has_histories = bool(choose_checks(self._options, recording, HISTORY_CHECKS))
+        self._catalog.add(recording, window.arrival, state.position, self._find_oldest_waiting())
+        arrivals = self._list_arrivals()
+        early = {entry.key.hex(): entry.is_early for entry in window.entries}
+        findings, n_doubted = [], 0
+        for finding in answer.findings:
+            if finding.code == _MISSING_PARENT and (
+                early.get(finding.trace_id) or self._may_be_evicted(finding, arrivals)
+            ):
+                n_doubted += len(finding.spans) * (finding.trace_id in arrivals)
+            else:
+                findings.append(finding)
+        self._database.withdraw(filter(None, arrivals), window.number)
+        contributions = list_contributions(findings, arrivals)
+        self._database.replace(window.number, TRACES, contributions, arrivals[""])
+        self._note_unknown(TRACES, answer.unknown)
+        if n_doubted:
+            state.open_unchecked[TRACES].append(Unchecked("structure", _DOUBTED, n_doubted))
+        window.n_checked, window.has_histories = len(window.entries), has_histories
+
+    def check_histories(self) -> None:
+        """Run the checks that need all operations, so that a cut accuses nobody.
+
+        Up to the last moment at which no span was waiting, nothing is cut off the end. What was
+        found up to there stands while further traces are under way.
+        """
+        window = self._state.window
+        entries, n_final = window.entries[: window.n_checked], window.count_final()
+        if self._state.count_history_credit(window.arrival) < WEIGHT_MAX:
+            checks = choose_checks(self._options, self._open(entries), HISTORY_CHECKS)
+            answer = Answer([], [(check, _TOO_FAST) for check in checks])
+        else:
+            if self._final is None or self._final[0] != (window.number, n_final):
+                final = self._check_history(entries[:n_final], has_future=False)
+                self._final = (window.number, n_final), final
+            answer = self._final[1]
+            if any(entry.is_trace for entry in entries[n_final:]):
+                cut = self._check_history(entries, has_future=True)
+                known = set(map(fingerprint, cut.findings))
+                earlier = [one for one in answer.findings if fingerprint(one) not in known]
+                answer = Answer(cut.findings + earlier, cut.unknown)
+        arrivals = self._list_arrivals()
+        contributions = list_contributions(answer.findings, arrivals, of_histories=True)
+        self._database.replace(window.number, HISTORIES, contributions, arrivals[""])
+        self._note_unknown(HISTORIES, answer.unknown)
+        window.n_in_histories = len(entries)
+
+    def _check_history(self, entries: list[Entry], *, has_future: bool) -> Answer:
+        if not (traces := [entry for entry in entries if entry.is_trace]):
+            return Answer([], [])
+        recording = self._open(traces, _MISSING[self._state.window.has_past, has_future])
+        checks = choose_checks(self._options, recording, HISTORY_CHECKS)
+        return run_checks(self._options, recording, checks)
+
+    def _open(self, entries: Sequence[Entry], missing: Missing | None = None) -> Recording:
+        tables = fetch_tables(self._reader, entries)
+        usage = self._reader.usage()
+        if usage.evicted_until is not None and min(e.first for e in entries) < usage.first:
+            raise EvictedError
+        return Recording(tables, names=self._options.names, missing=missing)
+
+    def _list_arrivals(self) -> dict[str, int]:
+        window = self._state.window
+        own = {entry.key.hex(): entry.arrival for entry in window.entries if entry.is_trace}
+        return own | {"": window.arrival}
+
+    def _may_be_evicted(self, finding: NamedFinding, arrivals: dict[str, int]) -> bool:
+        """Whether the span is so old that its parent may have come in an evicted record."""
+        if not self._state.evicted_until:
+            return False
+        since = min(arrivals.get(finding.trace_id, 0), finding.spans[0].start_ns or 0)
+        return since <= self._state.evicted_until + self._options.quiet * 1e9
+
+    def _note_unknown(self, part: str, unknown: list[tuple[str, str]]) -> None:
+        n_spans = count_spans(self._state.window.entries)
+        self._state.open_unchecked[part] = [Unchecked(*one, n_spans) for one in unknown]
+
+    def _find_oldest_waiting(self) -> int:
+        state = self._state
+        waiting = chain(state.ready, state.pending.active.values(), state.pending.rootless.values())
+        return min((entry.first for entry in waiting if entry.spans), default=state.position)

@@ -1,0 +1,104 @@
+"""The log → complete traces in the open window. What was evicted first is counted as unchecked."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from spanproof.formats.otlp.outline import read_outline
+from spanproof.formats.store.reader import StoreReader
+from spanproof.serve.judge.fetching import find_roots
+from spanproof.serve.judge.options import JudgeOptions
+from spanproof.serve.judge.state import State
+
+EVICTED: Final = "evicted before they were checked; help: raise --max-size or --max-age"
+_TICK_NS: Final = 250_000_000  # also the time that a record may take to appear in the log
+_READ_BYTES_MAX: Final = 64 << 20  # at a time, so that progress is reported
+_TRACE_WEIGHT_MAX: Final = 200_000
+_TOO_LARGE: Final = (
+    f"in a trace of over {_TRACE_WEIGHT_MAX:,} spans; help: run spanproof check on the store"
+)
+
+
+class Intake:
+    """Changes only `state`. `is_behind` says that the log has records that it has not read."""
+
+    def __init__(self, reader: StoreReader, options: JudgeOptions, state: State) -> None:
+        self._reader, self._state = reader, state
+        self._quiet_ns, self._rootless_ns = int(options.quiet * 1e9), int(options.rootless * 1e9)
+        self._tick = 0
+        self._previous_now: int | None = None
+        self.is_behind = False
+
+    def fill_window(self, now: int) -> bool:
+        """Read on. Return whether the window is to be closed, since it cannot take the next."""
+        state, n_bytes = self._state, 0
+        self.is_behind = True
+        if self._place_ready():
+            return True
+        for record in self._reader.records(state.position):
+            if record.position != state.position and self._skip_evicted():
+                return False
+            self._complete_until(record.arrival)
+            outline = read_outline(record.signal, record.data)
+            state.pending.add(record, outline)
+            state.ready += state.pending.take_excess()
+            state.position = record.position + 1
+            state.spans_read += outline.count * (record.signal == "traces")
+            if self._place_ready():
+                return True
+            if (n_bytes := n_bytes + len(record.data)) > _READ_BYTES_MAX:
+                return False
+        self.is_behind = False
+        self._advance_clock(now - _TICK_NS)
+        return self._place_ready()
+
+    def notice_eviction(self) -> bool:
+        """Return whether the store has evicted records since the last call."""
+        state, usage = self._state, self._reader.usage()
+        if usage.evicted_until is None or usage.first <= state.first_stored:
+            return False
+        state.first_stored, state.evicted_until = usage.first, usage.evicted_until
+        self._skip_evicted()
+        return True
+
+    def _skip_evicted(self) -> bool:
+        state, usage = self._state, self._reader.usage()
+        if usage.evicted_until is None or usage.first <= state.position:
+            return False
+        state.add_unchecked("all", EVICTED, usage.evicted_spans - state.spans_read)
+        state.position, state.spans_read = usage.first, max(state.spans_read, usage.evicted_spans)
+        state.window.has_past = True
+        return True
+
+    def _advance_clock(self, now: int) -> None:
+        """Time passes without arrivals too, even after the system's clock was set back."""
+        pending = self._state.pending
+        elapsed = 0 if self._previous_now is None else now - self._previous_now
+        self._previous_now = now
+        is_set_back = now < pending.clock - 10**9
+        self._complete_until(pending.clock + max(elapsed, 0) if is_set_back else now)
+
+    def _complete_until(self, time: int) -> None:
+        pending = self._state.pending
+        pending.clock = max(pending.clock, time)
+        if (tick := pending.clock - pending.clock % _TICK_NS) != self._tick:
+            self._tick = tick
+            self._state.ready += pending.take_complete(
+                tick, self._quiet_ns, self._rootless_ns, partial(find_roots, self._reader)
+            )
+
+    def _place_ready(self) -> bool:
+        state, n_taken = self._state, 0
+        for entry in state.ready:
+            if entry.first < state.first_stored or entry.weight > _TRACE_WEIGHT_MAX:
+                reason = EVICTED if entry.first < state.first_stored else _TOO_LARGE
+                state.add_unchecked("all", reason, entry.spans)
+                state.window.has_past = True
+            elif state.window.accepts(entry):
+                state.window.add(entry)
+            else:
+                break
+            n_taken += 1
+        del state.ready[:n_taken]
+        return bool(state.ready)

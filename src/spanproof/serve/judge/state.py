@@ -1,0 +1,71 @@
+"""All that the judge must know to go on after a restart."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import chain
+from typing import Final
+
+import msgspec
+
+from spanproof.findings.printable import printable
+from spanproof.serve.judge.messages import Unchecked
+from spanproof.serve.judge.pending import Entry, Pending
+from spanproof.serve.judge.window import Window
+
+_HISTORY_SPANS_MAX: Final = 100_000  # at once
+_HISTORY_SPANS_A_SECOND: Final = 2_000  # their checks are ten times slower than the others
+_REASONS_MAX: Final = 100
+_REASON_MAX: Final = 300
+
+
+class State(msgspec.Struct):
+    """Its size is bounded by those of `Pending` and `Window`.
+
+    position         of the next record to read
+    ready            complete, and in no window yet
+    spans_read       with those that were evicted unread
+    spans_checked    in closed windows
+    first_stored     the position of the store's oldest record, since the last eviction
+    evicted_until    the arrival of the newest evicted record, or 0
+    unchecked        in closed windows
+    open_unchecked   in the open window, by the part of its checks
+    history_credit   how many spans the checks of histories may still be given, and since when
+    """
+
+    position: int = 0
+    pending: Pending = msgspec.field(default_factory=Pending)
+    ready: list[Entry] = []
+    window: Window = msgspec.field(default_factory=Window)
+    spans_read: int = 0
+    spans_checked: int = 0
+    first_stored: int = 0
+    evicted_until: int = 0
+    unchecked: list[Unchecked] = []
+    open_unchecked: dict[str, list[Unchecked]] = {}
+    history_credit: tuple[int, int] = (_HISTORY_SPANS_MAX, 0)
+
+    def add_unchecked(self, check: str, reason: str, spans: int) -> None:
+        if spans > 0:
+            self.unchecked = _add_up([*self.unchecked, Unchecked(check, reason, spans)])
+
+    def list_unchecked(self) -> list[Unchecked]:
+        """Those of all windows."""
+        return _add_up(chain(self.unchecked, *self.open_unchecked.values()))
+
+    def count_history_credit(self, arrival: int) -> int:
+        """The credit grows with arrival time, so that it is the same when the log is read again."""
+        credit, since = self.history_credit
+        earned = max(arrival - since, 0) * _HISTORY_SPANS_A_SECOND // 10**9
+        return min(credit + earned, _HISTORY_SPANS_MAX)
+
+
+def _add_up(rows: Iterable[Unchecked]) -> list[Unchecked]:
+    """One for each check and reason; reasons beyond the first hundred are counted together."""
+    totals: dict[tuple[str, str], int] = {}
+    for check, reason, spans in rows:
+        key = check, printable(reason, _REASON_MAX)
+        if key not in totals and len(totals) >= _REASONS_MAX:
+            key = check, "other reasons"
+        totals[key] = totals.get(key, 0) + spans
+    return [Unchecked(*key, spans) for key, spans in totals.items()]

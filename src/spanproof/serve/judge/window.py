@@ -1,0 +1,90 @@
+"""A window: complete traces that are checked together.
+
+A second of traffic is too little for checks that compare requests or clocks. So the open window
+grows, and is checked again as a whole, until it is full or old. What it holds in the end depends
+only on the log, and not on how often it was checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+import msgspec
+
+from spanproof.serve.judge.pending import Entry
+
+WEIGHT_MAX: Final = 20_000
+_AGE_NS_MAX: Final = 15 * 60 * 10**9  # clocks get set, so old constraints must expire
+_CONTEXT_SPANS: Final = 2_000
+_CONTEXT_WEIGHT: Final = 10_000  # of metrics, and of log records without a trace
+
+
+class Window(msgspec.Struct):
+    """`entries` are in the order of completion; a trace with late spans is there more than once.
+
+    context         the last entries before it
+    has_past        whether the store had spans before it
+    n_checked       how many entries the checks of traces have seen
+    n_in_histories  the same for the checks of whole histories
+    has_histories   whether those have anything to check
+    """
+
+    number: int = 0
+    entries: list[Entry] = []
+    context: list[Entry] = []
+    weight: int = 0
+    has_past: bool = False
+    n_checked: int = 0
+    n_in_histories: int = 0
+    has_histories: bool = False
+
+    def accepts(self, entry: Entry) -> bool:
+        if not self.entries:
+            return True
+        is_recent = abs(entry.arrival - self.entries[0].arrival) <= _AGE_NS_MAX
+        return is_recent and self.weight + entry.weight <= WEIGHT_MAX
+
+    def add(self, entry: Entry) -> None:
+        if not self.entries:
+            self.context = [e for e in self.context if entry.arrival - e.arrival <= _AGE_NS_MAX]
+        self.entries.append(entry)
+        self.weight += entry.weight
+
+    @property
+    def arrival(self) -> int:
+        """That of its newest record."""
+        return max(entry.arrival for entry in self.entries)
+
+    @property
+    def has_unchecked_histories(self) -> bool:
+        return self.has_histories and any(e.is_trace for e in self.entries[self.n_in_histories :])
+
+    def count_final(self) -> int:
+        """How many entries it had when, for the last time, no span was waiting."""
+        return max((k + 1 for k, entry in enumerate(self.entries) if entry.is_final), default=0)
+
+    def select_context(self) -> list[Entry]:
+        """Earlier points of its series, and earlier traces while it has too few of its own."""
+        n_spans = count_spans(self.entries)
+        has_records = not all(entry.is_trace for entry in self.entries)
+        wants_traces = 0 < n_spans < _CONTEXT_SPANS
+        return [e for e in self.context if (wants_traces if e.is_trace else has_records)]
+
+    def open_next(self) -> Window:
+        earlier = [*self.context, *self.entries]
+        traces = _take_last([e for e in earlier if e.spans], _CONTEXT_SPANS)
+        records = _take_last([e for e in earlier if not e.is_trace], _CONTEXT_WEIGHT)
+        has_past = self.has_past or bool(count_spans(self.entries))
+        return Window(self.number + 1, context=traces + records, has_past=has_past)
+
+
+def count_spans(entries: Iterable[Entry]) -> int:
+    return sum(entry.spans for entry in entries)
+
+
+def _take_last(entries: list[Entry], weight: int) -> list[Entry]:
+    start = len(entries)
+    while start and (weight := weight - entries[start - 1].weight) >= 0:
+        start -= 1
+    return entries[start:]
