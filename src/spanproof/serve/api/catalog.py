@@ -12,10 +12,8 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-import numpy as np
-
 from spanproof.formats.store.reader import StoreReader
-from spanproof.serve.api.summary import count_calls, list_operations, read_trace_ids
+from spanproof.serve.api.summary import count_calls, list_operations
 from spanproof.serve.api.tables import Tables
 from spanproof.table import Table
 from spanproof.table.mixed import Mixed
@@ -38,10 +36,10 @@ class Catalog:
     def add(
         self, recording: Recording, arrival: int, position: int, waiting_from: int | None = None
     ) -> None:
-        """Add a window of complete traces; adding it again changes nothing.
+        """Add a window of complete traces. It may overlap recent ones: each call counts once.
 
         `position` is the end of what was read of the log: it is greater than the position of
-        each record of the window, and never decreases. `waiting_from` is the position of the
+        each record of the window. `waiting_from` is the position of the
         oldest record with a span that is in no window so far; without it, there is none before
         `position`.
 
@@ -80,13 +78,11 @@ class Catalog:
             for of in ("services", "operations", "calls"):
                 tables.add_gap(of, position)
         tables.add_operations(list_operations(_spans_as_sent(recording)), position)
-        last = tables.read_progress()[0]
-        if position >= last:
-            # After a crash, the last window may come again, and with more traces.
-            ids = read_trace_ids(recording.spans)
-            is_new = ~np.isin(ids, np.frombuffer(tables.read_trace_ids(last), ids.dtype))
-            tables.add_calls(count_calls(recording.identity, is_new, arrival), position)
-            tables.add_window(position, waiting_from, np.unique(ids).tobytes())
+        reached = tables.read_waiting_from()
+        if position >= reached:  # else the log is being checked for a second time
+            calls, keys = count_calls(recording.identity, tables.read_counted(), arrival)
+            tables.add_calls(calls, position)
+            tables.add_counted(keys, position, max(waiting_from, reached))
 
 
 def _spans_as_sent(recording: Recording) -> Table:

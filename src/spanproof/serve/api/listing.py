@@ -9,8 +9,6 @@ from pathlib import Path
 from threading import Lock
 from typing import Final, NamedTuple, TypeVar
 
-import numpy as np
-
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.records import Record
 from spanproof.serve.api.budget import Deadline, Found
@@ -22,7 +20,6 @@ from spanproof.serve.api.summary import (
     Operation,
     count_calls,
     list_operations,
-    read_trace_ids,
 )
 from spanproof.serve.api.tables import Tables
 from spanproof.serve.api.traces import decode_requests
@@ -50,7 +47,7 @@ class _Counted(NamedTuple):
     calls: Counter[tuple[str, str]]
     has_gap: bool
     waiting_from: int
-    trace_ids: bytes
+    keys: bytes
 
 
 class Listing:
@@ -91,7 +88,7 @@ class Listing:
             first = self._reader.usage().first
             try:
                 with read_catalog(self._directory) as catalog:
-                    (names, has_gap), start = read(catalog, first), catalog.read_progress()[1]
+                    (names, has_gap), start = read(catalog, first), catalog.read_waiting_from()
             except sqlite3.Error:
                 names, has_gap, start = set(), False, 0
             self._recent.expire(first)
@@ -133,9 +130,9 @@ class Listing:
         first = self._reader.usage().first
         try:
             with read_catalog(self._directory) as catalog:
-                waiting_from = catalog.read_progress()[1]
+                waiting_from = catalog.read_waiting_from()
                 calls, has_gap = catalog.read_calls(minutes, first), catalog.has_gap("calls", first)
-                return _Counted(calls, has_gap, waiting_from, catalog.read_trace_ids(0))
+                return _Counted(calls, has_gap, waiting_from, catalog.read_counted())
         except sqlite3.Error:
             return _Counted(Counter(), False, 0, b"")
 
@@ -163,9 +160,7 @@ def _count_unseen(
     calls: Counter[tuple[str, str]] = Counter()
     if records:
         identity = identify(decode_requests([record.data for record in records]))
-        ids = read_trace_ids(identity.table)
-        is_unseen = ~np.isin(ids, np.frombuffer(counted.trace_ids, ids.dtype))
-        for each in count_calls(identity, is_unseen, records[0].arrival):
+        for each in count_calls(identity, counted.keys, records[0].arrival)[0]:
             if each.minute in minutes:
                 calls[each.parent, each.child] += each.n
     return calls

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Int32, is_in
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
 from spanproof.vocabulary.attributes import SERVICE_NAME
@@ -17,6 +17,7 @@ UNKNOWN_SERVICE: Final = "unknown_service"
 MINUTE: Final = 60 * 10**9
 KINDS: Final = {kind.name.lower(): int(kind) for kind in SpanKind if kind}
 """Jaeger's names of span kinds. It lists a span of any other kind as internal."""
+_ODD: Final = np.uint64(0x9E3779B97F4A7C15)
 
 
 class Operation(NamedTuple):
@@ -69,16 +70,27 @@ def list_operations(table: Table) -> list[Operation]:
     ]
 
 
-def count_calls(identity: Identity, children: Mask, arrival: int) -> list[Calls]:
-    """The calls that led to these spans. One without a start counts at `arrival`."""
+def count_calls(identity: Identity, counted: bytes, arrival: int) -> tuple[list[Calls], bytes]:
+    """The calls whose keys are not in `counted`, and their keys.
+
+    A key is eight bytes made of the called span's ids. A span without a start counts at `arrival`.
+    """
     service, services = number_services(identity.table)
-    rows = np.flatnonzero(children & (identity.parent >= 0) & ~identity.duplicate)
+    rows = np.flatnonzero((identity.parent >= 0) & ~identity.duplicate)
     rows = rows[service[identity.parent[rows]] != service[rows]]
+    trace, span = (
+        views.id_bytes(identity.table.spans.column(name))[rows].view("<u8")
+        for name in ("trace_id", "span_id")
+    )
+    keys = (trace[:, 0] * _ODD + trace[:, 1]) * _ODD + span[:, 0]
+    is_new = ~is_in(keys, np.frombuffer(counted, "<u8"))
+    rows = rows[is_new]
     start = identity.table.numbers("spans", "start_time_unix_nano")[rows]
     minute = np.where(start > 0, start, arrival) // MINUTE
     columns = np.stack([minute, service[identity.parent[rows]], service[rows]], axis=1)
     groups, counts = np.unique(columns, axis=0, return_counts=True)
-    return [
+    calls = [
         Calls(at, services[parent], services[child], n)
         for (at, parent, child), n in zip(groups.tolist(), counts.tolist(), strict=True)
     ]
+    return calls, keys[is_new].astype("<u8").tobytes()

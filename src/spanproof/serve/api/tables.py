@@ -19,6 +19,9 @@ SERVICES_MAX: Final = 10_000
 OPERATIONS_MAX: Final = 100_000
 OPERATIONS_OF_A_SERVICE_MAX: Final = 2000  # ids in the names of one must leave room for others
 CALL_ROWS_MAX: Final = 1_000_000
+KEYS_MIN: Final = 100_000
+KEYS_MAX: Final = 1_000_000
+_KEYS_OF_A_ROW_MIN: Final = 50  # counted for a smaller row, which bounds the rows
 
 _SCHEMA: Final = """
 CREATE TABLE IF NOT EXISTS services (service TEXT PRIMARY KEY, position INT) WITHOUT ROWID;
@@ -31,7 +34,8 @@ CREATE TABLE IF NOT EXISTS calls (
 CREATE TABLE IF NOT EXISTS gaps (
     list TEXT, service TEXT, position INT, PRIMARY KEY (list, service)
 ) WITHOUT ROWID;
-CREATE TABLE IF NOT EXISTS windows (position INT, waiting_from INT, trace_ids BLOB);
+CREATE TABLE IF NOT EXISTS counted (position INT, keys BLOB);
+CREATE TABLE IF NOT EXISTS progress (id INT PRIMARY KEY, waiting_from INT);
 """
 _LATEST: Final = "position = max(position, excluded.position)"
 _EVERY_SERVICE: Final = ""
@@ -119,25 +123,28 @@ class Tables:
         add = f"INSERT INTO gaps VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET {_LATEST}"  # noqa: S608
         self._run(add, (of, service, position))
 
-    def add_window(self, position: int, waiting_from: int, trace_ids: bytes) -> None:
-        """Windows are kept while their spans share records with spans that still wait."""
-        self._run(
-            "DELETE FROM windows WHERE position <= ? AND position < ?", (waiting_from, position)
-        )
-        self._run("INSERT INTO windows VALUES (?, ?, ?)", (position, waiting_from, trace_ids))
+    def add_counted(self, keys: bytes, position: int, waiting_from: int) -> None:
+        """Keep the latest keys, and more of them while their records have spans that wait."""
+        self._run("REPLACE INTO progress VALUES (0, ?)", (waiting_from,))
+        if not keys:
+            return
+        self._run("INSERT INTO counted VALUES (?, ?)", (position, keys))
+        n_later = 0
+        newest = "SELECT rowid, position, length(keys) FROM counted ORDER BY rowid DESC"
+        for row, end, size in self._run(newest).fetchall():
+            if n_later > (KEYS_MAX if end > waiting_from else KEYS_MIN):
+                self._run("DELETE FROM counted WHERE rowid <= ?", (row,))
+                break
+            n_later += max(size // 8, _KEYS_OF_A_ROW_MIN)
 
     # -- reading
 
-    def read_progress(self) -> tuple[int, int]:
-        """The `position` and `waiting_from` of the last window."""
-        last = "SELECT position, waiting_from FROM windows ORDER BY rowid DESC LIMIT 1"
-        position, waiting_from = self._run(last).fetchone() or (0, 0)
-        return position, waiting_from
+    def read_waiting_from(self) -> int:
+        return int(self._run("SELECT coalesce(max(waiting_from), 0) FROM progress").fetchone()[0])
 
-    def read_trace_ids(self, start: int) -> bytes:
-        """The traces of the windows from that position on."""
-        rows = self._run("SELECT trace_ids FROM windows WHERE position >= ?", (start,))
-        return b"".join(ids for (ids,) in rows)
+    def read_counted(self) -> bytes:
+        """The keys of the latest calls."""
+        return b"".join(keys for (keys,) in self._run("SELECT keys FROM counted"))
 
     def read_services(self, first: int) -> set[str]:
         rows = self._run("SELECT service FROM services WHERE position > ?", (first,))
