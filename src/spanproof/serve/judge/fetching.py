@@ -33,7 +33,7 @@ def fetch_tables(reader: StoreReader, entries: Sequence[Entry]) -> Mixed:
         for signal, own in messages.items()
     }
     messages.clear()
-    source = Source("store", np.zeros(0, np.uint8), "", 0)
+    source = Source(path="store", data=np.zeros(0, np.uint8), compression="", stored_bytes=0)
     return read_wires(source, "otlp-protobuf", wires, _UNBOUNDED).mixed
 
 
