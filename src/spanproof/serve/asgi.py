@@ -46,6 +46,10 @@ _REFUSAL_HEADERS: Final[dict[int, Headers]] = {
 }
 
 
+class _DisconnectError(Exception):
+    """The client left before its body was complete."""
+
+
 class Application:
     """Answers one request a call."""
 
@@ -65,8 +69,10 @@ class Application:
         headers = _read_headers(scope)
         try:
             response = await self._answer(scope, headers, receive)
-        except ConnectionAbortedError:
+        except _DisconnectError:
             return
+        except Exception as error:  # noqa: BLE001 - one request must not end the server
+            response = error_response(500, self._receiver.report_failure(error))
         added = [("content-length", str(len(response.body))), *_SAFETY_HEADERS]
         if response.content_type:
             added.append(("content-type", response.content_type))
@@ -157,7 +163,7 @@ class Application:
             raise RefusalError(
                 Reason.TOO_SLOW, f"the body did not arrive within {limits.body_seconds:g} s"
             ) from None
-        raise ConnectionAbortedError
+        raise _DisconnectError
 
     async def _query(self, scope: Message, path: str) -> Response:
         is_probe = path in _PROBES
@@ -174,10 +180,7 @@ class Application:
         """The server leaves out the body of an answer to HEAD."""
         method = "GET" if scope["method"] == "HEAD" else scope["method"]
         query = parse_qs(scope["query_string"].decode(errors="replace"), keep_blank_values=True)
-        try:
-            return self._site(Request(method, path, query))
-        except Exception as error:  # noqa: BLE001 - one query must not end the server
-            return error_response(500, self._receiver.report_failure(error))
+        return self._site(Request(method, path, query))
 
 
 def _check_export(method: str, media_type: str) -> None:
