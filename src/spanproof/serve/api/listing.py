@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sqlite3
+import weakref
 from collections import Counter
 from collections.abc import Callable, Iterable
 from pathlib import Path
@@ -58,12 +59,9 @@ class Listing:
         self._lock = Lock()
         self._recent = Tables(sqlite3.connect(":memory:", check_same_thread=False))
         self._recent.create()
+        weakref.finalize(self, self._recent.connection.close)
         self._next = 0  # the position from which `_recent` lacks the records
         self._relied_on = 0  # up to where records were skipped because the catalog had them
-
-    def close(self) -> None:
-        with self._lock:
-            self._recent.connection.close()
 
     def list_services(self, deadline: Deadline) -> Found[str]:
         def read(tables: Tables, first: int) -> tuple[set[str], bool]:

@@ -18,10 +18,10 @@ import numpy as np
 
 from spanproof.arrays import Integers, Mask
 from spanproof.formats.otlp.outline import read_outline
-from spanproof.serve.api.summary import KINDS, UNKNOWN_SERVICE, number_services
+from spanproof.serve.api.summary import KINDS, UNKNOWN_SERVICE, number_services, read_kinds
 from spanproof.table import Table, views
 from spanproof.table.values import python_value
-from spanproof.vocabulary.otlp import SpanKind, StatusCode, ValueType
+from spanproof.vocabulary.otlp import StatusCode, ValueType
 
 TIME_END: Final = 2**64
 _INTEGER: Final = re.compile(r"-?[0-9]{1,19}")
@@ -158,9 +158,7 @@ def _match_error(table: Table, value: str) -> Mask:
 
 
 def _match_kind(table: Table, name: str) -> Mask:
-    kind = table.numbers("spans", "kind")
-    kind = np.where(np.isin(kind, list(KINDS.values())), kind, SpanKind.INTERNAL)
-    return np.asarray(kind == KINDS.get(name, -1))
+    return np.asarray(read_kinds(table) == KINDS.get(name, -1))
 
 
 def _match_scope(table: Table, column: str, text: str) -> Mask:

@@ -46,6 +46,7 @@ _LIMIT: Final = f"The most traces to return; 0 means the default, {LIMIT_DEFAULT
 _ERRORS: Final = {
     400: "A parameter is malformed.",
     404: "Nothing was found.",
+    413: "The trace is too large for one answer.",
     500: "The store cannot be read.",
     503: "Nothing was found within the budget, but there may be something.",
 }
@@ -78,7 +79,7 @@ def _describe_v3() -> dict[str, Schema]:
     traces = refer("OtlpTraces")
     return {
         "/api/v3/traces/{trace_id}": describe(
-            "One whole trace", "result", traces, (400, 404), _in_path("trace_id", _TRACE_ID)
+            "One whole trace", "result", traces, (400, 404, 413), _in_path("trace_id", _TRACE_ID)
         ),
         "/api/v3/traces": describe(
             "Search for traces; the parameters may also be spelled in snake case",
@@ -125,12 +126,12 @@ def _describe_older() -> dict[str, Schema]:
     trace = refer("JaegerTrace")
     return {
         "/api/traces/{trace_id}": describe(
-            "One whole trace", trace, (400, 404), _in_path("trace_id", _TRACE_ID)
+            "One whole trace", trace, (400, 404, 413), _in_path("trace_id", _TRACE_ID)
         ),
         "/api/traces": describe(
             "Search for traces",
             trace,
-            (400, 404, 503),
+            (400, 404, 413, 503),
             _in_query("service", TEXT, "The span's service."),
             _in_query("operation", TEXT, "The span's name."),
             _in_query("tags", _PAIRS, _ATTRIBUTES),

@@ -20,7 +20,7 @@ from urllib.parse import unquote
 
 from msgspec import Raw
 
-from spanproof.errors import TraceError, UsageError
+from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.formats.jaeger.writer import convert_traces
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api import parameters
@@ -83,13 +83,12 @@ class QueryApi:
                     return route(request.query, *map(unquote, match.groups()))
                 except UsageError as error:
                     return refuse(400, error.message)
+                except LimitError as error:
+                    return refuse(413, error.found)
                 except (TraceError, OSError) as error:
                     cause = error.found if isinstance(error, TraceError) else error.strerror
                     return refuse(500, f"the store cannot be read: {cause}")
         return None
-
-    def close(self) -> None:
-        self._listing.close()
 
     def _scan(self, scan: Callable[[Deadline], Found[T]]) -> Found[T]:
         """Few scans run at once, which bounds their memory. Waiting counts against the budget."""

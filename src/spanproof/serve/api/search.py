@@ -11,11 +11,12 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.errors import LimitError
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api.budget import Deadline, Found
 from spanproof.serve.api.matching import Query, match_spans, may_match
-from spanproof.serve.api.summary import read_trace_ids
 from spanproof.serve.api.traces import decode_requests, fetch_traces, render_trace
+from spanproof.table import views
 
 ANSWER_BYTES_MAX: Final = 64 * 2**20
 BATCH_BYTES_MAX: Final = 4 * 2**20
@@ -49,6 +50,8 @@ def search_traces(
     except _OutOfTimeError:
         advice = "narrow the time range, or name a service or an operation"
         return Found(traces, f"the search stopped after {deadline.seconds:g} s; {advice}")
+    except LimitError as error:
+        return Found(traces, error.found)
     return Found(traces)
 
 
@@ -98,4 +101,5 @@ def _match_traces(query: Query, batch: list[bytes]) -> list[bytes]:
     resource = table.numbers("scopes", "resource")[table.numbers("spans", "scope")[rows]]
     record = table.numbers("resources", "request")[resource]
     order = np.lexsort((-table.numbers("spans", "start_time_unix_nano")[rows], record))
-    return list(dict.fromkeys(read_trace_ids(table)[rows[order]].tolist()))
+    ids = views.id_bytes(table.spans.column("trace_id"))[rows[order]]
+    return list(dict.fromkeys(ids.reshape(-1).view("V16").tolist()))

@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 import numpy as np
 
+from spanproof.errors import LimitError
 from spanproof.formats.json_values import Fields
 from spanproof.formats.otlp.json_objects import read_objects
 from spanproof.formats.otlp.json_writer import write_json
@@ -21,6 +22,7 @@ from spanproof.recording.rules.duplicate_exact import drop_copies
 from spanproof.table import Table
 from spanproof.table.identity import identify
 
+FETCH_BYTES_MAX: Final = 128 * 2**20
 SMALL_BYTES: Final = 2**18
 """About where the writer of tables overtakes `read_objects`."""
 
@@ -34,7 +36,11 @@ def decode_requests(requests: list[bytes]) -> Table:
 
 
 def fetch_traces(reader: StoreReader, trace_ids: Sequence[bytes]) -> dict[bytes, bytes]:
-    """For each trace that is stored, one protobuf request of its spans; in the order asked for."""
+    """For each trace that is stored, one protobuf request of its spans; in the order asked for.
+
+    Raises LimitError beyond FETCH_BYTES_MAX.
+    """
+    size = 0
     parts: dict[bytes, list[bytes]] = defaultdict(list)
     for record in reader.find(trace_ids):
         if record.signal != "traces":
@@ -44,6 +50,13 @@ def fetch_traces(reader: StoreReader, trace_ids: Sequence[bytes]) -> dict[bytes,
             keep = outline.trace_ids == np.array(trace_id, "S16")
             if keep.any():
                 parts[trace_id].append(select_items(record.data, outline, keep))
+                size += len(parts[trace_id][-1])
+            if size > FETCH_BYTES_MAX:
+                largest = max(parts, key=lambda each: sum(map(len, parts[each])))
+                raise LimitError(
+                    f"over {FETCH_BYTES_MAX >> 20} MiB of spans are too many for one answer;"
+                    f" read the trace {largest.hex()} from the directory with `spanproof show`"
+                )
     return {trace_id: b"".join(parts[trace_id]) for trace_id in trace_ids if trace_id in parts}
 
 
@@ -54,12 +67,12 @@ def render_trace(data: bytes) -> bytes:
         return msgspec.json.encode(document)
     table = decode_requests([data])
     change = drop_copies(identify(table))
-    if change and change.kept is not None:
-        data = select_items(data, read_outline("traces", data), change.kept)
+    kept = change.kept if change else None
     if is_small:
+        data = data if kept is None else select_items(data, read_outline("traces", data), kept)
         return msgspec.json.encode(read_objects(data))
     out = io.BytesIO()
-    write_json(decode_requests([data]) if change else table, out)
+    write_json(table if kept is None else table.keep(kept, emptied=False), out)
     return out.getvalue()
 
 

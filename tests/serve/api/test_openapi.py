@@ -1,0 +1,87 @@
+"""The real server keeps to its OpenAPI document."""
+
+import json
+
+import pytest
+from tests.support.queries import join, list_spans, make_span, read_shop
+from tests.support.server import running_server
+
+pytestmark = pytest.mark.thorough
+schemathesis = pytest.importorskip("schemathesis")
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("openapi") / "store"
+    with running_server(directory, "--only", "status", "--quiet-time", "0.1") as running:
+        failed = make_span("web", 1, 1, status={"code": 2}, links=[{"span_id": b"odd"}])
+        request = join(*read_shop("crash")[:12], failed)
+        assert running.post("/v1/traces", request.SerializeToString())[0] == 200
+        running.wait_for_line("status.origin")
+        yield running
+
+
+@pytest.fixture(scope="module")
+def schema(server):
+    return schemathesis.openapi.from_dict(server.get_json("/api/openapi.json"))
+
+
+def test_the_document_is_valid_and_has_every_route(schema):
+    schema.validate()
+    own = {"/api/findings", "/api/status", "/metrics", "/healthz", "/readyz", "/api/openapi.json"}
+    assert own < set(schema.raw_schema["paths"])
+
+
+def test_answers_with_data_keep_to_the_document(server, schema):
+    trace_id = list_spans(*read_shop("crash"))[0][2].trace_id.hex()
+    for path in schema.raw_schema["paths"]:
+        case = schema[path]["GET"].Case(
+            path_parameters={"trace_id": trace_id, "service": "web"},
+            query={"service": "web"} if path.endswith("/operations") else {},
+        )
+        assert call_and_validate(server, case).status_code == 200, path
+    assert json.loads(server.get("/api/findings")[1])["findings"]
+
+
+def call_and_validate(server, case):
+    # A time range that ends before it starts is refused, which a schema cannot say.
+    from schemathesis.specs.openapi.checks import positive_data_acceptance
+
+    return case.call_and_validate(
+        base_url=f"http://127.0.0.1:{server.http}",
+        excluded_checks=[positive_data_acceptance],
+        proxies={"http": ""},
+    )
+
+
+def try_drawn_requests(server, schema, n_examples):
+    from hypothesis import HealthCheck, Phase, given, settings
+
+    for path in schema.raw_schema["paths"]:
+        operation = schema[path]["GET"]
+        for mode in schemathesis.GenerationMode if operation.definition.raw["parameters"] else ():
+            if mode.is_negative and path == "/api/services/{service}/operations":
+                continue  # any text is a service's name
+
+            @settings(
+                max_examples=n_examples,
+                derandomize=True,
+                database=None,
+                deadline=None,
+                phases=[Phase.generate],
+                suppress_health_check=list(HealthCheck),
+            )
+            @given(operation.as_strategy(generation_mode=mode))
+            def check(case):
+                call_and_validate(server, case)
+
+            check()
+
+
+def test_drawn_requests_are_answered_as_the_document_says(server, schema):
+    try_drawn_requests(server, schema, 5)
+
+
+@pytest.mark.long
+def test_many_drawn_requests_are_answered_as_the_document_says(server, schema):
+    try_drawn_requests(server, schema, 150)
