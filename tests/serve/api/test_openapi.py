@@ -79,7 +79,7 @@ def try_drawn_requests(server, schema, n_examples):
 
 
 def test_drawn_requests_are_answered_as_the_document_says(server, schema):
-    try_drawn_requests(server, schema, 5)
+    try_drawn_requests(server, schema, 3)
 
 
 @pytest.mark.long

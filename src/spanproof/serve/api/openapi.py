@@ -32,7 +32,12 @@ _ATTRIBUTES: Final = (
     " otel.scope.name, otel.scope.version and w3c.tracestate."
 )
 _COUNT: Final[Schema] = {"type": "integer", "minimum": 0, "maximum": 2**63 - 1}
-_DURATION: Final[Schema] = {"type": "string", "pattern": r"^([0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h))+$"}
+_EMPTY: Final[Schema] = {"type": "string", "maxLength": 0}
+_DURATION: Final[Schema] = {
+    "type": "string",
+    "pattern": "^[+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|[u\u00b5\u03bc]s|ms|s|m|h))+)$",
+    "examples": ["250ms", "1.5s"],
+}
 _TRACE_ID: Final[Schema] = {
     "type": "string",
     "pattern": "^([0-9a-fA-F]{1,32}|[A-Za-z0-9+/_-]{22}(==)?)$",
@@ -194,6 +199,11 @@ def _in_path(name: str, schema: Schema) -> Schema:
 
 
 def _in_query(name: str, schema: Schema, description: str) -> Schema:
+    """An empty value counts as absent."""
+    if schema["type"] == "array":
+        schema = schema | {"items": {"anyOf": [schema["items"], _EMPTY]}}
+    elif schema != TEXT and "minLength" not in schema:
+        schema = {"anyOf": [schema, _EMPTY]}
     return {"name": name, "in": "query", "description": description, "schema": schema}
 
 
