@@ -1,0 +1,159 @@
+"""`spanproof serve` as users start it, with and without a command."""
+
+import gzip
+import json
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from tests.support.server import PATIENCE_S, SERVE, clean_environment, running_server
+
+from spanproof import cli
+from spanproof.serve.command import point_exporters
+
+RECORDED = Path(__file__).parents[2] / "examples/shop/recorded"
+EXPORTING = """
+from importlib import import_module
+from opentelemetry.sdk.trace import TracerProvider
+from opentelemetry.sdk.trace.export import BatchSpanProcessor
+
+for protocol in ("http", "grpc"):  # both read the one variable
+    exporters = import_module(f"opentelemetry.exporter.otlp.proto.{protocol}.trace_exporter")
+    provider = TracerProvider()
+    provider.add_span_processor(BatchSpanProcessor(exporters.OTLPSpanExporter()))
+    provider.get_tracer("test").start_span(protocol).end()
+    provider.shutdown()
+"""
+POSTING = """
+import json, os, signal, sys, urllib.request
+
+def post():
+    url = os.environ["OTEL_EXPORTER_OTLP_ENDPOINT"] + "/v1/traces"
+    body = json.dumps({"resourceSpans": [{"scopeSpans": [{"spans": json.loads(sys.argv[1])}]}]})
+    headers = {"Content-Type": "application/json"}
+    urllib.request.urlopen(urllib.request.Request(url, body.encode(), headers))
+
+if sys.argv[2] == "wait":
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+    print("waiting", file=sys.stderr, flush=True)
+    signal.sigwait([signal.SIGTERM])
+post()
+sys.exit(int(sys.argv[2].replace("wait", "0")))
+"""
+SPAN = {
+    "traceId": "1" * 32, "spanId": "2" * 16, "name": "work",
+    "startTimeUnixNano": "1700000000000000001", "endTimeUnixNano": "1700000000500000002",
+}  # fmt: skip
+BACKWARDS = SPAN | {"endTimeUnixNano": "1699999999000000003"}
+
+
+@pytest.fixture(autouse=True)
+def _isolate(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name in ("SPANPROOF_TOKEN", "SPANPROOF_WEBHOOK"):
+        monkeypatch.delenv(name, raising=False)
+
+
+def post(spans, ending):
+    return ["--", sys.executable, "-c", POSTING, json.dumps(spans), str(ending)]
+
+
+def test_exporters_lose_the_settings_for_another_server():
+    before = {
+        "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT": "https://vendor.example",
+        "OTEL_EXPORTER_OTLP_HEADERS": "key=1",
+        "OTEL_SERVICE_NAME": "cart",
+        "NO_PROXY": "db",
+    }
+    assert point_exporters(before, "http://127.0.0.1:9", "a=b") == {
+        "OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:9",
+        "OTEL_EXPORTER_OTLP_HEADERS": "authorization=Bearer%20a%3Db",
+        "OTEL_SERVICE_NAME": "cart",
+        "NO_PROXY": "db,127.0.0.1",
+        "no_proxy": "db,127.0.0.1",
+    }
+
+
+@pytest.mark.thorough
+def test_a_command_exports_by_either_protocol_with_the_token(tmp_path, monkeypatch):
+    monkeypatch.setenv("SPANPROOF_TOKEN", "secret")
+    assert cli.main(["serve", "-o", "report.json", "--", sys.executable, "-c", EXPORTING]) == 0
+    report = json.loads((tmp_path / "report.json").read_text())
+    assert sum(read["spans"] for read in report["inputs"]) == 2
+    assert [path.name for path in tmp_path.iterdir()] == ["report.json"]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("spans", "ending", "status", "text"),
+    [
+        ([SPAN], 7, 7, "ended with status 7"),
+        ([BACKWARDS], 0, 1, "error "),
+        ([SPAN, SPAN | {"spanId": "0" * 16}], 0, 3, "rejected 1 item"),
+        ([], 0, 2, "sent no telemetry"),
+    ],
+)
+def test_a_run_fails_if_the_command_or_the_check_does(spans, ending, status, text, capsys):
+    assert cli.main(["serve", *post(spans, ending)]) == status
+    assert text in "".join(capsys.readouterr())
+
+
+@pytest.mark.thorough
+def test_a_baseline_of_one_run_serves_the_next():
+    assert cli.main(["serve", "--write-baseline", "known.json", *post([BACKWARDS], 0)]) == 0
+    assert cli.main(["serve", "--baseline", "known.json", *post([BACKWARDS], 0)]) == 0
+
+
+@pytest.mark.thorough
+def test_a_terminated_command_still_gets_its_report():
+    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+    line = [*SERVE, "--json", *post([SPAN], "wait")]
+    with subprocess.Popen(line, env=clean_environment(), **pipes) as process:
+        assert process.stderr.readline() == "waiting\n"
+        process.terminate()
+        out, _errors = process.communicate(timeout=PATIENCE_S)
+    assert json.loads(out)["inputs"][0]["spans"] == 1
+
+
+@pytest.mark.parametrize(
+    ("arguments", "text"),
+    [
+        (["-o", "report.html"], "--output is for the report"),
+        (["--max-age", "1d", "--", "true"], "--max-age cannot be used with a command"),
+        (["--only", "nothing", "--", "touch", "ran"], "nothing"),
+        (["-o", "missing/report.html", "--", "touch", "ran"], "missing"),
+        (["--", "./missing"], "cannot run ./missing"),
+        (["--token-file", "missing"], "cannot read the token"),
+        (["--tls-cert", "cert.pem"], "both --tls-cert and --tls-key"),
+        (["--webhook", "file:///x"], "http or https"),
+    ],
+)
+def test_a_mistake_is_refused_before_anything_runs(arguments, text, tmp_path, capsys):
+    assert cli.main(["serve", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", *arguments]) == 2
+    assert text in capsys.readouterr().err
+    assert not list(tmp_path.iterdir())
+
+
+def test_without_the_extra_one_line_says_how_to_install_it(monkeypatch, capsys):
+    monkeypatch.setitem(sys.modules, "uvicorn", None)
+    assert cli.main(["serve", "--", "true"]) == 2
+    [line] = capsys.readouterr().err.splitlines()
+    assert line.endswith("pip install 'spanproof[serve]'")
+
+
+@pytest.mark.thorough
+def test_a_new_finding_is_printed_and_listed(tmp_path):
+    lines = gzip.decompress((RECORDED / "n-plus-one.jsonl.gz").read_bytes()).splitlines()
+    spans = [json.loads(line).get("resourceSpans", []) for line in lines]
+    body = json.dumps({"resourceSpans": [resource for batch in spans for resource in batch]})
+    with running_server(tmp_path / "store", "--quiet-time", "0.1", "--only", "pattern") as server:
+        assert server.post("/v1/traces", body, "application/json")[0] == 200
+        server.wait_for_line(r"^\d\d:\d\d:\d\d note pattern.n_plus_one: 60 queries .*\(trace \w+\)")
+        [finding] = server.get_json("/api/findings")["findings"]
+        assert server.get(f"/api/v3/traces/{finding['examples'][0]['trace_id']}")[0] == 200
+        assert b"60 queries" in server.get("/")[1]
+        assert b'spanproof_findings{code="pattern.n_plus_one"' in server.get("/metrics")[1]
+        server.process.send_signal(signal.SIGINT)
+        assert server.process.wait(PATIENCE_S) == 0
