@@ -169,7 +169,7 @@ def _run_command(args: argparse.Namespace) -> int:
     from spanproof.cli.terminal import complain
     from spanproof.errors import SpanproofError
 
-    options.output(args)  # refuse a wrong -o before the command runs
+    _refuse_wrong_output(args)
     with TemporaryDirectory(prefix="spanproof-") as temporary:
         directory = Path(args.data or Path(temporary, "telemetry"))
         command_status, status = _receive_from_command(args, directory)
@@ -182,6 +182,17 @@ def _run_command(args: argparse.Namespace) -> int:
     if command_status:
         complain(f"spanproof: {args.command[0]} ended with status {command_status}\n")
     return command_status or check_status
+
+
+def _refuse_wrong_output(args: argparse.Namespace) -> None:
+    """Before the command runs, since its telemetry would be lost."""
+    from spanproof.errors import UsageError
+
+    options.output(args)
+    for name in {args.output, args.write_baseline} - {"-", None}:
+        path = Path(name)
+        if path.is_dir() or not os.access(path if path.exists() else path.parent, os.W_OK):
+            raise UsageError(f"cannot write {name}", "name a file in a folder that exists")
 
 
 def _receive_from_command(args: argparse.Namespace, directory: Path) -> tuple[int, Status]:
