@@ -25,6 +25,7 @@ from spanproof.serve.replies import Reason
 from spanproof.serve.web import Site
 
 _HEADER_BYTES_MAX: Final = 64 << 10
+_BUFFER_BYTES_MAX: Final = 256 << 10  # of a body, until the application takes them
 _PIPELINED_MAX: Final = 16
 _SPARE_CONNECTIONS: Final = 32  # beyond the limit, these get a 503; any more are closed at once
 _STOP_SECONDS: Final = 5
@@ -150,18 +151,28 @@ class _Connection(HttpToolsProtocol):
         super().__init__(config, state, {OVER_LIMIT: is_over_limit})
         self.closed = asyncio.Event()
         self._receiver, self._limits = receiver, receiver.limits
+        self._due, self._is_sending = 0.0, False
         self._timer: asyncio.TimerHandle | None = None
         self._header_bytes = 0
 
     def _allow(self, seconds: float, *, is_sending: bool = False) -> None:
-        """Replace the deadline."""
+        """Move the deadline. A timer that is too early stays: a new one costs more."""
+        self._due, self._is_sending = self.loop.time() + seconds, is_sending
+        if self._timer and self._timer.when() > self._due:
+            self._cancel_timer()
+        if not self._timer and not self.closed.is_set():
+            self._timer = self.loop.call_at(self._due, self._check_deadline)
+
+    def _cancel_timer(self) -> None:
         if self._timer:
             self._timer.cancel()
-        if not self.closed.is_set():
-            self._timer = self.loop.call_later(seconds, self._expire, is_sending)
+        self._timer = None
 
-    def _expire(self, is_sending: bool) -> None:
-        if is_sending:
+    def _check_deadline(self) -> None:
+        if self.loop.time() < self._due:
+            self._timer = self.loop.call_at(self._due, self._check_deadline)
+            return
+        if self._is_sending:
             self._receiver.refuse(Reason.TOO_SLOW, "the headers did not arrive in time")
         self.transport.abort()
 
@@ -172,7 +183,7 @@ class _Connection(HttpToolsProtocol):
     def connection_lost(self, exc: Exception | None) -> None:
         super().connection_lost(exc)
         self.closed.set()
-        self._allow(0)
+        self._cancel_timer()
 
     def data_received(self, data: bytes) -> None:
         self._header_bytes += len(data)
@@ -221,8 +232,13 @@ class _Connection(HttpToolsProtocol):
         self._allow(self._limits.body_seconds + self._limits.idle_seconds)
 
     def on_body(self, body: bytes) -> None:
-        super().on_body(body)
+        """As uvicorn's, which would pause and resume reading for every usual batch of spans."""
         self._header_bytes = 0
+        if not self.cycle.response_complete:
+            self.cycle.body += body
+            if len(self.cycle.body) > _BUFFER_BYTES_MAX:
+                self.flow.pause_reading()
+            self.cycle.message_event.set()
 
     def on_message_complete(self) -> None:
         if not self.parser.should_upgrade():
