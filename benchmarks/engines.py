@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import bookings
-from measuring import ENVIRONMENT, row
+from measuring import ENVIRONMENT, row, sample_processes
 from starting import SPANPROOF
 
 N_SPANS = 3_000_000
@@ -53,7 +53,7 @@ def _check(world: World, *flags: str) -> Usage:
         ticks, memory, disk, begun = {}, 0, 0, time.monotonic()
         with subprocess.Popen(command, stdout=output, env=environment) as process:
             while process.poll() is None:
-                samples = dict(_sample(process.pid))
+                samples = dict(sample_processes(process.pid))
                 ticks |= {pid: used for pid, (used, _pss) in samples.items()}
                 memory = max(memory, sum(pss for _used, pss in samples.values()))
                 disk = max(disk, _size(spill)) if int(10 * time.monotonic()) % 10 == 0 else disk
@@ -64,19 +64,6 @@ def _check(world: World, *flags: str) -> Usage:
     assert (report["counts"], unknown) == (world.planted, []), (report["counts"], unknown)
     cpu_s = sum(ticks.values()) / os.sysconf("SC_CLK_TCK")
     return Usage(cpu_s, time.monotonic() - begun, memory, disk)
-
-
-def _sample(pid: int) -> Iterator[tuple[int, tuple[int, int]]]:
-    """(id, (ticks of processor time, bytes)) of a process and those below it."""
-    with suppress(OSError, IndexError):  # it has ended
-        folder = Path(f"/proc/{pid}")
-        fields = (folder / "stat").read_text().rpartition(")")[2].split()
-        pss = (folder / "smaps_rollup").read_text().split("\nPss:")[1].split()[0]
-        yield pid, (int(fields[11]) + int(fields[12]), int(pss) * 1024)
-        for children in folder.glob("task/*/children"):
-            with suppress(OSError):
-                for child in children.read_text().split():
-                    yield from _sample(int(child))
 
 
 def _size(folder: str | Path) -> int:

@@ -8,7 +8,8 @@ import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import suppress
 from pathlib import Path
 
 SHARED = Path(__file__).resolve().parents[2] / "shared" / "data"  # what others recorded
@@ -50,6 +51,19 @@ def wall(command: list[str]) -> float:
     quiet = subprocess.DEVNULL
     subprocess.run(command, stdout=quiet, stderr=quiet, check=False, env=ENVIRONMENT)
     return time.perf_counter() - begun
+
+
+def sample_processes(pid: int) -> Iterator[tuple[int, tuple[int, int]]]:
+    """(id, (ticks of processor time, bytes)) of a process and those below it. Needs Linux."""
+    with suppress(OSError, IndexError):  # it has ended
+        folder = Path(f"/proc/{pid}")
+        fields = (folder / "stat").read_text().rpartition(")")[2].split()
+        pss = (folder / "smaps_rollup").read_text().split("\nPss:")[1].split()[0]
+        yield pid, (int(fields[11]) + int(fields[12]), int(pss) * 1024)
+        for children in folder.glob("task/*/children"):
+            with suppress(OSError):
+                for child in children.read_text().split():
+                    yield from sample_processes(int(child))
 
 
 ROWS: list[tuple[str, str, str, str]] = []

@@ -9,7 +9,8 @@ levels, linear_logs, linear_together, linear_register, linear_rules, linear_spec
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
 metric_histograms, signals, minimisation, weak_minimisation, explanations, refinement, cspm, pi,
 conformance, collector, consensus, simulation, exploration, guided, store, flp.
-Only when named, since they take long: engines, hundred_million, installing, ci.
+Only when named, since they take long: engines, hundred_million, serve, serve_latency,
+serve_large, installing, ci.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
@@ -176,6 +177,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import recorder
     import refinement
     import rules
+    import serve
     import services
     import shop
     import signals
@@ -223,6 +225,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         simulation,
         nodes,
         engines,
+        serve,
         installing,
     ):
         own |= module.PARTS
@@ -230,7 +233,8 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
 
 
 PARTS = _parts()
-DEFAULT = [name for name in PARTS if name not in ("engines", "hundred_million", "installing", "ci")]
+LONG = ("engines", "hundred_million", "serve", "serve_latency", "serve_large", "installing", "ci")
+DEFAULT = [name for name in PARTS if name not in LONG]
 
 
 def main() -> None:

@@ -17,6 +17,7 @@ import json
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator
+from itertools import count, islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -75,21 +76,26 @@ _ROUND_NUMBER: Message = [b".", Varying(_decimal, 0, 1)]
 def write(path: Path, n_spans: int, shape: str = "long") -> int:
     """Write the fewest whole rounds that hold `n_spans`, in constant memory. Returns the spans."""
     n_rounds = -(-n_spans // SPANS_PER_ROUND)
+    with path.open("wb") as file:
+        file.writelines(islice(rounds(shape), n_rounds))
+    return n_rounds * SPANS_PER_ROUND
+
+
+def rounds(shape: str = "long") -> Iterator[np.ndarray]:
+    """The bytes of one round after another, without end."""
     template, places = bytearray(), {encode: [] for encode in _WIDTHS}
     for piece in Round(shape).frames():
         if isinstance(piece, Varying):
             places[piece.encode].append((len(template), piece.first, piece.step % 2**64))
         template += piece if isinstance(piece, bytes) else bytes(_WIDTHS[piece.encode])
     columns = {encode: np.array(rows, np.uint64).T for encode, rows in places.items() if rows}
-    with path.open("wb") as file:
-        for begin in range(0, n_rounds, _ROUNDS_AT_ONCE):
-            rounds = np.arange(begin, min(begin + _ROUNDS_AT_ONCE, n_rounds), dtype=np.uint64)
-            data = np.tile(np.frombuffer(template, np.uint8), (rounds.size, 1))
-            for encode, (at, first, step) in columns.items():
-                where = at.astype(np.int64)[:, None] + np.arange(_WIDTHS[encode])
-                data[:, where] = encode(first + step * rounds[:, None])
-            file.write(data)
-    return n_rounds * SPANS_PER_ROUND
+    for begin in count(0, _ROUNDS_AT_ONCE):
+        numbers = np.arange(begin, begin + _ROUNDS_AT_ONCE, dtype=np.uint64)
+        data = np.tile(np.frombuffer(template, np.uint8), (numbers.size, 1))
+        for encode, (at, first, step) in columns.items():
+            where = at.astype(np.int64)[:, None] + np.arange(_WIDTHS[encode])
+            data[:, where] = encode(first + step * numbers[:, None])
+        yield from data
 
 
 class Round:
