@@ -30,8 +30,8 @@ from measuring import ENVIRONMENT, Ratio, row, sample_processes
 from senders import HOST, SPANS_PER_REQUEST, TIMEOUT_S, Shop, send
 from starting import SPANPROOF
 
-CHECKS = ("causality", "structure", "skew", "status", "requests")
-CHECKING = ("--only", ",".join(CHECKS))
+CHECKS = "causality, structure, skew, status and requests"  # the last are three checks
+CHECKING = ("--only", "causality,structure,skew,status,propagation,pattern,convention")
 N_WARM_UP_SPANS = 5_000
 N_LOOKUPS = 50
 _POLL_S = 0.5
@@ -83,12 +83,19 @@ def _start(command: Callable[[str, str], list[str]], *, has_status: bool) -> Ite
         ports = {"HTTP": one.getsockname()[1], "gRPC": other.getsockname()[1]}
     environment = {k: v for k, v in ENVIRONMENT.items() if not k.startswith(("OTEL_", "ROTEL_"))}
     arguments = command(*(f"{HOST}:{port}" for port in ports.values()))
-    with subprocess.Popen(arguments, stdout=subprocess.DEVNULL, env=environment) as process:
+    with (
+        tempfile.TemporaryFile("w+") as output,
+        subprocess.Popen(arguments, stdout=output, stderr=output, env=environment) as process,
+    ):
         try:
             while not all(map(_is_listening, ports.values())):
                 assert process.poll() is None, f"{arguments[0]} has ended"
                 time.sleep(0.05)
             yield Server(process, ports, has_status)
+        except Exception as error:
+            output.seek(0)
+            error.add_note(output.read())
+            raise
         finally:
             process.terminate()
 
@@ -177,7 +184,7 @@ def serve(n_spans: int, repeats: int) -> None:
         ("acknowledged on disk", "HTTP", (100 * segment, "--no-check"), "≥ 2"),
         ("acknowledged on disk", "gRPC", (100 * segment, "--no-check"), "≥ 1.3"),
         ("also sealed and indexed", "HTTP", (segment, "--no-check"), "≥ 1.2"),
-        (f"also checked for {', '.join(CHECKS)}", "HTTP", (segment, *CHECKING), "≥ 0.3"),
+        (f"also checked for {CHECKS}", "HTTP", (segment, *CHECKING), "≥ 0.3"),
     ):
         r = Ratio(
             partial(load.measure_cpu, partial(_start_spanproof, *options), protocol),
