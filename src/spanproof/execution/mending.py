@@ -24,6 +24,7 @@ from spanproof.execution.events import ACQUIRES, RELEASES, Op
 from spanproof.execution.losses import Losses
 from spanproof.execution.numbering import dense
 from spanproof.execution.steps import UNNUMBERED, Steps
+from spanproof.guards.budget import check_deadline
 
 _REQUESTS: Final = (Op.REQUEST, Op.REQUEST_SHARED)
 _SHARED: Final = frozenset({Op.ACQUIRE_SHARED, Op.RELEASE_SHARED})
@@ -119,6 +120,7 @@ class _Walk:
         stretches: dict[int, int] = {}
         columns = (steps["task"], stretch, steps["op"], _lock_of(steps), steps["turn"])
         for step, row in enumerate(zip(*(column.tolist() for column in columns), strict=True)):
+            check_deadline()
             task, part, op, key, turn = row
             self._doubted.pop(task, None)
             if stretches.setdefault(task, part) != part:

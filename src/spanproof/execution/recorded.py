@@ -28,6 +28,7 @@ from spanproof.execution.ready import ready
 from spanproof.execution.records import Records
 from spanproof.execution.sections import matched
 from spanproof.execution.steps import UNNUMBERED, Maker, Space, Steps
+from spanproof.guards.budget import check_deadline
 from spanproof.table import views
 from spanproof.table.identity import Identity
 from spanproof.vocabulary import concurrency as names
@@ -66,6 +67,7 @@ def execution_of(identity: Identity, records: Records | None = None) -> Executio
         steps = steps[~losses.mixed[records.process[steps["record"]]]]
     # What a process's steps mean depends on whether it lost spans, which they may show.
     while True:
+        check_deadline()
         n_lossy = int(losses.lossy.sum())
         execution = _lawful(records, make, losses, steps)
         if int(losses.lossy.sum()) == n_lossy:

@@ -20,6 +20,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.errors import LimitError
+from spanproof.guards.budget import check_deadline
 from spanproof.order.skew.exchanges import FAR, Bounds, Exchanges
 from spanproof.order.skew.offsets import Graph, Offsets, graph_among, offsets_of
 
@@ -126,6 +127,7 @@ class Split(NamedTuple):
     def closed(self, may: Mask) -> tuple[Mask, Offsets] | None:
         """Sides that remain, and what they say for certain; None: no step is like that."""
         while may.any(axis=0).all():
+            check_deadline()
             offsets = self.offsets(may)
             if not offsets.feasible.all():
                 return None

@@ -25,6 +25,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask, distinct
 from spanproof.errors import LimitError
+from spanproof.guards.budget import check_deadline
 from spanproof.order.relations import DEFINITE, Relation
 from spanproof.order.skew.affine import TooWideError, affine
 from spanproof.order.skew.answer import Interval, Step
@@ -337,6 +338,7 @@ def in_order(identity: Identity, causes: Iterable[Point], effects: Iterable[Poin
     target = identity.target
     owner = identity.table.numbers("links", "parent_id")
     while open_:
+        check_deadline()
         point = open_.pop()
         if point in barred:
             return False

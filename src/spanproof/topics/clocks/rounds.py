@@ -17,6 +17,7 @@ import numpy as np
 from spanproof.arrays import Int64
 from spanproof.errors import LimitError, UsageError
 from spanproof.findings import Judgement
+from spanproof.guards.budget import check_deadline
 from spanproof.order.resolution import ROUND_STARTS, ROUND_TIMES
 from spanproof.order.skew.condensing import join_edges
 from spanproof.order.skew.reconciling import Reconciled
@@ -107,6 +108,7 @@ class _Rounds:
 
     def judge(self, *, one_run: bool = True) -> Steps[Judgement]:
         while _has_findings(collected := self._join_edges()):
+            check_deadline()
             work = partial(_judge_condensed, collected, one_run=one_run)
             detail = collected.digest.request.detail
             try:
@@ -206,6 +208,7 @@ def _find_median(collected: Collected, classes: Keys) -> Steps[int]:
     n, least = int(edges.weight.sum()), int(edges.face_ns.min())
     lows, ranks, width = [least, least], [(n - 1) // 2, n // 2], -least
     while width > 1:
+        check_deadline()
         width = -(-width // _BINS)
         work = partial(_count_faces, collected.digest.request, classes, tuple(lows), width)
         for nth, counts in enumerate((yield from collect(work, add))):

@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 from spanproof.errors import UsageError, suggestion
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import plural
+from spanproof.guards.budget import check_deadline
 from spanproof.guards.patterns import Pattern, PatternTimeoutError
 from spanproof.recording import Recording
 from spanproof.topics.monitors.codes import CODES
@@ -135,6 +136,7 @@ def _violations(
     states: dict[Hashable, Any] = {}
     last: dict[Hashable, _Event] = {}
     for event in events:
+        check_deadline()
         for key in (
             [event.line[monitor.key]] if isinstance(monitor.key, str) else monitor.key(event.line)
         ):

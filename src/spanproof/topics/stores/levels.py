@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.errors import UsageError
+from spanproof.guards.budget import check_deadline
 from spanproof.history import History, Outcome, Transactions
 from spanproof.topics.stores.decision import Answer, Budget
 from spanproof.topics.stores.lattice import settled
@@ -147,6 +148,7 @@ def _against_sessions(history: History | Transactions, answer: Answer) -> bool:
 def _answers(
     judge: Judge, history: History | Transactions, levels: frozenset[str], budget: Budget
 ) -> Iterable[Answer]:
+    check_deadline()
     module, _colon, function = judge.at.partition(":")
     answers: Answers = getattr(import_module(f"{__package__}.{module}"), function)
     return answers(history, levels, budget)

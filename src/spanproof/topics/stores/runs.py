@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from spanproof.arrays import Int64, distinct
 from spanproof.findings import Verdict
+from spanproof.guards.budget import check_deadline
 from spanproof.history.recorded import Recorded
 from spanproof.history.recorded.excerpts import RunExcerpts
 from spanproof.order.runs import UNCONFIRMED
@@ -102,6 +103,7 @@ class _Stretches:
         self.unproven: set[int] = set()  # starts that are not shown to contradict what went before
 
     def take(self, begin: int, end: int) -> tuple[Recorded, Timing]:
+        check_deadline()
         parts, timing = self._between(self._present[begin], self._present[end - 1])
         key = (self._whole.name, self._whole.history.object)
         same = (part for part in parts if (part.name, part.history.object) == key)

@@ -20,6 +20,7 @@ from spanproof.arrays import Int64, Integers, Mask
 from spanproof.execution import Execution, Op
 from spanproof.execution.events import ACQUIRES, GIVES, RELEASES, TAKES
 from spanproof.execution.numbering import dense
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.holds import Holds, holdings_of, holds_of
 
 _NONE: Final = -1
@@ -113,6 +114,7 @@ class Certainty:
         found = []
         columns = (x.thread, x.op, holdings_of(x).target, x.token, self._own)
         for row in zip(*(column.tolist() for column in columns), strict=True):
+            check_deadline()
             thread, op, target, token, own = row
             doubt = of_thread[thread]
             if token >= 0 and op in TAKES:

@@ -14,6 +14,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Mask
 from spanproof.errors import UsageError
+from spanproof.guards.budget import check_deadline
 from spanproof.history import NOTHING, History, Outcome
 from spanproof.kernels.linear_search import ADDS, ANY, OUTSIDE, READS, TABLE
 from spanproof.topics.stores.cores import minimal
@@ -42,6 +43,7 @@ def core(question: Question, found: Found) -> tuple[Int64, bool]:
     needed = part.certain & (part.returned <= end)
     anything = question.table.anything() if isinstance(question.table, Steps) else ANY
     for since in _cuts(part.returned[needed], whole=anything == -1):
+        check_deadline()
         inside = part.returned >= since
         mine, must = part.keep(inside), (needed & (part.invoke >= since))[inside]
         start = np.full(words, anything) if since > part.invoke.min() else first

@@ -13,6 +13,7 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Int64, Mask
+from spanproof.guards.budget import check_deadline
 from spanproof.kernels import linear_search as kernel
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.linearizable.arrangement import Asked, arranged
@@ -88,6 +89,7 @@ class Search:
         until = monotonic() + self._budget.seconds if self._budget.seconds else 0.0
         limit, lacking, status = 0, "", kernel.SPENT
         while status not in {kernel.DONE, kernel.VIOLATED}:
+            check_deadline()
             if status == kernel.SPENT:
                 if limit >= self._budget.steps:
                     lacking = "steps"

@@ -14,6 +14,7 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.errors import UsageError
+from spanproof.guards.budget import check_deadline
 from spanproof.history.building import frozen
 from spanproof.kernels import linear_search as kernel
 from spanproof.topics.stores.linearizable.specification import Spec
@@ -92,6 +93,7 @@ class Steps(Table):
         return number
 
     def _told(self, state: Hashable, f: str, arg: Any) -> Sequence[tuple[Any, Hashable]]:
+        check_deadline()
         try:
             answers = [(told, after) for told, after in self._step(state, f, arg)]
             hash(tuple(after for _told, after in answers))

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Final
 
 from spanproof.findings import Verdict
+from spanproof.guards.budget import check_deadline
 from spanproof.history import History
 from spanproof.history.operations import NOTHING
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown
@@ -73,6 +74,7 @@ def answers(history: History, levels: frozenset[str], budget: Budget) -> Iterabl
         return [replace(case, level=level) for level in sorted(levels)]
     known: dict[str, Answer] = {}
     for level in JUDGES:
+        check_deadline()
         if level in levels and (level not in known or known[level].verdict is Verdict.UNKNOWN):
             known[level] = decided(history, level, case, budget)
             known = settled(known.values(), EDGES[OPERATIONS])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from time import monotonic
 
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.stores.decision import Budget
 
 
@@ -16,6 +17,7 @@ class Purse:
 
     def pay(self, steps: int) -> None:
         """Take so many steps off."""
+        check_deadline()
         self.steps -= steps
 
     @property

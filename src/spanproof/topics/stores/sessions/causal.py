@@ -15,6 +15,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.findings import Verdict
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import NO_EDGES, Accesses
 from spanproof.topics.stores.sessions.result import Shown, accuse, lacking
@@ -90,6 +91,7 @@ def _overwritten(a: Accesses, order: Int32, kept: Mask, room: int) -> tuple[Int3
     now = np.empty((a.sessions + 1) * a.columns, np.int32)
     clock = np.empty(int(kept.sum()) * a.columns, np.int32)
     while True:
+        check_deadline()
         start, to, reader = np.empty((3, max(room, 1)), np.int32)
         found = causal_past.overwritten(
             order, a.before, a.source, a.key, a.column, number, a.columns, a.sessions, groups.of,

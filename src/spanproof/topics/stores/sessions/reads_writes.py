@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
+from spanproof.guards.budget import check_deadline
 from spanproof.history.operations import FALSE, NEVER, NIL, NOTHING, History, Outcome
 
 READ, WRITE, CAS = 0, 1, 2  # places of functions, as in vocabulary.consistency.OBJECTS
@@ -167,6 +168,7 @@ def without_unread(told: ReadsWrites) -> ReadsWrites:
     """Unknown operations that had no effect, or may as well have had none, are left out: those that
     found what nobody wrote, and those whose write nobody needs who certainly had an effect."""
     while told.open.any():
+        check_deadline()
         found = sources(told)
         idle = told.open & (told.seen != NOTHING) & (found.many == 0) & ~found.initial
         kept = _with_sources(told, ~told.open) & ~idle

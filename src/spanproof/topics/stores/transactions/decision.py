@@ -14,6 +14,7 @@ from typing import Any, Final
 import numpy as np
 
 from spanproof.findings import Verdict
+from spanproof.guards.budget import check_deadline
 from spanproof.history import History, Transactions
 from spanproof.topics.stores.cores import minimal
 from spanproof.topics.stores.decision import Answer, Budget, holds, unknown, violated
@@ -76,6 +77,7 @@ def answers(
     broken: dict[str, Case] = {}
     in_time = cache(partial(judged_in_time, history, budget))
     for level in ASKED:
+        check_deadline()
         if level not in wanted and not (level == "cc" and wanted & set(RULES)):
             continue
         if level in settled(found.values(), edges) or (level in RULES and "cc" in broken):

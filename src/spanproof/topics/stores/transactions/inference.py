@@ -13,6 +13,7 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Int32, Int64
+from spanproof.guards.budget import check_deadline
 from spanproof.kernels import isolation_order
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.transactions.events import KNOWN, Edges, Events, Maze, sorted_by
@@ -148,6 +149,7 @@ def follow(state: Following, until: float) -> Clash | None:
     """
     steps = 0
     while (found := state.forced()).earlier.size:
+        check_deadline()
         state.events.add(*found)
         edges = sum(one.earlier.size for one in state.events.rounds)
         steps += edges * (1 + state.n_chains // 128)  # a step: some 128 comparisons

@@ -13,6 +13,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
+from spanproof.guards.budget import check_deadline
 from spanproof.kernels.isolation_search import FOUND, HEAD, MOST, NONE, STEPS, USED, search
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.transactions.events import Events, Maze, sorted_by
@@ -83,6 +84,7 @@ class Search:
         )
         most = self._budget.steps or 2**62
         while time.monotonic() < until and self._tally[STEPS] < most:
+            check_deadline()
             value = np.full(n, -1, np.int32)
             self._tally[MOST] = min(most, self._tally[STEPS] + SLICE)
             found = search(

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32
+from spanproof.guards.budget import check_deadline
 from spanproof.order.graph import knots_of, sorted_edges
 from spanproof.topics.stores.versions.dependencies import (
     DATA,
@@ -75,6 +76,7 @@ def cycle_of(dependencies: Dependencies, kinds: int, *, snapshots: bool, budget:
     more = kinds & (SO | RT)
     suffix = "-realtime" if more & RT else "-process" if more else ""
     for shape in SHAPES:
+        check_deadline()
         if shape.kinds & ~kinds or (snapshots and shape.name == "G2-item"):
             continue
         edges = dependencies.edges(shape.kinds | more)

@@ -14,6 +14,7 @@ from time import monotonic
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
+from spanproof.guards.budget import check_deadline
 from spanproof.history import Access
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.versions.dependencies import RT, Dependencies
@@ -45,6 +46,7 @@ def by_snapshots(
     rounds = budget.steps // (10 * versions.owner.size + versions.history.items.size + 1)
     waiting, closed = [*_either_way(dependencies, events, write)], list[Dependencies]()
     while waiting and rounds and monotonic() < late:
+        check_deadline()
         rounds -= 1
         case = waiting.pop()
         events, write = _attempt(case, kinds)

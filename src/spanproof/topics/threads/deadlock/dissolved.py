@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.execution import Execution, Op
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.holds import Holds, holdings_of
 
 _ROOM_MOST: Final = 1 << 26  # numbers kept of all circles: 256 MB
@@ -65,6 +66,7 @@ def _told(circles: list[int]) -> list[Dissolved]:
     found = []
     at = 0
     while at < len(circles):
+        check_deadline()
         event, size = circles[at], circles[at + 1]
         at += 2
         members, waits = circles[at : at + size], circles[at + size : at + 2 * size]

@@ -20,6 +20,7 @@ import numpy as np
 from spanproof.arrays import distinct
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
+from spanproof.guards.budget import check_deadline
 from spanproof.recording import Recording
 from spanproof.recording.extracts import judge_processes
 from spanproof.recording.steps import Steps
@@ -98,6 +99,7 @@ def judge_execution(
     `seen`: the program was watched, which says better than they do whether a wait was for ever.
     `unseen`: threads of other programs, which were not.
     """
+    check_deadline()
     if seen and execution.row.size:
         execution = replace(execution, complete=False)
     if not len(execution):
@@ -179,6 +181,7 @@ class _Ahead:
             replay = Replay(execution, self.requests)
             certainty = Certainty(execution)
             for circle in open_:
+                check_deadline()
                 meeting = first_meeting(pasts, circle)
                 if meeting and not certainty.together(meeting.events):
                     self._withheld = True

@@ -17,6 +17,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from spanproof.execution import Execution
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.deadlock.waits import (
     ANYONE,
     CONDITION,
@@ -86,6 +87,7 @@ def _roots(waits: Waits, stuck: set[int]) -> list[tuple[str, tuple[int, ...]]]:
     found = []
     alone: dict[tuple[str, tuple[int, ...]], list[int]] = {}
     for component in _components(waits, stuck):
+        check_deadline()
         group = tuple(t for t in component if t != ANYONE)
         if not group:
             continue

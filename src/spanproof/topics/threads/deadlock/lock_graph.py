@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.guards.budget import check_deadline
 from spanproof.table import views
 from spanproof.topics.threads.holds import Holds
 
@@ -133,6 +134,7 @@ def circles_of(requests: Requests, n_locks: int) -> Circles:
     found: list[Circle] = []
     searched = LENGTH_MOST
     for length, guarded in ((2, False), (2, True), *((k, False) for k in range(3, 9))):
+        check_deadline()
         circles = np.empty(_CIRCLES_MOST * length, np.int32)
         n = find_circles(
             requests.thread,

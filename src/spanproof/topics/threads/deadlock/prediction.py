@@ -24,6 +24,7 @@ import numpy as np
 
 from spanproof.arrays import Int32
 from spanproof.execution import Execution, Op
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.deadlock.lock_graph import Circle, Requests
 from spanproof.topics.threads.holds import Holds, holdings_of
 
@@ -199,6 +200,7 @@ class Replay:
 
 def first_meeting(pasts: Pasts, circle: Circle) -> Meeting | None:
     """The first of its circles of requests that can come together."""
+    check_deadline()
     for members in circle.requests:
         if meeting := pasts.meeting(members):
             return meeting

@@ -15,6 +15,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int64, distinct
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.lock.times import Times
 
 THREADS_LEAST: Final = 3
@@ -54,6 +55,7 @@ def convoys_of(times: Times) -> list[Convoy]:
     first = np.cumsum(size) - size
     found: dict[int, list[Convoy]] = {}
     for number in np.flatnonzero(long_).tolist():
+        check_deadline()
         mine = rows[first[number] : first[number] + size[number]]
         wait = int(np.median(times.wait_ns[mine[1:]]))
         hold = int(np.median(times.hold_ns[mine[times.hold_ns[mine] >= 0]]))

@@ -17,6 +17,7 @@ import numpy as np
 from spanproof.arrays import distinct
 from spanproof.execution import Execution
 from spanproof.findings import Finding, Judgement
+from spanproof.guards.budget import check_deadline
 from spanproof.recording import Recording
 from spanproof.recording.extracts import judge_processes
 from spanproof.recording.steps import Steps
@@ -49,6 +50,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 
 def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgement:
     """Every code of `lock`, a finding a lock, that with the longest waits first."""
+    check_deadline()
     covered = {
         "spans": int(distinct(execution.row[execution.row >= 0]).size),
         "events": len(execution),

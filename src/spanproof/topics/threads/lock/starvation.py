@@ -15,6 +15,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64
 from spanproof.execution import Execution, Op
+from spanproof.guards.budget import check_deadline
 
 WAIT_LEAST_NS: Final = 500_000_000
 ROUNDS_LEAST: Final = 10  # of one other thread, during that wait
@@ -42,6 +43,7 @@ def starved_of(execution: Execution) -> list[list[Starved]]:
     rounds_at: dict[tuple[int, ...], Int64] = {}
     found: dict[tuple[bool, int], dict[int, Starved]] = {}
     for asked, until, wait_ns in waits:
+        check_deadline()
         thread, what = int(execution.thread[asked]), int(execution.object[asked])
         is_lock = execution.op[asked] in (Op.REQUEST, Op.REQUEST_SHARED)
         key = (int(execution.op[asked]), what, _gate(execution, asked))

@@ -14,6 +14,7 @@ import numpy as np
 
 from spanproof.arrays import Int32
 from spanproof.execution import Execution, Op
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.race.happens_before import Pairs
 from spanproof.topics.threads.race.lines import Lines
 
@@ -59,6 +60,7 @@ def exhausted(
     busy = np.unique(np.clip(np.concatenate([asked // step, asked // step - 1]), 0, last))
     done = set(known)
     for begin in (busy * step).tolist():
+        check_deadline()
         window = _Window(execution, laid, bare, begin, min(begin + size, n), done)
         if any(window.clash):
             n_windows += 1
@@ -111,6 +113,7 @@ class _Window:
         rival_at, rival = self._rivals()
         n_states = 2**10
         while True:
+            check_deadline()
             states, origin = np.empty(n_states, np.int64), np.empty(2 * n_states, np.int32)
             table, found = (
                 np.full(4 * n_states, -1, np.int32),

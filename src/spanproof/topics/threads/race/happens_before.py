@@ -13,6 +13,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Integers
 from spanproof.execution import Execution, Op
+from spanproof.guards.budget import check_deadline
 
 BYTES_MAX: Final = 2**30  # of clocks
 
@@ -127,6 +128,7 @@ def unordered(execution: Execution, where: Room, writer: Int32 | None = None) ->
     crowds, found = np.empty(2 * width * 64, np.int32), np.empty(2**12, np.int32)
     pool, begin = np.array([-1, 0, 0], np.int64), 0
     while begin >= 0:
+        check_deadline()
         begin = k.races(
             begin,
             execution.thread,

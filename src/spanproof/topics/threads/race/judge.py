@@ -20,6 +20,7 @@ from spanproof.errors import UsageError
 from spanproof.execution import Execution, Op
 from spanproof.execution.sections import matched
 from spanproof.findings import Finding, Judgement
+from spanproof.guards.budget import check_deadline
 from spanproof.recording import Recording
 from spanproof.recording.extracts import judge_processes
 from spanproof.recording.steps import Steps
@@ -63,6 +64,7 @@ def judge_execution(execution: Execution, *, limit: int | None = None, exact: in
     O(events) where every shared location has its lock; else O(events · threads) and more for
     accesses without one. Raises UsageError for a window that is too large.
     """
+    check_deadline()
     if not 0 <= exact <= EXACT_MAX:
         raise UsageError(f"a window of {exact} events", f"at most {EXACT_MAX} can be searched")
     where = happens_before.room(execution)

@@ -23,6 +23,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Integers
 from spanproof.execution import Execution, Op
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.certainty import Certainty
 from spanproof.topics.threads.race.exact import exhausted
 from spanproof.topics.threads.race.happens_before import Clocks, Pairs, Room
@@ -88,6 +89,7 @@ class Search:
 
     def _certain(self, pairs: Pairs, *, reordered: bool = False) -> Pairs:
         """Those that nothing missing can have ordered."""
+        check_deadline()
         kept = self._certainty.unordered(pairs.earlier, pairs.event, reordered=reordered)
         self.withheld |= not kept.all()
         return Pairs(pairs.event[kept], pairs.earlier[kept])
@@ -139,6 +141,7 @@ class Search:
         """For each (later, earlier) access how far each line goes, and whether that runs."""
         step = max(CELLS_MAX // self._width, 1)
         for begin in range(0, len(pairs), step):
+            check_deadline()
             until, runs = self._meetings.schedules(pairs[begin : begin + step])
             yield from zip(until, runs.tolist(), strict=True)
 

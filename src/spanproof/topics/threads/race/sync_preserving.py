@@ -12,6 +12,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Integers, Mask
 from spanproof.execution import Execution, Op
+from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.race.happens_before import Pairs, Room
 from spanproof.topics.threads.race.lines import Lines
 
@@ -45,6 +46,7 @@ class Meetings:
         rows = rows[asked[execution.object[rows]]]
         rows = rows[np.argsort(execution.object[rows], kind="stable")]
         for part in _parts(execution.object[rows], CELLS_MAX // width):
+            check_deadline()
             some, group, location = _groups(execution, self._where, rows[part])
             reached = self._reached(some)
             access = np.stack([self._laid.at[some], reached], axis=1).astype(np.int32).ravel()
@@ -126,6 +128,7 @@ def replayed(execution: Execution, where: Room, laid: Lines, pairs: Integers, un
     runs = np.take_along_axis(until, where.slot[thread[pairs]], axis=1) == laid.at[pairs]
     runs = runs.all(axis=1)
     for begin in range(0, len(pairs), k.WIDTH):
+        check_deadline()
         some = slice(begin, begin + k.WIDTH)
         schedule, line = np.indices(leaves[some].shape)
         stops = np.stack([leaves[some], line, schedule], axis=-1).reshape(-1, 3)
