@@ -87,11 +87,13 @@ def _list(args: argparse.Namespace) -> Answer:
 def _waterfall(args: argparse.Namespace) -> Answer:
     from spanproof.drawing.waterfall.text import ROWS_MAX, print_waterfall
     from spanproof.recording import Recording
+    from spanproof.recording.files import can_look_up
     from spanproof.report.picture import waterfall
 
     limit = ROWS_MAX if args.rows is None and not args.all else args.rows
     with options.reading(args, *args.paths) as how, ExitStack() as stack:
-        source = Recording(args.paths, names=False, **how)
+        trace = args.trace if can_look_up(args.paths, args.trace) else ""
+        source = Recording(args.paths, names=False, trace=trace, **how)
         if _names_engine(args):
             from spanproof.scale.opening import opened
 

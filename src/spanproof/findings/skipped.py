@@ -10,6 +10,9 @@ from spanproof.findings.printable import printable
 
 UNKNOWN_KEY: Final = "unknown_key:"
 """Begins the note of each key that a format does not have; the key follows."""
+COPIES: Final = "copies_dropped"
+EMPTY_STORE: Final = "empty_store"
+EVICTED: Final = "evicted_spans"
 
 _SKIPPED: Final = {  # note: what it counts, and what became of that
     "other_lines": ("line", "of other output skipped"),
@@ -27,6 +30,7 @@ _SKIPPED: Final = {  # note: what it counts, and what became of that
     "without_resource": ("span", "cut out of a request read without a service"),
     "trace_warnings": ("warning", "from Jaeger about a trace skipped"),
     "event_seconds": ("event", "timed to the second only"),
+    EVICTED: ("older span", "evicted by the server (--max-size, --max-age)"),
 }
 _SKIPPED_IN_LOGS: Final = _SKIPPED | {  # of consensus protocols
     "other_lines": ("line", "without an event skipped"),
@@ -38,6 +42,8 @@ _KEYS_MAX: Final = 8
 def describe_skipped(notes: Mapping[str, int], signals: Container[str] = ()) -> Iterator[str]:
     """A sentence for each such note, and one for all unknown keys, the rarest first."""
     words = _SKIPPED_IN_LOGS if "consensus_events" in signals else _SKIPPED
+    if EMPTY_STORE in notes:
+        yield "the store is empty: the server has received nothing yet"
     for note, (noun, what) in words.items():
         if notes.get(note):
             yield f"{plural(notes[note], noun)} {what}"

@@ -13,10 +13,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from importlib import import_module
 from io import BytesIO
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.errors import LimitError, NotATraceError, TraceError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.otlp import frames
@@ -32,7 +33,7 @@ from spanproof.formats.recognition import (
     recognise,
     server_log,
 )
-from spanproof.formats.source import MAX_BYTES, Source, locate, open_source, source_of
+from spanproof.formats.source import MAX_BYTES, Source, is_stored, locate, open_source, source_of
 from spanproof.table import Table
 from spanproof.table.batches import Batches
 from spanproof.table.identity import raw_ids
@@ -47,6 +48,23 @@ if TYPE_CHECKING:
 
 _TABLES: Final[dict[str, Any]] = {"traces": Table, "metrics": Metrics, "logs": Logs}
 _ANSWERED: Final = ("jaeger", "langfuse", "grafana")  # and Tempo's OTLP
+STORE: Final = "store"
+SEGMENT: Final = "store-segment"
+
+
+class Unsettled(NamedTuple):
+    """What a server's store may lack. The arrays have the low halves of trace ids.
+
+    - `has_past`: whether anything was evicted.
+    - `cut`: traces that arrived so soon after the evicted ones that a part may have been evicted.
+    - `arriving`: traces that a running server has just received spans of.
+    - `recent`: traces whose root it still waits for, unless that has come.
+    """
+
+    has_past: bool
+    cut: Int64
+    arriving: Int64
+    recent: Int64
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,6 +85,7 @@ class Reading:
     journals: tuple[Journal, ...] = ()  # of a consensus protocol, likewise: one a cluster
     lines: Lines | None = None  # for a monitor
     remarks: tuple[str, ...] = ()  # on the settings that it was read with
+    unsettled: Unsettled | None = None  # of a server's store
 
     @classmethod
     def of(cls, held: Mixed) -> Self:
@@ -118,13 +137,20 @@ class Reading:
         return replace(self, table=spans_of(self.execution), execution=None)
 
 
-def read_file(path: str, how: How = AS_USUAL) -> Reading:
+def read_file(path: str, how: How = AS_USUAL, trace: str = "") -> Reading:
     """One file ("-" is standard input) as a table; with `log_regex`, a log with vector clocks.
 
     Raises TraceError with file and place where it cannot be read whole; with `keep_going`
     the readable rest, and `left_out` says what is missing. Time linear in the input, memory
     at most about 3 times the unpacked input.
+
+    A server's directory counts as a file, with its copies. Given `trace`, a whole trace id, only
+    its requests that may have that trace are read.
     """
+    if is_stored(path := locate(path)):
+        from spanproof.formats.store.input import read_stored
+
+        return read_stored(path, how, trace)
     try:
         source = open_source(path, max_bytes=how.max_bytes, keep_going=how.keep_going)
         return read_source(source, "", how)

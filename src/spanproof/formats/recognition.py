@@ -9,12 +9,14 @@ from spanproof.arrays import Bytes
 from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats import answers
 from spanproof.formats.otlp import frames
+from spanproof.formats.source import SEGMENT_MAGIC
 from spanproof.vocabulary.consensus import NAMED
 
 _MAGIC: Final = (
     (b"\x89PNG", "a PNG image"),
     (b"\xff\xd8\xff", "a JPEG image"),
     (b"GIF8", "a GIF image"),
+    (SEGMENT_MAGIC, "a server's segment, packed or piped (name the file as it was sealed)"),
     (b"%PDF", "a PDF document"),
     (b"PK\x03\x04", "a ZIP archive (unpack it first)"),
     (b"\x7fELF", "an executable"),

@@ -29,6 +29,7 @@ _RATIO_FROM: Final = 32 * 2**20
 _MEASURED_FROM: Final = 128 * 2**20  # above this the rest is measured before it is kept
 _CHUNK: Final = 2**20
 _AGAIN: Final = "fetch it again, or --keep-going checks what came before"
+SEGMENT_MAGIC: Final = b"\x89SPANSEG"
 _GZIP: Final = b"\x1f\x8b"
 _ZSTD: Final = b"\x28\xb5\x2f\xfd"
 _SKIPPABLE: Final = b"\x2a\x4d\x18"  # behind 50 to 5f: a zstd frame without content
@@ -67,6 +68,28 @@ def locate(path: str | os.PathLike[str]) -> str:
     from spanproof.formats import storage
 
     return storage.locate(path)
+
+
+def is_stored(path: str) -> bool:
+    """Whether it is a server's directory or one of its segments. Other paths load no module."""
+    if "://" in path:
+        return path.endswith(".segment")
+    try:
+        if path == "-" or not Path(path).is_file():
+            return has_store(Path(path))
+        with Path(path).open("rb") as file:
+            return file.read(len(SEGMENT_MAGIC)) == SEGMENT_MAGIC
+    except (OSError, ValueError):
+        return False
+
+
+def has_store(directory: Path) -> bool:
+    """`is_store`, which is loaded only for a directory that may be one."""
+    if not os.path.isfile(directory / "FORMAT"):  # noqa: PTH113 - it raises nothing
+        return False
+    from spanproof.formats.store.directory import is_store
+
+    return is_store(directory)
 
 
 def read_unpacked(path: str) -> bytes:

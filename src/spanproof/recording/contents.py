@@ -170,7 +170,9 @@ def readings_of(
     elif isinstance(source, Document):
         readings = [read_bytes(source.name, source.data, how, source.format)]
     else:
-        readings = [Reading.of(source)] if isinstance(source, Mixed) else read_files(source, how)
+        readings = (
+            [Reading.of(source)] if isinstance(source, Mixed) else read_files(source, how, trace)
+        )
     if trace:
         from spanproof.recording.selection import keep_trace
 

@@ -65,7 +65,7 @@ def convert(
         raise UsageError("Parquet cannot be written to standard output", "name a file")
     refuse_inputs(out, paths)
     how = replace(How(**options), warn=None)  # the notes say it
-    readings = keep_trace(read_files(paths, how), trace)
+    readings = keep_trace(read_files(paths, how, trace), trace)
     notes = _not_written(readings, name)
     mixed = Mixed.concat(r.in_spans().mixed for r in readings)
     table = mixed.traces

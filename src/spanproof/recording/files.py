@@ -13,8 +13,8 @@ from typing import Final, TypeGuard, TypeVar
 
 from spanproof.errors import NotATraceError, SpanproofError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How
-from spanproof.formats.readers import Reading, read_file
-from spanproof.formats.source import locate
+from spanproof.formats.readers import SEGMENT, STORE, Reading, read_file
+from spanproof.formats.source import has_store, is_stored, locate
 from spanproof.table import Table
 
 _WARNINGS_MAX: Final = 5  # for one file
@@ -40,7 +40,8 @@ def plainly_paths(source: object) -> TypeGuard[Paths]:
 def expand(paths: Paths) -> list[str]:
     """Files named, found in directories (all of them, below too), or matched by globs; sorted.
 
-    Hidden files are passed over. Raises UsageError where a name leads to nothing.
+    A server's directory counts as one file. Hidden files are passed over. Raises UsageError
+    where a name leads to nothing.
     """
     return [path for path, _found in list_files(paths)]
 
@@ -93,32 +94,59 @@ def _find(path: str) -> list[tuple[str, bool]]:
             return list_objects(path)
     named = Path(path)
     if path == "-" or not (named.is_dir() or has_magic(path)) or named.is_file():
+        if path != "-" and named.is_file() and has_store(named.parent) and not is_stored(path):
+            raise UsageError(f"{path} is part of a server's store", f"name {named.parent}")
         return [(path, False)]
     if named.is_dir():
-        return [(str(p), True) for p in sorted(named.rglob("*")) if _visible(p, named)]
+        return [(path, False)] if has_store(named) else [(str(p), True) for p in _walk(named)]
     matched = glob(path, recursive=True)  # noqa: PTH207 - Path.glob takes no absolute one
-    return [(p, True) for p in sorted(matched) if Path(p).is_file()]
+    stores = {Path(p) for p in matched if has_store(Path(p))}
+    return [
+        (p, True)
+        for p in sorted(matched)
+        if Path(p) in stores or (Path(p).is_file() and stores.isdisjoint(Path(p).parents))
+    ]
 
 
-def _visible(path: Path, root: Path) -> bool:
-    parts = path.relative_to(root).parts
-    return path.is_file() and not any(
-        part.startswith(".") or (part.startswith("spanproof-") and re.fullmatch(SPILL_NAME, part))
-        for part in parts
-    )
+def _walk(directory: Path) -> Iterator[Path]:
+    """Its files and stores, below it too. A link to a directory is followed only to a store."""
+    try:
+        paths = sorted(directory.iterdir())
+    except (PermissionError, FileNotFoundError):
+        return
+    for path in paths:
+        if path.name.startswith(".") or re.fullmatch(SPILL_NAME, path.name):
+            continue
+        if path.is_file() or has_store(path):
+            yield path
+        elif path.is_dir() and not path.is_symlink():
+            yield from _walk(path)
 
 
-def read_files(paths: Paths, how: How = AS_USUAL) -> list[Reading]:
+def is_whole_id(trace: str) -> bool:
+    """Whether it is a whole trace id, which an index can look up, rather than its beginning."""
+    return bool(re.fullmatch(r"[0-9a-fA-F]{32}", trace))
+
+
+def can_look_up(source: object, trace: str) -> bool:
+    """Whether the source is nothing but stores and segments, whose indexes find that trace."""
+    return is_whole_id(trace) and plainly_paths(source) and all(map(is_stored, expand(source)))
+
+
+def read_files(paths: Paths, how: How = AS_USUAL, trace: str = "") -> list[Reading]:
     """Every file that the paths lead to, read in parallel by threads (kernels hold no lock).
 
     Each is told of as it is done, in order. A file that was found, not
     named, and is no trace (a README, an empty log) is passed over, with the note
     "not_a_trace". With `keep_going`, a file that cannot be read at all is left out. Raises
     the first error otherwise, and always where nothing could be read.
+
+    What servers have stored is read without its copies. Of stores, the traces other than `trace`
+    may be missing.
     """
     files = list_files(paths)
     results: list[Reading | TraceError] = []
-    attempts = _attempts(files, how)
+    attempts = _attempts(files, how, trace if is_whole_id(trace) else "")
     with closing(attempts):  # not when it is collected, which one of its own threads may do
         for (path, found), result in zip(files, attempts, strict=True):
             if isinstance(result, Reading):
@@ -128,7 +156,25 @@ def read_files(paths: Paths, how: How = AS_USUAL) -> list[Reading]:
                 results.append(result)
             else:
                 raise result
-    return conclude(files, results, how)
+    return conclude(files, _drop_copies(results), how)
+
+
+def _drop_copies(results: list[Reading | TraceError]) -> list[Reading | TraceError]:
+    """A retry may lie in another segment than the first attempt, or with another server."""
+    stored = {
+        i: read
+        for i, read in enumerate(results)
+        if isinstance(read, Reading) and read.format in (STORE, SEGMENT)
+    }
+    if not stored:
+        return results
+    from spanproof.formats.store.input import without_copies
+    from spanproof.table.copies import find_copies
+
+    copies = dict(zip(stored, find_copies([read.mixed for read in stored.values()]), strict=True))
+    return [
+        without_copies(stored[i], copies[i]) if i in stored else r for i, r in enumerate(results)
+    ]
 
 
 def may_skip(error: SpanproofError, how: How, *, found: bool) -> TypeGuard[TraceError]:
@@ -170,14 +216,16 @@ def _warn_of_gaps(reading: Reading, how: How) -> None:
         how.warn(f"{reading.path}: {sentence}")
 
 
-def _attempts(files: Sequence[tuple[str, bool]], how: How) -> Generator[Reading | SpanproofError]:
+def _attempts(
+    files: Sequence[tuple[str, bool]], how: How, trace: str
+) -> Generator[Reading | SpanproofError]:
     """What reading each file gives, in order, several at a time; one needs no threads."""
 
     def attempt(file: tuple[str, bool]) -> Reading | SpanproofError:
         path, found = file
         try:
             refuse_prose(path, found=found)
-            return read_file(path, how)
+            return read_file(path, how, trace)
         except SpanproofError as error:
             return error
 

@@ -2,26 +2,37 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from io import BufferedIOBase
 from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 from spanproof.errors import UsageError
 from spanproof.findings.printable import inert
+from spanproof.formats.source import has_store
 from spanproof.guards.writing import replacing
 from spanproof.recording.files import Paths, expand
 
 
 def refuse_inputs(out: str, paths: Paths) -> None:
-    """Raises UsageError where the output is a file that is read."""
+    """Raises UsageError where the output is a file that is read, or lies in a server's store."""
+    _refuse_store(out)
     if not paths or not Path(out).is_file():
         return
     for path in expand(paths):
         if Path(path).is_file() and Path(path).samefile(out):
             raise UsageError(f"{out} is also an input", "write to another file")
+
+
+def _refuse_store(out: str) -> None:
+    """A store's own files lie in it, or one directory deeper."""
+    with suppress(ValueError):
+        for directory in Path(os.path.realpath(out)).parents[:2] if out != "-" else ():
+            if has_store(directory):
+                raise UsageError(f"{out} is in a server's store", "write to another directory")
 
 
 @contextmanager
@@ -36,6 +47,7 @@ def written(out: str) -> Iterator[BinaryIO]:
         yield _guarded(sys.stdout.buffer)
         sys.stdout.buffer.flush()
         return
+    _refuse_store(out)
     path = Path(out)
     try:
         if not out or path.is_dir():

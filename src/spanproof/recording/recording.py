@@ -17,7 +17,7 @@ import numpy as np
 from spanproof.arrays import Int64
 from spanproof.errors import ExtractError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How, Options
-from spanproof.formats.readers import Reading
+from spanproof.formats.readers import Reading, Unsettled
 from spanproof.order import Order, build
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.vouched import NOTHING, Vouched
@@ -128,7 +128,7 @@ class Recording:
         """Internal: the same contents, with what else a caller knows beyond the data."""
         vouched = self.vouched if vouched == NOTHING else vouched
         threads = self.threads if threads == NOTHING_KNOWN else threads
-        if threads.complete and self.is_window:
+        if threads.complete and self.how.missing:
             raise UsageError(
                 "a window is not a complete recording", "remove --missing or --recording complete"
             )
@@ -160,23 +160,32 @@ class Recording:
 
     @property
     def has_past(self) -> bool:
-        """Whether spans before it may be missing, as the option `missing` says."""
+        """Whether spans before it may be missing: `missing` says so, or a store evicted some."""
         return self.edges.has_past
 
     @property
     def has_future(self) -> bool:
-        """Whether spans after it may be missing, as the option `missing` says."""
+        """Whether spans after it may be missing: `missing` says so, or a server is receiving."""
         return self.edges.has_future
 
     @property
     def edges(self) -> Edges:
         """Internal: both of those."""
-        return Edges.of(self.how.missing)
+        has_past, has_future = Edges.of(self.how.missing)
+        for store in self.unsettled:
+            has_past |= store.has_past
+            has_future |= bool(store.arriving.size) and not self.threads.complete
+        return Edges(has_past, has_future)
+
+    @property
+    def unsettled(self) -> list[Unsettled]:
+        """Internal: what the servers' stores among the inputs may lack."""
+        return [read.unsettled for read in self._contents.readings if read.unsettled]
 
     @property
     def is_window(self) -> bool:
         """Internal: either of those."""
-        return self.how.missing is not None
+        return any(self.edges)
 
     # -- the recording as a part of a larger input
 

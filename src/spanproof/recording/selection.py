@@ -117,6 +117,7 @@ def with_records(read: Reading, records: Mixed) -> Reading:
         notes=read.notes,
         left_out=read.left_out,
         remarks=read.remarks,
+        unsettled=read.unsettled,
     )
 
 

@@ -8,20 +8,25 @@ from pathlib import Path
 from typing import Final
 
 from spanproof.errors import SpanproofError
-from spanproof.recording.files import Paths, expand
+from spanproof.formats.source import is_stored
+from spanproof.recording.files import Paths, expand, is_whole_id
 
 _SAMPLED_FROM: Final = 2**20  # smaller input is not opened
 _SAMPLES_MAX: Final = 8
 _UNSAMPLED_EXPANSION: Final = 4.0
 
 
-def estimate_table_bytes(paths: Paths) -> int:
+def estimate_table_bytes(paths: Paths, trace: str = "") -> int:
     """The size of the files' tables in memory, usually within a factor of two.
 
-    Standard input, pipes and what cannot be opened count as empty: it raises nothing.
+    Standard input, pipes and what cannot be opened count as empty: it raises nothing. So does a
+    store whose index finds `trace`.
     """
     try:
-        return estimate_from_sizes((path, _size_of(path)) for path in expand(paths) if path != "-")
+        files = [(path, is_stored(path)) for path in expand(paths) if path != "-"]
+        sizes = ((path, _size_of(path)) for path, is_store in files if not is_store)
+        stored = [path for path, is_store in files if is_store and not is_whole_id(trace)]
+        return estimate_from_sizes(sizes) + sum(map(_estimate_stored, stored))
     except (SpanproofError, OSError, ValueError):
         return 0
 
@@ -40,6 +45,12 @@ def estimate_from_sizes(files: Iterable[tuple[str, int]]) -> int:
             expansion = estimate_expansion(largest)
         total += size * expansion
     return int(total)
+
+
+def _estimate_stored(path: str) -> int:
+    from spanproof.formats.store.input import open_stored
+
+    return open_stored(path).estimate_table_bytes()
 
 
 def _size_of(path: str) -> int:

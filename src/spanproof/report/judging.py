@@ -121,12 +121,13 @@ def run_checks(
     With one trace, a check that would take the absence of the others for a fault has no answer.
     """
     left_out = len(recording.left_out)
+    is_open = any(store.has_past or store.arriving.size for store in recording.unsettled)
 
     def run_check(name: str) -> Steps[Judgement]:
         if recording.trace and CHECKS[name].home.partition(".")[0] in NEED_WHOLE_RUN:
             return Judgement(check=name, lacking="one trace is not enough; help: remove --trace")
         judgement = yield from judge_or_give_up(CHECKS[name], limit, left_out, budget)
-        if recording.how.missing:
+        if recording.how.missing or (is_open and name != "structure"):  # it knows which traces
             from spanproof.report.windows import assume_outside
 
             return assume_outside(judgement)

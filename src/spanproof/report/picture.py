@@ -15,6 +15,7 @@ from spanproof.drawing.waterfall.model import Drawing
 from spanproof.findings import Finding
 from spanproof.findings.durations import unread
 from spanproof.recording import Options, Recording, Source
+from spanproof.recording.files import can_look_up
 from spanproof.report.judging import run_checks
 from spanproof.report.page import along
 from spanproof.topics.registry import CHECKS, CODES
@@ -46,7 +47,7 @@ def draw(
 
     Raises UsageError and TraceError as `check` does, and UsageError if no trace matches.
     """
-    drawer, findings = _judged(Recording.of(source, **options))
+    drawer, findings = _judged(_open(source, trace_id, options))
     chosen, mine = _one_trace(drawer, findings, trace_id)
     identity = drawer.order.identity
     path = []
@@ -79,11 +80,18 @@ def waterfall(
     At most `room` bars, first the spans that findings name or that failed. With `group`, equal
     siblings share a bar.
     """
-    recording = Recording.of(source, **options).in_spans
+    recording = _open(source, trace_id, options).in_spans
     drawer, findings = _judged(recording)
     chosen, mine = _one_trace(drawer, findings, trace_id)
     drawing = drawer.draw(chosen, mine, room, labels=recording.labels, group=group)
     return drawing, recording.identity.n_traces
+
+
+def _open(source: Source, trace_id: str, options: Options) -> Recording:
+    """Of a server's store only that trace is read, if the index can find it."""
+    if not isinstance(source, Recording) and can_look_up(source, trace_id):
+        return Recording(source, names=False, trace=trace_id, **options)
+    return Recording.of(source, **options)
 
 
 def _judged(recording: Recording) -> tuple[Drawer, list[Finding]]:

@@ -21,9 +21,17 @@ from spanproof.formats.pieces.reading import read_share
 from spanproof.formats.pieces.shares import PIECES_PER_SHARE, Share, plan_shares
 from spanproof.formats.pieces.summary import Ending, join_shares
 from spanproof.formats.readers import Reading
-from spanproof.formats.source import over_limit
+from spanproof.formats.source import is_stored, over_limit
 from spanproof.formats.storage import Uri, refuse_change, stamp_of
-from spanproof.recording.files import Paths, conclude, list_files, may_skip, refuse_prose
+from spanproof.formats.store.input import StoredInput, open_stored
+from spanproof.recording.files import (
+    Paths,
+    conclude,
+    is_whole_id,
+    list_files,
+    may_skip,
+    refuse_prose,
+)
 from spanproof.recording.sizes import estimate_from_sizes
 from spanproof.scale.engine import Task
 from spanproof.table import Table
@@ -39,6 +47,7 @@ class _File(NamedTuple):
     found: bool
     path: str
     stamp: tuple[int, int]
+    stored: StoredInput | None = None  # of a server's directory or segment
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,12 +59,16 @@ class FileFeed:
     """A `Feed` of files, folders, globs and URIs. A reading has about `piece_bytes` of table.
 
     Standard input and pipes are copied at once into the directory `spool`, which also takes the
-    temporary files of reading; by default they go to the system's. Raises UsageError.
+    temporary files of reading; by default they go to the system's. Servers' directories and
+    segments keep their copies (`DistinctFeed`), and may lack all but `trace`. Raises UsageError.
     """
 
     reads: tuple[str, ...] = ()
 
-    def __init__(self, paths: Paths, how: How, piece_bytes: int, spool: str | None = None) -> None:
+    def __init__(
+        self, paths: Paths, how: How, piece_bytes: int, spool: str | None = None, trace: str = ""
+    ) -> None:
+        self._trace = trace if is_whole_id(trace) else ""
         self._how, self._room = how, Room.of(piece_bytes, spool)
         self._temporary: TemporaryDirectory[str] | None = None
         self._files = [self._locate(i, *file) for i, file in enumerate(list_files(paths))]
@@ -63,7 +76,9 @@ class FileFeed:
         plans = [self._plan(file, total) for file in self._files]
         self._shares = [share for shares in plans for share in shares]
         self.input_numbers = [i for i, shares in enumerate(plans) for _share in shares]
-        self.table_bytes = estimate_from_sizes((file.path, file.stamp[0]) for file in self._files)
+        sizes = ((file.path, file.stamp[0]) for file in self._files if not file.stored)
+        stored = [file.stored.estimate_table_bytes() for file in self._files if file.stored]
+        self.table_bytes, self.has_stored = estimate_from_sizes(sizes) + sum(stored), bool(stored)
 
     def __getstate__(self) -> dict[str, object]:
         return {**vars(self), "_how": self._options, "_temporary": None}
@@ -76,11 +91,19 @@ class FileFeed:
     def fingerprint(self) -> str:
         """A text without secrets that differs if the files, the options or the tasks do."""
         files = [(file.name, file.found, file.stamp) for file in self._files]
+        stored = [file.stored.fingerprint for file in self._files if file.stored]
         endpoints = sorted({file.path.query for file in self._files if isinstance(file.path, Uri)})
         where = zlib.crc32(repr(endpoints).encode())
-        return repr((files, where, self._options, self._room.target, self._room.limit))
+        return repr((files, stored, where, self._options, self._room.target, self._room.limit))
+
+    def is_stored(self, task: int) -> bool:
+        """Whether that task reads from a server's directory or segment."""
+        return self._files[self.input_numbers[task]].stored is not None
 
     def _locate(self, number: int, path: str, found: bool) -> _File:
+        if is_stored(path):
+            stored = open_stored(path, self._trace)
+            return _File(str(path), found, path, (stored.stored_bytes, stored.end), stored)
         try:
             if path != "-" and (isinstance(path, Uri) or Path(path).is_file()):
                 return _File(str(path), found, path, stamp_of(path))
@@ -111,6 +134,8 @@ class FileFeed:
         return copy, (size, checksum)
 
     def _plan(self, file: _File, total: int) -> list[Share]:
+        if file.stored:
+            return [Share(begin=number) for number in range(file.stored.n_shares)]
         size, share_bytes = file.stamp[0], PIECES_PER_SHARE * self._room.target
         is_one_of_many = isinstance(file.path, Uri) and size * _REMOTE_CUTS_MAX < total
         is_prose = file.found and file.name.lower().endswith(".md")
@@ -122,11 +147,15 @@ class FileFeed:
         file, share = self._files[self.input_numbers[task.number]], self._shares[task.number]
         try:
             refuse_prose(file.name, found=file.found)
-            yield from read_share(file.name, file.path, share, self._how, self._room)
+            if file.stored:
+                yield from file.stored.read(self._how, share.begin, self._room.target)
+            else:
+                yield from read_share(file.name, file.path, share, self._how, self._room)
             if share.format and _has_shrunk(file):  # its later shares would be taken for empty
                 raise refuse_change(file.name)
         except TraceError as error:
-            if share.format or not may_skip(error, self._how, found=file.found):
+            is_shared = share.format or (file.stored and file.stored.n_shares > 1)
+            if is_shared or not may_skip(error, self._how, found=file.found):
                 raise
             empty = Table.empty()
             yield _Skipped(
@@ -135,7 +164,7 @@ class FileFeed:
 
     def join(self, readings: Sequence[Sequence[Reading]]) -> list[Reading]:
         by_input = groupby(zip(self.input_numbers, readings, strict=True), lambda task: task[0])
-        results = [_join([own[-1] for _number, own in tasks]) for _input, tasks in by_input]
+        results = [_join(self._files[i], [own for _i, own in tasks]) for i, tasks in by_input]
         files = [(f.path if f.path == f.name else f.name, f.found) for f in self._files]
         return conclude(files, results, self._how)
 
@@ -147,9 +176,12 @@ def _has_shrunk(file: _File) -> bool:
         return True
 
 
-def _join(last: list[Reading]) -> Reading | TraceError:
-    """What a file gave, from the last reading of each of its tasks."""
+def _join(file: _File, by_task: list[Sequence[Reading]]) -> Reading | TraceError:
+    """What a file gave, from the readings of each of its tasks."""
+    last = [own[-1] for own in by_task]
     if isinstance(last[0], _Skipped):
         return last[0].error
+    if file.stored:
+        return file.stored.join([reading for own in by_task for reading in own])
     endings = [reading for reading in last if isinstance(reading, Ending)]
     return join_shares(endings) if endings else last[0]

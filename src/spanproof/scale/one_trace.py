@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
@@ -14,6 +13,7 @@ import pyarrow as pa
 from spanproof.arrays import Mask
 from spanproof.errors import LimitError, UsageError
 from spanproof.formats.readers import Reading
+from spanproof.recording.files import is_whole_id
 from spanproof.recording.selection import keep_spellings, list_traces, spell_trace, with_records
 from spanproof.scale.engine import Engine, Stage, Task
 from spanproof.scale.feed import Feed
@@ -38,7 +38,7 @@ def read_trace(engine: Engine, feed: Feed, trace: str) -> list[Reading]:
     Unless the id is given in full, the feed is read twice: spans whose id was cut to 64 bits can
     only be recognised once the rest of the id is known.
     """
-    is_whole = re.fullmatch(r"[0-9a-fA-F]{32}", trace)
+    is_whole = is_whole_id(trace)
     spellings = spell_trace([trace.lower()] if is_whole else _find_ids(engine, feed, trace), trace)
     stage = Stage("reading", len(feed.input_numbers), partial(_select, feed, spellings), feed.reads)
     emptied: list[list[Reading]] = []

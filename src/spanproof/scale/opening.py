@@ -139,7 +139,7 @@ def _find_reason_to_switch(recording: Recording) -> str:
 
     if not (_may_switch(recording) and plainly_paths(paths := recording.source)):
         return ""
-    if (table_bytes := estimate_table_bytes(paths)) < _SMALL_TABLE:
+    if (table_bytes := estimate_table_bytes(paths, recording.trace)) < _SMALL_TABLE:
         return ""
     from spanproof.scale.switching import explain_size
 

@@ -13,7 +13,7 @@ import numpy as np
 from spanproof.arrays import Int64
 from spanproof.errors import TraceError
 from spanproof.formats.how import AS_USUAL, How
-from spanproof.formats.readers import Reading
+from spanproof.formats.readers import Reading, Unsettled
 from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads
@@ -100,6 +100,10 @@ class Parted:
     @property
     def left_out(self) -> tuple[TraceError, ...]:
         return tuple(error for read in self._input.layout.readings for error in read.left_out)
+
+    @property
+    def unsettled(self) -> list[Unsettled]:
+        return [read.unsettled for read in self._input.layout.readings if read.unsettled]
 
     @property
     def n_parts(self) -> int:

@@ -88,8 +88,9 @@ def _make_feed(
     if not plainly_paths(source):
         return HeldFeed(readings_of(source, False, how)), None
     if has_pipes(source):
-        return FileFeed(source, how, piece_bytes, _make_spool(choice, stack)), None
-    feed = FileFeed(source, how, piece_bytes, choice.spill)  # its files there have no names
+        return FileFeed(source, how, piece_bytes, _make_spool(choice, stack), recording.trace), None
+    spool = choice.spill  # its files there have no names
+    feed = FileFeed(source, how, piece_bytes, spool, recording.trace)
     if how.monitor is not None or how.log_map:  # their files may have changed
         return feed, None
     return feed, f"{Path.cwd()} {feed.fingerprint}"
@@ -106,6 +107,10 @@ def _make_spool(choice: Choice, stack: ExitStack) -> str:
 def _open_feed(
     engine: Engine, feed: Feed, settings: Recording, choice: Choice
 ) -> Recording | Parted:
+    if isinstance(feed, FileFeed) and feed.has_stored:
+        from spanproof.scale.copies import DistinctFeed
+
+        feed = DistinctFeed(feed, engine)
     if not settings.trace:
         return Parted(engine, feed, names=settings.names, how=settings.how, n_parts=choice.parts)
     from spanproof.scale.one_trace import read_trace

@@ -45,5 +45,6 @@ def explain_failure(recording: Recording, error: MemoryError | LimitError) -> st
 def has_pipes(paths: Paths) -> bool:
     """Whether one of the paths is standard input, a pipe or a device."""
     return any(
-        path == "-" or (Path(path).exists() and not Path(path).is_file()) for path in expand(paths)
+        path == "-" or (Path(path).exists() and not (Path(path).is_file() or Path(path).is_dir()))
+        for path in expand(paths)
     )

@@ -165,8 +165,12 @@ class Batches:
         Resources and scopes that are left without records are kept, unless `emptied` is False.
         O(rows).
         """
+        return self.keep_rows({self.signal.records: records}, emptied=emptied)
+
+    def keep_rows(self, masks: Mapping[str, Mask], *, emptied: bool = True) -> Self:
+        """Internal: as `keep`, with masks for the records and for some batches below them."""
         own, parents = self.signal.records, self.signal.parents
-        kept: dict[str, Mask] = {own: records}
+        kept, records = dict(masks), masks[own]
         if not emptied:
             for name, child in (("scopes", own), ("resources", "scopes")):
                 kept[name] = np.zeros(getattr(self, name).num_rows, np.bool_)

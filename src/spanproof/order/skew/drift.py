@@ -15,7 +15,6 @@ import numpy as np
 
 from spanproof.arrays import Floats, Integers
 from spanproof.order.skew.affine import DRIFT_MAX, Affine, Point
-from spanproof.order.skew.circulation import circulation
 
 _TOLERANCE: Final = 1e-9  # of HiGHS, in its units
 _ROUNDS: Final = 1000
@@ -238,6 +237,8 @@ class Programme:
 
     def _farkas(self) -> Fit | None:
         """The dual solution as whole-number weights that balance, if they refute."""
+        from spanproof.order.skew.circulation import circulation
+
         dual = np.array(self._lp.getSolution().row_dual)
         share = np.maximum(dual, 0)
         if not share.size or share.max() <= 0:

@@ -26,6 +26,7 @@ class _Digest(NamedTuple):
     orphans: dict[int, orphans.Orphan]  # of the listed findings, by their first span's position
     repairs: Repairs
     n_left_out: int
+    n_excused: int  # missing parents that a server has evicted or may yet receive
 
 
 def analyse(limit: int | None) -> Steps[Judgement]:
@@ -54,14 +55,18 @@ def analyse(limit: int | None) -> Steps[Judgement]:
         counts=repairs.counts | counts,
         covered=covered,
         lacking=lacking,
+        assumed=orphans.describe_excused(digest.n_excused),
     )
 
 
 def _digest(limit: int | None, recording: Recording) -> _Digest:
     order, positions, names = recording.order, recording.positions, Names(recording.spans)
-    findings, counts, first_children = [], {}, list[int]()
+    findings, counts, first_children, n_excused = [], {}, list[int](), 0
     for nth, (name, shape) in enumerate(shapes.SHAPES.items()):
         code, (rows, describe) = f"structure.{name}", shape(order, names)
+        if code == orphans.CODE and rows.size and recording.unsettled:
+            excused = orphans.find_excused(recording, rows)
+            rows, n_excused = rows[~excused], int(excused.sum())
         if rows.size:
             counts[code] = int(rows.size)
         for row in rows[:limit].tolist():
@@ -79,6 +84,7 @@ def _digest(limit: int | None, recording: Recording) -> _Digest:
         orphans.describe_orphans(recording, first_children),
         count_repairs(recording),
         len(recording.left_out),
+        n_excused,
     )
 
 
@@ -86,4 +92,7 @@ def _merge(limit: int | None, first: _Digest, second: _Digest) -> _Digest:
     merged, known = first.shapes.plus(second.shapes, limit), first.orphans | second.orphans
     listed = (f.rows[0] for f in merged.findings if f.code == orphans.CODE)
     repairs = first.repairs.plus(second.repairs)
-    return _Digest(merged, {row: known[row] for row in listed}, repairs, first.n_left_out)
+    n_excused = first.n_excused + second.n_excused
+    return _Digest(
+        merged, {row: known[row] for row in listed}, repairs, first.n_left_out, n_excused
+    )

@@ -12,13 +12,15 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Integers, Mask
 from spanproof.findings import Finding
+from spanproof.findings.durations import plural
 from spanproof.findings.verdicts import total
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect, together
 from spanproof.recording.totals import find_span_ids
 from spanproof.table.grouping import Groups
-from spanproof.table.identity import Identity
+from spanproof.table.identity import NO_PARENT, Identity
 from spanproof.table.texts import Texts
 
 CODE: Final = "structure.missing_parent"
@@ -54,6 +56,29 @@ def describe_orphans(recording: Recording, rows: Sequence[int]) -> dict[int, Orp
         )
         for row in rows
     }
+
+
+def find_excused(recording: Recording, rows: Integers) -> Mask:
+    """For these spans: whether a server may have evicted the parent, or still waits for it."""
+    from spanproof.table.hashes import id_words
+
+    identity = recording.identity
+    low = id_words(recording.spans, "spans", "trace_id")[rows, 1]
+    has_root = np.isin(identity.trace[rows], identity.trace[identity.parent == NO_PARENT])
+    excused = np.zeros(rows.size, np.bool_)
+    for store in recording.unsettled:
+        excused |= np.isin(low, store.cut) | np.isin(low, store.arriving)
+        excused |= np.isin(low, store.recent) & ~has_root
+    return excused
+
+
+def describe_excused(n: int) -> tuple[str, ...]:
+    """The assumption about so many missing parents, if there are any."""
+    return (
+        (f"the server has evicted, or has yet to receive, {plural(n, 'missing parent')}",)
+        if n
+        else ()
+    )
 
 
 def explain(
