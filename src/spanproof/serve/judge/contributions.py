@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Final
 
 import msgspec
@@ -17,6 +19,8 @@ from spanproof.topics.registry import about
 _TEXT_MAX: Final = 2000
 _NAME_MAX: Final = 200
 _LISTED_MAX: Final = 40
+_OF_PROCESS: Final = ("location", "lock", "locks", "channel")
+_PROCESS: Final = re.compile(r"(?<=\d) of .*", re.DOTALL)  # as in "revenue#4 of checkout"
 
 
 class Description(msgspec.Struct, array_like=True):
@@ -58,7 +62,7 @@ def list_contributions(
     for finding in findings:
         is_group = bool(finding.subject) or finding.check == "skew"
         digest = _digest(finding) if is_group or not finding.trace_id else ""
-        key = fingerprint(finding), finding.trace_id or digest
+        key = identify_fault(finding), finding.trace_id or digest
         if key not in found:
             is_own = bool(finding.trace_id) and finding.trace_id in arrivals and not of_histories
             found[key] = Contribution(
@@ -73,6 +77,23 @@ def list_contributions(
         found[key].count += 1
         found[key].n_explained += bool(finding.explained_by)
     return list(found.values())
+
+
+def identify_fault(finding: NamedFinding) -> str:
+    """Its fingerprint, as if its window had no other process.
+
+    Locks and variables are named with their process only if there are several, as after a restart.
+    """
+    named = {
+        key: _drop_process(finding.evidence[key]) for key in _OF_PROCESS if key in finding.evidence
+    }
+    return fingerprint(replace(finding, evidence=finding.evidence | named) if named else finding)
+
+
+def _drop_process(value: object) -> object:
+    if isinstance(value, list):
+        return [_drop_process(one) for one in value]
+    return _PROCESS.sub("", value) if isinstance(value, str) else value
 
 
 def _has_one_case(finding: NamedFinding) -> bool:

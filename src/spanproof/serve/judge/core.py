@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -42,7 +43,7 @@ class Judge:
         fatal_window: int | None = None,
     ) -> None:
         self._send, self._clock, self._fatal_window = send, clock, fatal_window
-        self._quiet_ns = int(options.quiet * 1e9)
+        self._waits_ns = {True: int(options.quiet * 1e9), False: int(options.rootless * 1e9)}
         reader = StoreReader(directory)
         self._database, self._catalog = Database(directory), Catalog(directory)
         saved = self._database.read_state()
@@ -73,13 +74,14 @@ class Judge:
 
     def _check_window(self, *, is_full: bool) -> None:
         window = self._state.window
-        if window.n_checked < len(window.entries):
-            if not (is_full or self._is_due(TRACES)) or not self._run_part(TRACES):
+        if window.n_checked < len(window.entries) or self._is_conflict_due(is_full=is_full):
+            check = partial(self._inspection.check_traces, is_full=is_full)
+            if not (is_full or self._is_due(TRACES)) or not self._run_part(TRACES, check):
                 return
             if window.has_unchecked_histories or not is_full:
                 self._commit()
         if window.has_unchecked_histories and (is_full or self._is_due(HISTORIES)):
-            if not self._run_part(HISTORIES):
+            if not self._run_part(HISTORIES, self._inspection.check_histories):
                 return
             if not is_full:
                 self._commit()
@@ -87,19 +89,21 @@ class Judge:
             self._close_window()
             self._commit()
 
+    def _is_conflict_due(self, *, is_full: bool) -> bool:
+        return self._state.window.is_withholding and (is_full or not self._state.pending.active)
+
     def _is_due(self, part: str) -> bool:
         return self._clock() not in self._pauses[part]
 
-    def _run_part(self, part: str) -> bool:
+    def _run_part(self, part: str, check: Callable[[], None]) -> bool:
         """Run one part of the checks. Return False if the window had to be given up."""
         number, started = self._state.window.number, self._clock()
         if number == self._fatal_window:
             self._give_up(_FATAL)
             return False
-        inspection = self._inspection
         self._send(Checking(number))
         try:
-            (inspection.check_traces if part == TRACES else inspection.check_histories)()
+            check()
         except (EvictedError, OSError, sqlite3.Error):
             self._send(Checking(None))
             raise
@@ -147,6 +151,8 @@ class Judge:
         if window.has_unchecked_histories:
             left = window.entries[window.n_in_histories :]
             state.add_unchecked(HISTORIES, why_early, count_spans(left))
+        if window.is_withholding:
+            state.add_unchecked("skew", why_early, n_spans)
         if window.has_histories and window.entries:
             credit = state.count_history_credit(window.arrival)
             state.history_credit = credit - n_spans * (credit >= WEIGHT_MAX), window.arrival
@@ -163,7 +169,7 @@ class Judge:
     def _report_progress(self) -> None:
         state, window = self._state, self._state.window
         left = [*window.entries[window.n_checked :], *state.ready]
-        due = [entry.arrival + self._quiet_ns for entry in left if entry.has_root][:1]
+        due = [entry.arrival + self._waits_ns[entry.has_root] for entry in left[:1]]
         due += [state.pending.clock] * self._intake.is_behind
         progress = Progress(
             due_since=min(due, default=None),

@@ -8,7 +8,6 @@ from typing import Final
 
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording import Recording
-from spanproof.report.known import fingerprint
 from spanproof.report.model import NamedFinding
 from spanproof.serve.api.catalog import Catalog
 from spanproof.serve.judge.checking import (
@@ -18,7 +17,7 @@ from spanproof.serve.judge.checking import (
     choose_checks,
     run_checks,
 )
-from spanproof.serve.judge.contributions import list_contributions
+from spanproof.serve.judge.contributions import identify_fault, list_contributions
 from spanproof.serve.judge.database import Database
 from spanproof.serve.judge.fetching import fetch_tables
 from spanproof.serve.judge.messages import Unchecked
@@ -31,6 +30,7 @@ from spanproof.vocabulary.windows import Missing
 TRACES: Final = "traces"
 HISTORIES: Final = "histories"
 _MISSING_PARENT: Final = "structure.missing_parent"
+_CONFLICTS: Final = ("skew.contradiction", "skew.impossible")
 _DOUBTED: Final = "their parents are missing, but may have been evicted or may be on their way"
 _TOO_FAST: Final = (
     "spans arrive faster than this check can follow; help: run spanproof check on the store"
@@ -62,7 +62,7 @@ class Inspection:
         self._options, self._state = options, state
         self._final: tuple[tuple[int, int], Answer] | None = None  # by window and size
 
-    def check_traces(self) -> None:
+    def check_traces(self, *, is_full: bool) -> None:
         """Run the checks for which whole traces suffice."""
         state, window = self._state, self._state.window
         recording = self._open([*window.select_context(), *window.entries])
@@ -73,7 +73,7 @@ class Inspection:
         arrivals = self._list_arrivals()
         early = {entry.key.hex(): entry.is_early for entry in window.entries}
         findings, n_doubted = [], 0
-        for finding in answer.findings:
+        for finding in self._withhold_conflicts(answer.findings, is_full=is_full):
             if finding.code == _MISSING_PARENT and (
                 early.get(finding.trace_id) or self._may_be_evicted(finding, arrivals)
             ):
@@ -106,14 +106,33 @@ class Inspection:
             answer = self._final[1]
             if any(entry.is_trace for entry in entries[n_final:]):
                 cut = self._check_history(entries, has_future=True)
-                known = set(map(fingerprint, cut.findings))
-                earlier = [one for one in answer.findings if fingerprint(one) not in known]
+                known = set(map(identify_fault, cut.findings))
+                earlier = [one for one in answer.findings if identify_fault(one) not in known]
                 answer = Answer(cut.findings + earlier, cut.unknown)
         arrivals = self._list_arrivals()
         contributions = list_contributions(answer.findings, arrivals, of_histories=True)
         self._database.replace(window.number, HISTORIES, contributions, arrivals[""])
         self._note_unknown(HISTORIES, answer.unknown)
         window.n_in_histories = len(entries)
+
+    def _withhold_conflicts(
+        self, findings: list[NamedFinding], *, is_full: bool
+    ) -> list[NamedFinding]:
+        """Without contradictions of clocks that traces under way may still resolve.
+
+        The first traces of a new run do not show yet that it is one, with clocks of its own.
+        """
+        window = self._state.window
+        others = [finding for finding in findings if finding.code not in _CONFLICTS]
+        if len(others) == len(findings):
+            window.conflict_since, window.is_withholding = None, False
+            return findings
+        if window.conflict_since is None:
+            window.conflict_since, window.is_withholding = window.arrival, True
+        has_lasted = window.arrival - window.conflict_since >= self._options.quiet * 1e9
+        if has_lasted or is_full or not self._state.pending.active:
+            window.is_withholding = False
+        return others if window.is_withholding else findings
 
     def _check_history(self, entries: list[Entry], *, has_future: bool) -> Answer:
         if not (traces := [entry for entry in entries if entry.is_trace]):

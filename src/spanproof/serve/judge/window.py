@@ -8,6 +8,7 @@ only on the log, and not on how often it was checked.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from operator import attrgetter
 from typing import Final
 
 import msgspec
@@ -15,6 +16,8 @@ import msgspec
 from spanproof.serve.judge.pending import Entry
 
 WEIGHT_MAX: Final = 20_000
+_BURST_WEIGHT_MAX: Final = 50_000  # under heavy load, the fixed cost of a window matters
+_BURST_NS: Final = 2 * 10**9
 _AGE_NS_MAX: Final = 15 * 60 * 10**9  # clocks get set, so old constraints must expire
 _CONTEXT_SPANS: Final = 2_000
 _CONTEXT_WEIGHT: Final = 10_000  # of metrics, and of log records without a trace
@@ -28,6 +31,8 @@ class Window(msgspec.Struct):
     n_checked       how many entries the checks of traces have seen
     n_in_histories  the same for the checks of whole histories
     has_histories   whether those have anything to check
+    conflict_since  its arrival when clocks first contradicted each other, if they still do
+    is_withholding  whether that contradiction has not been stored yet
     """
 
     number: int = 0
@@ -38,12 +43,15 @@ class Window(msgspec.Struct):
     n_checked: int = 0
     n_in_histories: int = 0
     has_histories: bool = False
+    conflict_since: int | None = None
+    is_withholding: bool = False
 
     def accepts(self, entry: Entry) -> bool:
         if not self.entries:
             return True
-        is_recent = abs(entry.arrival - self.entries[0].arrival) <= _AGE_NS_MAX
-        return is_recent and self.weight + entry.weight <= WEIGHT_MAX
+        age_ns = abs(entry.arrival - self.entries[0].arrival)
+        weight_max = _BURST_WEIGHT_MAX if age_ns <= _BURST_NS else WEIGHT_MAX
+        return age_ns <= _AGE_NS_MAX and self.weight + entry.weight <= weight_max
 
     def add(self, entry: Entry) -> None:
         if not self.entries:
@@ -80,7 +88,7 @@ class Window(msgspec.Struct):
 
 
 def count_spans(entries: Iterable[Entry]) -> int:
-    return sum(entry.spans for entry in entries)
+    return sum(map(attrgetter("spans"), entries))
 
 
 def _take_last(entries: list[Entry], weight: int) -> list[Entry]:
