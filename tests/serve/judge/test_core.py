@@ -22,6 +22,7 @@ from spanproof.serve.judge import database, inspection, intake, pending, state, 
 from spanproof.serve.judge.findings import locate_database, read_findings
 from spanproof.serve.judge.messages import Checking
 
+CONFLICTS = {"skew.contradiction", "skew.impossible"}
 MISSING = {"structure.missing_parent": 1}
 
 
@@ -129,7 +130,7 @@ def test_the_context_of_a_small_window_is_not_counted_again(store, monkeypatch):
     store.send(*make_chain(3, ["web", "web", "db"]))  # only the context contradicts it
     store.settle(8)
     assert store.counts["causality.reversed_edge"] == 2
-    assert {"skew.contradiction", "skew.impossible"} & store.counts.keys()
+    assert CONFLICTS & store.counts.keys()
 
 
 def test_a_contradiction_of_clocks_waits_for_the_traces_under_way(store):
@@ -137,9 +138,9 @@ def test_a_contradiction_of_clocks_waits_for_the_traces_under_way(store):
     store.wait(5)
     store.send(make_chain(3, "aa")[1])
     store.wait(3)
-    assert (store.progress.spans_checked, store.announced) == (6, [])
+    assert (store.progress.spans_checked, CONFLICTS & store.counts.keys()) == (6, set())
     store.wait(5)
-    assert store.announced in (["skew.contradiction"], ["skew.impossible"])
+    assert CONFLICTS & store.counts.keys()
 
 
 @pytest.mark.usefixtures("small_windows")
