@@ -57,7 +57,9 @@ class Listing:
     def __init__(self, directory: Path, reader: StoreReader) -> None:
         self._directory, self._reader = directory, reader
         self._lock = Lock()
-        self._recent = Tables(sqlite3.connect(":memory:", check_same_thread=False))
+        self._recent = Tables(
+            sqlite3.connect(":memory:", check_same_thread=False, isolation_level=None)
+        )
         self._recent.create()
         weakref.finalize(self, self._recent.connection.close)
         self._next = 0  # the position from which `_recent` lacks the records
@@ -82,7 +84,7 @@ class Listing:
     def _list_names(
         self, read: Callable[[Tables, int], tuple[set[T], bool]], deadline: Deadline
     ) -> tuple[set[T], str]:
-        with self._lock, self._recent.connection:
+        with self._lock:
             first = self._reader.usage().first
             try:
                 with read_catalog(self._directory) as catalog:
