@@ -177,7 +177,6 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import recorder
     import refinement
     import rules
-    import serve
     import services
     import shop
     import signals
@@ -188,6 +187,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
 
     import formats
     import order
+    import serve
     import simulation
 
     own = {"protobuf": protobuf, "json": json, "clickhouse": clickhouse, "memory": memory}

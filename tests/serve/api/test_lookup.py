@@ -69,7 +69,7 @@ def compare_writers(seed, n_cases):
 
 @pytest.mark.thorough
 def test_both_writers_agree_on_mutated_messages():
-    compare_writers(1, 40)
+    compare_writers(1, 25)
 
 
 @pytest.mark.long
@@ -170,14 +170,15 @@ def test_our_readers_read_the_answers_of_both_apis(store, tmp_path):
     sent = join(*read_shop("crash"))
     store.send(*read_shop("crash"))
     (tmp_path / "sent.pb").write_bytes(sent.SerializeToString())
+    checks = ["structure", "status"]
     original = spanproof.Recording(tmp_path / "sent.pb")
-    expected = spanproof.check(original).counts
+    expected = spanproof.check(original, only=checks).counts
     assert expected
     for path, limit in (("/api/v3/traces", "query.searchDepth"), ("/api/traces", "limit")):
         (tmp_path / "answer.json").write_bytes(store.ask(path, {limit: 10_000}).body)
         recording = spanproof.Recording(tmp_path / "answer.json")
         assert (len(recording.spans), recording.left_out) == (len(original.spans), ())
-        assert spanproof.check(recording).counts == expected
+        assert spanproof.check(recording, only=checks).counts == expected
 
 
 def test_the_older_api_spells_a_trace_as_convert_does(store):

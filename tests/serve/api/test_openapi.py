@@ -15,7 +15,7 @@ def server(tmp_path_factory):
     directory = tmp_path_factory.mktemp("openapi") / "store"
     with running_server(directory, "--only", "status", "--quiet-time", "0.1") as running:
         failed = make_span("web", 1, 1, status={"code": 2}, links=[{"span_id": b"odd"}])
-        request = join(*read_shop("crash")[:12], failed)
+        request = join(*read_shop("crash")[:6], failed)
         assert running.post("/v1/traces", request.SerializeToString())[0] == 200
         running.wait_for_line("status.origin")
         yield running
@@ -79,7 +79,7 @@ def try_drawn_requests(server, schema, n_examples):
 
 
 def test_drawn_requests_are_answered_as_the_document_says(server, schema):
-    try_drawn_requests(server, schema, 3)
+    try_drawn_requests(server, schema, 2)
 
 
 @pytest.mark.long

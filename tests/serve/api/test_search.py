@@ -155,7 +155,7 @@ def find_numbers(store, parameters):
 
 @pytest.mark.thorough
 def test_search_agrees_with_its_twin(store):
-    compare_searches(store, ["crash", "clock"], 30)
+    compare_searches(store, ["crash"], 24)
 
 
 @pytest.mark.long

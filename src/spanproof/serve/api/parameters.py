@@ -79,7 +79,7 @@ def read_older_search(given: Parameters) -> Query:
     attributes: dict[str, str] = {}
     for name, parse in (("tag", _parse_tag), ("tags", _parse_attributes)):
         for text in given.get(name, ()):
-            attributes |= _read({name: [text]}, name, parse, {})
+            attributes |= _read({name: [text]}, name, parse, attributes)
     start, end = _read(given, "start", _parse_count, 0), _read(given, "end", _parse_count, TIME_END)
     since, until = _check_times(start * 1000, end * 1000 + 999)
     return _check(
