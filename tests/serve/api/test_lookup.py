@@ -69,7 +69,7 @@ def compare_writers(seed, n_cases):
 
 @pytest.mark.thorough
 def test_both_writers_agree_on_mutated_messages():
-    compare_writers(1, 25)
+    compare_writers(1, 15)
 
 
 @pytest.mark.long

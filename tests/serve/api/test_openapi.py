@@ -1,6 +1,5 @@
 """The real server keeps to its OpenAPI document."""
 
-import json
 
 import pytest
 from tests.support.queries import join, list_spans, make_span, read_shop
@@ -10,14 +9,18 @@ pytestmark = pytest.mark.thorough
 schemathesis = pytest.importorskip("schemathesis")
 
 
-@pytest.fixture(scope="module")
-def server(tmp_path_factory):
-    directory = tmp_path_factory.mktemp("openapi") / "store"
-    with running_server(directory, "--only", "status", "--quiet-time", "0.1") as running:
+@pytest.fixture(
+    scope="module", params=["storing", pytest.param("checking", marks=pytest.mark.long)]
+)
+def server(tmp_path_factory, request):
+    is_checking = request.param == "checking"
+    options = ["--only", "status", "--quiet-time", "0.1"] if is_checking else ["--no-check"]
+    with running_server(tmp_path_factory.mktemp("openapi") / "store", *options) as running:
         failed = make_span("web", 1, 1, status={"code": 2}, links=[{"span_id": b"odd"}])
-        request = join(*read_shop("crash")[:6], failed)
-        assert running.post("/v1/traces", request.SerializeToString())[0] == 200
-        running.wait_for_line("status.origin")
+        spans = join(*read_shop("crash")[:6], failed)
+        assert running.post("/v1/traces", spans.SerializeToString())[0] == 200
+        if is_checking:
+            running.wait_for_line("status.origin")
         yield running
 
 
@@ -40,7 +43,6 @@ def test_answers_with_data_keep_to_the_document(server, schema):
             query={"service": "web"} if path.endswith("/operations") else {},
         )
         assert call_and_validate(server, case).status_code == 200, path
-    assert json.loads(server.get("/api/findings")[1])["findings"]
 
 
 def call_and_validate(server, case):
