@@ -83,7 +83,7 @@ def kind_of(source=LATE_CLOCK, **scaling):
 
 
 def test_input_that_does_not_fit_is_opened_on_the_local_engine(monkeypatch):
-    monkeypatch.setattr(sizes, "estimate_table_bytes", lambda _paths: 10**9)
+    monkeypatch.setattr(sizes, "estimate_table_bytes", lambda _paths, _trace: 10**9)
     monkeypatch.setattr(machine, "is_in_memory", lambda _directory: False)
     monkeypatch.setattr(machine, "measure_free_memory", lambda: 5 * 10**9)
     assert kind_of() == (Recording, [])
@@ -97,7 +97,7 @@ def test_input_that_does_not_fit_is_opened_on_the_local_engine(monkeypatch):
 
 
 def test_a_file_above_the_limit_is_opened_on_the_local_engine(monkeypatch):
-    monkeypatch.setattr(sizes, "estimate_table_bytes", lambda _paths: 10**8)
+    monkeypatch.setattr(sizes, "estimate_table_bytes", lambda _paths, _trace: 10**8)
     monkeypatch.setattr(switching, "MAX_BYTES", 10)
     kind, notes = kind_of()
     assert (kind, "is larger than" in notes[0]) == (Parted, True)

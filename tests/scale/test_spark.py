@@ -17,6 +17,7 @@ from tests.support import engine_works as works
 from tests.support.parts import as_data, compare
 from tests.support.paths import OURS, ROOT
 from tests.support.spark import find_executor, needs_spark, parent_of, repeat_number, send_or_fail
+from tests.support.stored import list_requests, make_store
 
 import spanproof
 from spanproof.errors import TraceError, UsageError
@@ -137,6 +138,17 @@ class TestInASession:
         (written,) = (tmp_path / "out").glob("*.parquet")
         wanted = without_inputs(spanproof.check(whole.traces))
         assert compare(wanted, without_inputs(spanproof.check(written))) == []
+
+    @pytest.mark.usefixtures("spark")
+    def test_a_store_and_the_segments_of_another_server(self, tmp_path):
+        requests = list_requests("one-clock")
+        make_store(tmp_path / "one", requests[::2] + requests[:2])
+        make_store(tmp_path / "other", requests[1::2])
+        paths = [tmp_path / "one", tmp_path / "other/*.segment"]
+        wanted = spanproof.check(paths, only="skew,structure,causality")
+        assert wanted.counts == spanproof.check(SHOP.with_name("one-clock.jsonl.gz")).counts != {}
+        got = spanproof.check(paths, only="skew,structure,causality", engine="spark", parts=2)
+        assert compare(as_data(wanted), as_data(got)) == []
 
     def test_a_dataframe_of_clickhouse_in_several_partitions(self, spark, tmp_path):
         path = tmp_path / "otel_traces.parquet"

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeVar, Unpack
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Integers, Mask
 from spanproof.errors import ExtractError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How, Options
 from spanproof.formats.readers import Reading, Unsettled
@@ -181,6 +181,14 @@ class Recording:
     def unsettled(self) -> list[Unsettled]:
         """Internal: what the servers' stores among the inputs may lack."""
         return [read.unsettled for read in self._contents.readings if read.unsettled]
+
+    def find_cut(self, rows: Integers) -> Mask:
+        """Internal: for these spans, whether a server may have evicted others of their trace."""
+        if not (cut := [store.cut for store in self.unsettled]):
+            return np.zeros(rows.size, np.bool_)
+        from spanproof.table.hashes import id_words
+
+        return np.isin(id_words(self.spans, "spans", "trace_id")[rows, 1], np.concatenate(cut))
 
     @property
     def is_window(self) -> bool:

@@ -23,7 +23,7 @@ from spanproof.formats.histories import (
 )
 from spanproof.formats.histories.remarks import Remarker
 from spanproof.formats.recognition import UTF8_BOM
-from spanproof.formats.source import open_source
+from spanproof.formats.source import is_stored, open_source
 from spanproof.history import History, Transactions
 
 _JSON: Final = re.compile(rb'\{\s*"|\[\s*(?:\{\s*"|\]\s*$)')
@@ -64,6 +64,8 @@ def read_histories(
     Raises TraceError with the place of what cannot be read. O(bytes).
     """
     try:
+        if is_stored(path):
+            raise NotATraceError("not a history: it is a server's store", "", "read it as traces")
         if Path(path).is_dir():
             return [Named(None, cobra.transactions(path, initial, max_bytes))]
         data = open_source(path, max_bytes=max_bytes, keep_going=False).data.tobytes()

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import os
 import sys
-import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
+from time import time_ns
 from typing import Final
 
 import numpy as np
@@ -174,7 +174,7 @@ def open_stored(path: str, trace: str = "") -> StoredInput:
             return StoredInput(
                 path=path, format=SEGMENT, stored_bytes=stamp_of(path)[0], trace=trace
             )
-        now, usage = time.time_ns(), StoreReader(Path(path)).usage()
+        now, usage = time_ns(), StoreReader(Path(path)).usage()
         return StoredInput(
             path=path,
             format=STORE,

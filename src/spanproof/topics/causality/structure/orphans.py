@@ -65,9 +65,9 @@ def find_excused(recording: Recording, rows: Integers) -> Mask:
     identity = recording.identity
     low = id_words(recording.spans, "spans", "trace_id")[rows, 1]
     has_root = np.isin(identity.trace[rows], identity.trace[identity.parent == NO_PARENT])
-    excused = np.zeros(rows.size, np.bool_)
+    excused = recording.find_cut(rows)
     for store in recording.unsettled:
-        excused |= np.isin(low, store.cut) | np.isin(low, store.arriving)
+        excused |= np.isin(low, store.arriving)
         excused |= np.isin(low, store.recent) & ~has_root
     return excused
 

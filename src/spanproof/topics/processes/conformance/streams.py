@@ -15,8 +15,8 @@ from typing import Final
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.how import How, Options
 from spanproof.formats.readers import Reading, read_file
-from spanproof.formats.source import MAX_BYTES
-from spanproof.recording.files import expand
+from spanproof.formats.source import MAX_BYTES, is_stored
+from spanproof.recording.files import expand, read_files
 from spanproof.topics.processes.conformance.cases import HEAD, holds_cases, id_of, objects
 from spanproof.topics.processes.conformance.judges import Judges
 from spanproof.topics.processes.conformance.maps import EventMap
@@ -36,7 +36,8 @@ class Stream:
 
     def __init__(self, path: str, how: How) -> None:
         self.path, self._how = path, how
-        rest = self._read(how.max_bytes or _LINE_MAX)
+        self._is_stored = is_stored(path)
+        rest = iter(()) if self._is_stored else self._read(how.max_bytes or _LINE_MAX)
         self.first = next(rest, b"")
         self._lines = chain([self.first], rest)
 
@@ -56,6 +57,9 @@ class Stream:
 
     def windows(self, size: int) -> Iterator[Reading]:
         """So many lines of OTLP at a time; a file in another format is one window."""
+        if self._is_stored:
+            yield from read_files(self.path, self._how)  # without its copies
+            return
         if Path(self.path).is_file() and not _OTLP_LINE.fullmatch(self.first):
             yield read_file(self.path, self._how)
             return

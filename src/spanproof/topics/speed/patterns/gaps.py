@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
@@ -15,8 +17,11 @@ from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS
 
 
-def tally_inside(scene: Scene) -> Tally:
-    """By service and operation. A case is a time with nothing running before a child starts."""
+def tally_inside(scene: Scene, find_cut: Callable[[Int32], Mask]) -> Tally:
+    """By service and operation. A case is a time with nothing running before a child starts.
+
+    `find_cut` marks the spans whose earlier children may have been evicted from a store.
+    """
     requests, limits = scene.requests, scene.limits
     children = _children_of_slow_spans(scene)
     if not len(children):
@@ -30,6 +35,7 @@ def tally_inside(scene: Scene) -> Tally:
     chosen &= (gap > 0) & (requests.start[after] <= np.minimum(*requests.end[[parent, entry]]))
     chosen[chosen] = ~_are_pauses(requests, before[chosen], after[chosen])
     chosen[chosen] = ~scene.are_idle(parent[chosen]) & ~scene.are_idle(entry[chosen])
+    chosen[chosen] = ~find_cut(parent[chosen])
     before, after, parent, gap = before[chosen], after[chosen], parent[chosen], gap[chosen]
 
     def describe(case: int) -> Example:

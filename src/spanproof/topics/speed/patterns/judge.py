@@ -36,7 +36,7 @@ def _tally_traces(part: Recording) -> dict[str, Tally]:
         "abandoned": abandoned.tally_abandoned(scene, attempts),
         "repeats": repeats.tally_repeats(scene),
         "pool": queues.tally_pools(scene),
-        "gap inside": gaps.tally_inside(scene),
+        "gap inside": gaps.tally_inside(scene, part.find_cut),
         "gap between": gaps.tally_between(scene),
         "serial": serial.tally_serial(scene),
     }
