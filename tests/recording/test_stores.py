@@ -78,7 +78,7 @@ def evict(directory, age):
     (directory / Evicted(end=1, spans=5, bytes=1, until=Clock(age)()).name).touch()
 
 
-@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("engine", ["memory", pytest.param("local", marks=pytest.mark.long)])
 @pytest.mark.thorough
 def test_the_report_is_that_of_the_same_data_in_a_file(tmp_path, engine):
     requests = list_requests("clock")

@@ -101,11 +101,13 @@ def run(args: argparse.Namespace) -> int:
 def _diagram(args: argparse.Namespace, spans_max: int) -> Answer:
     from spanproof.drawing.spacetime.text import print_diagram
     from spanproof.recording import Recording
+    from spanproof.recording.files import can_look_up
     from spanproof.report.picture import draw
 
+    trace = args.trace if can_look_up(args.paths, args.trace) else ""
     with options.reading(args, *args.paths) as how:
         picture = draw(
-            Recording(args.paths, names=args.config or False, **how),
+            Recording(args.paths, names=args.config or False, trace=trace, **how),
             args.trace,
             axis=args.axis,
             spans_max=spans_max,
