@@ -26,6 +26,14 @@ SLOW_TO_FIND = (  # their hunts take a second or more
     *("raft-read-on-old-round", "raft-sessions-not-in-snapshot", "raft-snapshot-keeps-conflict"),
     *("raft-truncate-always", "raft-vote-not-persisted", "paxos-learner-counts-values"),
 )
+# From seed 0, these hunts take several times as long.
+LATER_SEEDS = {
+    "figure-8": 1,
+    "index-before-term": 70,
+    "learner-counts-values": 300,
+    "lease-ignores-pause": 145,
+    "read-on-old-round": 145,
+}
 
 
 def swept(name, seeds):
@@ -55,8 +63,7 @@ def test_no_alarm_in_ten_thousand_seeds(name):
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 @pytest.mark.thorough(*SLOW_TO_FIND)
 def test_a_mutant_is_caught_by_a_schedule_of_which_no_step_can_be_left_out(tmp_path, name, mutant):
-    seed = 1 if mutant == "figure-8" else 0  # from 0, this hunt takes six times as long
-    hunt = hunted(protocol(name), mutant, seed, 5000, lambda _what: None)
+    hunt = hunted(protocol(name), mutant, LATER_SEEDS.get(mutant, 0), 5000, lambda _what: None)
     assert hunt.caught.code in protocol(name).mutants[mutant].breaks
     assert hunt.alarms == []
     (tmp_path / "saved").write_text(schedule_files.text_of(hunt.shrunk))
@@ -70,6 +77,14 @@ def test_a_mutant_is_caught_by_a_schedule_of_which_no_step_can_be_left_out(tmp_p
     assert len(steps) < 40 or mutant != "figure-8"
     taken = hunt.shrunk.taken
     assert [at for at in range(len(taken)) if fails(taken[:at] + taken[at + 1 :])] == []
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("name", "mutant"), [each for each in MUTANTS if each[1] in LATER_SEEDS])
+def test_a_mutant_that_is_slow_to_find_is_caught_from_the_first_seed(name, mutant):
+    hunt = hunted(protocol(name), mutant, 0, 5000, lambda _what: None)
+    assert hunt.caught.code in protocol(name).mutants[mutant].breaks
+    assert hunt.alarms == []
 
 
 def test_a_restarted_leader_whose_removal_is_not_committed_campaigns():

@@ -108,8 +108,8 @@ def test_traces_of_other_services_change_no_finding(seed):
                 span.attributes[key] += "2" if key.endswith("name") else ""
     both = World()
     both.spans = other.spans + world.spans
-    together = findings(both)
-    assert [one for one in together if one not in findings(other)] == findings(world)
+    together, of_other = findings(both), findings(other)
+    assert [one for one in together if one not in of_other] == findings(world)
 
 
 @pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
