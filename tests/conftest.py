@@ -26,6 +26,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--thorough", action="store_true", help="also slow tests, and all examples, as in CI"
     )
+    parser.addoption(
+        "--sample-kernels",
+        action="store_true",
+        help="with --thorough: tests marked `kernels` run a sample of their examples and cases",
+    )
     parser.addoption("--every-kernel", action="store_true", help="fail unless each one is called")
 
 
@@ -50,8 +55,11 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     is_thorough = config.getoption("--thorough")
-    if steady.INTERPRETED or not is_thorough:
-        steady.fewer_examples(items)
+    sampled = []
+    if is_thorough and config.getoption("--sample-kernels"):
+        sampled = [item for item in items if item.get_closest_marker("kernels")]
+        skipping.deselect_beyond_sample(sampled, items, config)
+    steady.fewer_examples(items if steady.INTERPRETED or not is_thorough else sampled)
     if not is_thorough and not config.getoption("--rewrite"):  # which must reach every page
         skipping.skip_thorough(items, config.args)
 

@@ -432,6 +432,7 @@ def test_the_fingerprint_changes_with_files_and_options(write):
 
 
 @pytest.mark.parametrize("name", ["healthy.jsonl.gz", "healthy.pb.gz"])
+@pytest.mark.compiled
 def test_the_estimate_is_near_the_table(name, write, tmp_path):
     path = ROOT / "examples" / "shop" / "recorded" / name
     table_bytes = sum(table.nbytes for table in read_file(str(path)).mixed.tables)

@@ -73,6 +73,7 @@ def test_traces_that_differ_only_in_their_trace_id_tie_as_in_the_whole(seed):
 
 
 @pytest.mark.thorough
+@pytest.mark.compiled
 def test_the_shop_in_short_stretches():
     judge_lawfully(
         ROOT / "examples/shop/recorded/healthy.jsonl.gz", 3, replace(LOW, stretch_spans=9)

@@ -2,6 +2,7 @@
 
 `@pytest.mark.thorough` leaves a test to `--thorough`. Of a parametrised test, `thorough(every=4)`
 still runs every fourth case, and `thorough("a", "b")` all cases but those with these ids.
+CI runs tests marked `kernels` three times: once in full, and twice with `--sample-kernels`.
 """
 
 from __future__ import annotations
@@ -32,6 +33,21 @@ def skip_thorough(items: list[pytest.Item], arguments: list[str]) -> None:
             if is_left_out:
                 item.add_marker(pytest.mark.skip(THOROUGH))
             n_cases[test] += 1
+
+
+def deselect_beyond_sample(
+    sampled: list[pytest.Item], items: list[pytest.Item], config: pytest.Config
+) -> None:
+    """Takes out of `items` the cases of the sampled tests that `thorough(every=…)` passes over."""
+    n_cases, left_out = Counter(), set()
+    for item in sampled:
+        test, mark = item.nodeid.partition("[")[0], item.get_closest_marker("thorough")
+        if mark and not item.get_closest_marker("long"):
+            if n_cases[test] % mark.kwargs.get("every", 1):
+                left_out.add(item)
+            n_cases[test] += 1
+    config.hook.pytest_deselected(items=[item for item in items if item in left_out])
+    items[:] = [item for item in items if item not in left_out]
 
 
 def report_skipped(reporter: pytest.TerminalReporter) -> None:

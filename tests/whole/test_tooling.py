@@ -105,6 +105,50 @@ def test_listed(n): assert n != 3
 """
 
 
+SAMPLED = """
+import pytest
+from hypothesis import given, settings, strategies
+drawn = []
+
+@pytest.mark.parametrize("n", range(5))
+@pytest.mark.thorough(every=2)
+@pytest.mark.kernels
+def test_cases_of_a_kernel(n): assert n % 2 == 0
+
+@given(strategies.integers())
+@settings(max_examples=100)
+@pytest.mark.thorough
+@pytest.mark.kernels
+def test_examples_of_a_kernel(n): drawn.append("kernel")
+
+@given(strategies.integers())
+@settings(max_examples=100)
+def test_other_examples(n): drawn.append("other")
+
+@pytest.mark.parametrize("n", range(5))
+@pytest.mark.thorough(every=2)
+def test_other_cases(n): assert (drawn.count("kernel"), drawn.count("other")) == (20, 100)
+"""
+
+
+def run_pytest(folder, source, *arguments):
+    (folder / "test_it.py").write_text(source)
+    return subprocess.run(
+        [sys.executable, "-m", "pytest", "-q", "-p", "tests.conftest", "--color=no", *arguments],
+        cwd=folder,
+        env=os.environ | {"PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": ""},
+        capture_output=True,
+        text=True,
+        check=False,
+    ).stdout
+
+
+@pytest.mark.thorough
+def test_only_tests_of_kernels_are_sampled(tmp_path):
+    output = run_pytest(tmp_path, SAMPLED, "--thorough", "--sample-kernels")
+    assert "\n10 passed, 2 deselected" in output
+
+
 @pytest.mark.parametrize(
     ("argument", "outcome"),
     [
@@ -114,15 +158,7 @@ def test_listed(n): assert n != 3
     ],
 )
 def test_slow_tests_are_named_when_skipped_and_run_when_asked_for(tmp_path, argument, outcome):
-    (tmp_path / "test_it.py").write_text(MARKED)
-    output = subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "-p", "tests.conftest", "--color=no", argument],
-        cwd=tmp_path,
-        env=os.environ | {"PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": ""},
-        capture_output=True,
-        text=True,
-        check=False,
-    ).stdout
+    output = run_pytest(tmp_path, MARKED, argument)
     assert outcome in output
     assert ("./run test --thorough" in output) == ("skipped" in outcome)
 
