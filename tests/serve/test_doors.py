@@ -181,6 +181,19 @@ def test_answers_wait_for_the_store_also_while_the_doors_stop(doors, threads):
     assert [stop.result() for stop in stops] == [None, None]
 
 
+def test_each_waiting_sender_gets_its_own_answer(doors, threads):
+    doors.store.is_holding = True
+    waiting = [
+        (threads.submit(doors.post, BODY), doors.store.held.get(timeout=PATIENCE)) for _ in range(6)
+    ]
+    for i, (_, held) in reversed(list(enumerate(waiting))):
+        if i % 2:
+            held.set_exception(OSError("fsync failed"))
+        else:
+            held.set_result(None)
+    assert [answer.result().status for answer, _ in waiting] == [200, 503] * 3
+
+
 def test_a_stalled_sender_does_not_keep_the_door_from_stopping(doors, monkeypatch):
     monkeypatch.setattr("spanproof.serve.http._STOP_SECONDS", 0.01)
     with doors.connect() as connection:

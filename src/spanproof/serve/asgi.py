@@ -6,8 +6,9 @@ The event loop only validates small protobuf requests; all other work runs in th
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Awaitable, Callable, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final, TypeAlias
@@ -50,6 +51,35 @@ class _DisconnectError(Exception):
     """The client left before its body was complete."""
 
 
+class _Replies:
+    """As `asyncio.wrap_future`, but all the replies of one fsync wake the event loop once."""
+
+    def __init__(self) -> None:
+        self._ready: deque[tuple[asyncio.Future[Reply], Reply]] = deque()
+        self._is_waking = False
+
+    def wait_for(self, reply: Future[Reply]) -> asyncio.Future[Reply]:
+        loop = asyncio.get_running_loop()
+        waiter = loop.create_future()
+
+        def hand_over(done: Future[Reply]) -> None:
+            self._ready.append((waiter, done.result()))
+            if not self._is_waking:
+                self._is_waking = True
+                with suppress(RuntimeError):  # the door has stopped
+                    loop.call_soon_threadsafe(self._deliver)
+
+        reply.add_done_callback(hand_over)
+        return waiter
+
+    def _deliver(self) -> None:
+        self._is_waking = False  # first, so that no reply is left behind
+        while self._ready:
+            waiter, reply = self._ready.popleft()
+            if not waiter.cancelled():
+                waiter.set_result(reply)
+
+
 class Application:
     """Answers one request a call."""
 
@@ -60,6 +90,7 @@ class Application:
         self._query_threads = ThreadPoolExecutor(4, "query")
         self._probe_threads = ThreadPoolExecutor(1, "probe")
         self._queries = 0
+        self._replies = _Replies()
 
     def close(self) -> None:
         for threads in (self._export_threads, self._query_threads, self._probe_threads):
@@ -73,7 +104,9 @@ class Application:
             return
         except Exception as error:  # noqa: BLE001 - one request must not end the server
             response = error_response(500, self._receiver.report_failure(error))
-        added = [("content-length", str(len(response.body))), *_SAFETY_HEADERS]
+        added = [("content-length", str(len(response.body)))]
+        if response.status != 200 or scope["path"] not in _SIGNALS:  # not on the hot path
+            added += _SAFETY_HEADERS
         if response.content_type:
             added.append(("content-type", response.content_type))
         if self._access.allowed_origins:
@@ -145,7 +178,7 @@ class Application:
             else:
                 work = self._export_threads.submit(self._receiver.receive, *request)
                 reply = await asyncio.wrap_future(work)
-            return reply.result() if reply.done() else await asyncio.wrap_future(reply)
+            return reply.result() if reply.done() else await self._replies.wait_for(reply)
 
     async def _read_body(self, receive: Receive, reservation: Reservation) -> bytes:
         limits = self._receiver.limits
