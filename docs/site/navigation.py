@@ -19,6 +19,7 @@ GROUPS: Final = {
         "docs/install": "Install",
         "docs/first-check": "Your first check",
         "docs/get-traces": "Get your traces",
+        "docs/serve": "The server",
         "docs/verdicts": "Verdicts",
         "docs/faq": "FAQ and glossary",
     },

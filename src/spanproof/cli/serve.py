@@ -49,6 +49,7 @@ def parser() -> argparse.ArgumentParser:
         "then print the report of `check`.",
         _EPILOG,
     )
+    parser.usage = "%(prog)s [options] [-- COMMAND…]"
     parser.add_argument(
         "command", nargs="*", metavar="COMMAND", help="a program and its arguments, after --"
     )
