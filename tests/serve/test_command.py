@@ -90,20 +90,21 @@ def test_a_command_exports_by_either_protocol_with_the_token(tmp_path, monkeypat
     ("spans", "ending", "status", "text"),
     [
         ([SPAN], 7, 7, "ended with status 7"),
-        ([BACKWARDS], 0, 1, "error "),
+        ([BACKWARDS], 0, 1, "structure.end_before_start"),
         ([SPAN, SPAN | {"spanId": "0" * 16}], 0, 3, "rejected 1 item"),
         ([], 0, 2, "sent no telemetry"),
     ],
 )
 def test_a_run_fails_if_the_command_or_the_check_does(spans, ending, status, text, capsys):
-    assert cli.main(["serve", *post(spans, ending)]) == status
+    assert cli.main(["serve", "--fail-on", "warning", *post(spans, ending)]) == status
     assert text in "".join(capsys.readouterr())
 
 
 @pytest.mark.thorough
 def test_a_baseline_of_one_run_serves_the_next():
-    assert cli.main(["serve", "--write-baseline", "known.json", *post([BACKWARDS], 0)]) == 0
-    assert cli.main(["serve", "--baseline", "known.json", *post([BACKWARDS], 0)]) == 0
+    for option in ("--write-baseline", "--baseline"):
+        line = ["serve", "--fail-on", "warning", option, "known.json", *post([BACKWARDS], 0)]
+        assert cli.main(line) == 0
 
 
 @pytest.mark.thorough
