@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import os
 import random
 import shutil
 import threading
@@ -104,14 +105,14 @@ def test_a_lookup_reads_one_block_of_a_segment_and_keeps_little(tmp_path, monkey
                 for _ in range(4)
             )
         )
-    reader, sizes, read_at = StoreReader(tmp_path), [], segments._read_at
+    reader, sizes, read = StoreReader(tmp_path), [], os.read
     tracemalloc.start()
     try:
         reader.usage()
         assert tracemalloc.get_traced_memory()[0] < 4 * 5000
     finally:
         tracemalloc.stop()
-    monkeypatch.setattr(segments, "_read_at", lambda *at: sizes.append(at[2]) or read_at(*at))
+    monkeypatch.setattr(os, "read", lambda *at: sizes.append(at[1]) or read(*at))
     assert reader.find([draw.randbytes(16)]) == []
     assert len(sizes) == 4
     assert max(sizes) <= segments.BLOCK_BYTES

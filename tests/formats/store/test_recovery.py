@@ -37,7 +37,7 @@ class Crashes:
         self.states = {}  # the files → how many requests must have outlasted the crash
         self._directory, self._stack, self._lock = directory, files, threading.RLock()
         self._open, self._synced, self._synced_names, self._removed = {}, {}, {}, set()
-        for name in ("write", "fsync", "replace", "unlink"):
+        for name in ("writev", "fsync", "replace", "unlink"):
             patch.setattr(os, name, self._watch(name, getattr(os, name)))
 
     def _watch(self, name, call):

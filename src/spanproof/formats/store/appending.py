@@ -80,11 +80,8 @@ class OpenLog:
             )
             pieces += [frames.encode_head(self._marker, label, entry.keys), entry.data]
             self._position += 1
-        rest = memoryview(b"".join(pieces))
-        size = self.size + len(rest)
         try:
-            while rest:
-                rest = rest[os.write(self._file.fileno(), rest) :]
+            disk.write_all(self._file.fileno(), pieces)
             disk.sync_file(self._file.fileno())
         except OSError:
             with suppress(OSError):
@@ -92,7 +89,7 @@ class OpenLog:
             raise
         if not os.fstat(self._file.fileno()).st_nlink:
             raise OSError(errno.ENOENT, "the open log was deleted")
-        self.size = size
+        self.size += sum(map(len, pieces))
         if self.first_arrival is None:
             self.first_arrival = entries[0][0]
 

@@ -10,12 +10,27 @@ from __future__ import annotations
 import errno
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, Final
 
 from spanproof.formats.store.directory import PARTIAL
+
+_PIECES_MAX: Final = 1024  # IOV_MAX of Linux, macOS and the BSDs
+
+
+def write_all(descriptor: int, pieces: Sequence[bytes]) -> None:
+    """Write the pieces in few calls and, where the system can, without copying them."""
+    for start in range(0, len(pieces), _PIECES_MAX):
+        some = pieces[start : start + _PIECES_MAX]
+        written = 0
+        if sys.platform != "win32":
+            written = os.writev(descriptor, some)
+        if written < sum(map(len, some)):
+            rest = memoryview(b"".join(some))[written:]
+            while rest:
+                rest = rest[os.write(descriptor, rest) :]
 
 
 def sync_file(descriptor: int) -> None:

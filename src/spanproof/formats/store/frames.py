@@ -61,10 +61,10 @@ class Frame(NamedTuple):
 
 
 def hash_trace_ids(trace_ids: bytes) -> np.ndarray:
-    """The sorted, distinct keys of ids of 16 bytes each. An id of zeros has no key."""
-    halves = np.frombuffer(trace_ids, KEY).reshape(-1, 2)
-    high, low = halves[(halves[:, 0] | halves[:, 1]) != 0].T
-    keys = np.sort(high * _MIXER ^ low)
+    """The sorted, distinct keys of ids of 16 bytes each."""
+    halves = np.frombuffer(trace_ids, KEY)
+    keys = halves[::2] * _MIXER ^ halves[1::2]
+    keys.sort()
     is_new = np.ones(len(keys), bool)
     is_new[1:] = keys[1:] != keys[:-1]
     return keys[is_new].astype(KEY, copy=False)

@@ -60,7 +60,7 @@ class StoreReader:
 
         An id may lack its trailing zero bytes, as NumPy gives it.
         """
-        padded = (one.ljust(_TRACE_ID_BYTES, b"\0") for one in trace_ids)
+        padded = (one.ljust(_TRACE_ID_BYTES, b"\0") for one in trace_ids if any(one))
         keys = hash_trace_ids(b"".join(one for one in padded if len(one) == _TRACE_ID_BYTES))
         found: list[Record] = []
         for number in self._files.refresh().files if len(keys) else ():

@@ -6,7 +6,7 @@
     index    an ENTRY for each trace of each record, sorted by key, in blocks of BLOCK_ENTRIES
     fences   the first key of each block, then the CRC-32 of each block
 
-Only the header and the fences stay in memory, about 2 kB. Looking up a trace reads one block.
+Only the header and the fences stay in memory, about 3 kB. Looking up a trace reads one block.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import zlib
 from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Iterator
-from pathlib import PurePath
+from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple
 
 import numpy as np
@@ -39,13 +39,13 @@ ROW: Final = np.dtype(
     ]
 )
 ENTRY: Final = np.dtype([("key", "<u8"), ("offset", "<u4")])
-BLOCK_ENTRIES: Final = 512
+BLOCK_ENTRIES: Final = 256
 BLOCK_BYTES: Final = BLOCK_ENTRIES * ENTRY.itemsize
 _PREFIX: Final = struct.Struct("<8sII")  # magic, version, checksum
 _FIELDS: Final = struct.Struct("<8s3Q8Q")
 HEADER_BYTES: Final = _PREFIX.size + _FIELDS.size
 _FENCE_BYTES: Final = 12
-_FEW_KEYS: Final = 4  # up to here, searching the bytes is faster than starting NumPy
+_READ_FLAGS: Final = os.O_RDONLY | getattr(os, "O_BINARY", 0)
 
 
 class Header(NamedTuple):
@@ -135,11 +135,13 @@ class Segment:
 
     def read_traces(self, keys: np.ndarray) -> Iterator[Record]:
         """The records that have one of the sorted keys."""
-        data = self._read_blocks(self._choose_blocks(keys))
-        if len(keys) <= _FEW_KEYS and not any(
-            key.to_bytes(8, "little") in data for key in keys.tolist()
-        ):
-            return iter(())
+        if len(keys) > len(self._fences):
+            data = self._read_blocks(range(len(self._fences)))
+        else:
+            numbers = keys.tolist()
+            data = self._read_blocks(self._choose_blocks(numbers))
+            if len(numbers) == 1 and numbers[0].to_bytes(8, "little") not in data:
+                return iter(())  # the usual case, in which NumPy would take most of the time
         entries = np.frombuffer(data, ENTRY)
         known = np.ascontiguousarray(entries["key"])
         lows, highs = np.searchsorted(known, keys), np.searchsorted(known, keys, "right")
@@ -154,31 +156,34 @@ class Segment:
                 if record := frames.read_record(file, self._header.marker, offset, self._size):
                     yield record
                 else:
-                    self._report(f"{PurePath(self._path).name} is damaged at byte {offset}")
+                    self._report(f"{Path(self._path).name} is damaged at byte {offset}")
 
-    def _choose_blocks(self, keys: np.ndarray) -> Iterable[int]:
+    def _choose_blocks(self, keys: list[int]) -> list[int]:
         fences = self._fences
-        if len(keys) > len(fences):
-            return range(len(fences))
         blocks: set[int] = set()
-        for key in keys.tolist():  # the entries of one key may fill several blocks
-            blocks.update(range(max(bisect_left(fences, key) - 1, 0), bisect_right(fences, key)))
+        for key in keys:  # the entries of one key may fill several blocks
+            blocks.update(range((bisect_left(fences, key) or 1) - 1, bisect_right(fences, key)))
         return sorted(blocks)
 
     def _read_blocks(self, blocks: Iterable[int]) -> bytes:
+        """Every lookup does this for every segment, so it avoids the cost of a file object."""
         pieces = []
-        with self._open(buffering=0) as file:
+        descriptor = os.open(self._path, _READ_FLAGS)
+        try:
             for block in blocks:
                 start = self._index_offset + block * BLOCK_BYTES
-                pieces.append(_read_at(file, start, min(BLOCK_BYTES, self._index_end - start)))
+                os.lseek(descriptor, start, os.SEEK_SET)
+                pieces.append(os.read(descriptor, min(BLOCK_BYTES, self._index_end - start)))
                 if zlib.crc32(pieces[-1]) != self._checksums[block]:
                     raise self._refuse("index")
+        finally:
+            os.close(descriptor)
         return b"".join(pieces)
 
-    def _open(self, buffering: int = -1) -> BinaryIO:
-        if isinstance(self._path, Uri):
-            return open_binary(self._path)
-        return open(self._path, "rb", buffering)  # noqa: PTH123 - a Path costs more than the call
+    def _open(self) -> BinaryIO:
+        return (
+            open_binary(self._path) if isinstance(self._path, Uri) else Path(self._path).open("rb")
+        )
 
     def _refuse(self, part: str) -> DamagedIndexError:
         return DamagedIndexError(f"the segment's {part} is damaged", path=self._path)

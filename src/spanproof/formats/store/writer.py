@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 UNWRITTEN_BYTES_MAX: Final = 128 << 20
 _REQUEST_OVERHEAD: Final = 2048  # bytes of memory; counted so that tiny requests are bounded too
-_GROUP_BYTES: Final = 8 << 20  # a group is copied to be written at once
+_GROUP_BYTES: Final = 8 << 20  # bounds how long the first request of a group waits
 _CLOSED: Final = "the store is closed"
 
 
