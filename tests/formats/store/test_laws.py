@@ -7,7 +7,6 @@ import os
 import random
 import shutil
 import threading
-import tracemalloc
 
 import pytest
 from tests.support.paths import ROOT
@@ -96,25 +95,24 @@ def test_an_id_may_lack_its_trailing_zeros(tmp_path):
     assert reader.find([b"", bytes(16), b"\7" + bytes(16)]) == []
 
 
-def test_a_lookup_reads_one_block_of_a_segment_and_keeps_little(tmp_path, monkeypatch):
+@pytest.mark.parametrize("n_filters", [0, 2, 4])
+def test_a_lookup_reads_one_block_of_the_segments_without_a_filter(
+    tmp_path, monkeypatch, n_filters
+):
+    monkeypatch.setattr("spanproof.formats.store.files.FILTER_BYTES_MAX", n_filters * 5100)
     draw = random.Random(1)
+    counted = [(number + 1).to_bytes(16) for number in range(20_100)]  # the hardest to hash
+    requests = [make_request(draw, "logs", counted[i:20_000:4]) for i in range(4)]
     with open_writer(tmp_path, seal_bytes=1) as writer:
-        writer.store(
-            *(
-                make_request(draw, "logs", [draw.randbytes(16) for _ in range(5000)])
-                for _ in range(4)
-            )
-        )
+        writer.store(*requests)
     reader, sizes, read = StoreReader(tmp_path), [], os.read
-    tracemalloc.start()
-    try:
-        reader.usage()
-        assert tracemalloc.get_traced_memory()[0] < 4 * 5000
-    finally:
-        tracemalloc.stop()
+    for i, request in enumerate(requests):
+        assert data_of(reader.find([counted[i]])) == [request.data]
+    assert data_of(reader.find(counted)) == data_of(requests)
     monkeypatch.setattr(os, "read", lambda *at: sizes.append(at[1]) or read(*at))
-    assert reader.find([draw.randbytes(16)]) == []
-    assert len(sizes) == 4
+    absent = [bytes(8) + draw.randbytes(8) for _ in range(100)]
+    assert not any(reader.find([trace_id]) for trace_id in absent)
+    assert 90 * (4 - n_filters) <= len(sizes) <= 100 * (4 - n_filters) + 7 * n_filters
     assert max(sizes) <= segments.BLOCK_BYTES
 
 

@@ -7,12 +7,16 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final, TypeVar
 
+import numpy as np
+
 from spanproof.formats.store.directory import LOG, Listing, list_names, parse_names
+from spanproof.formats.store.filters import Filters
 from spanproof.formats.store.logs import Log
 from spanproof.formats.store.records import Summary
 from spanproof.formats.store.segments import DamagedIndexError, Segment
 
 T = TypeVar("T")
+FILTER_BYTES_MAX: Final = 8 << 20  # a segment beyond this costs each lookup one read
 _DAMAGE_LINES_MAX: Final = 1000
 
 
@@ -25,6 +29,7 @@ class StoreFiles:
         self._names: list[str] = []
         self._listing = parse_names(())
         self._opened: dict[str, Log | Segment] = {}
+        self._filtered: tuple[Listing, Filters, list[int]] = self._listing, Filters({}), []
         self._damage: dict[str, None] = {}
 
     @property
@@ -65,6 +70,29 @@ class StoreFiles:
         """The totals and the size of the file of that number; zeros if it was evicted."""
         return next(self.read(number, lambda file: iter([file.summarize()])), (Summary(), 0))
 
+    def choose(self, keys: np.ndarray) -> list[tuple[int, np.ndarray]]:
+        """The number of each file that may have some of the keys, ascending, with those keys."""
+        listing = self.refresh()
+        filtered, filters, others = self._filtered
+        if filtered is not listing:
+            filters = self._load_filters(listing, filters.by_number)
+            others = [number for number in listing.files if number not in filters.by_number]
+            self._filtered = listing, filters, others
+        return sorted((dict(filters.sift(keys)) | dict.fromkeys(others, keys)).items())
+
+    def _load_filters(self, listing: Listing, loaded: dict[int, np.ndarray]) -> Filters:
+        """Those of the newest segments, as many as fit."""
+        chosen, room = {}, FILTER_BYTES_MAX
+        for number, name in reversed(listing.files.items()):
+            words = loaded.get(number)
+            if words is None and not name.endswith(LOG):
+                words = next(self.read(number, _read_filter), None)
+            if words is not None:
+                if (room := room - words.nbytes) < 0:
+                    break
+                chosen[number] = words
+        return Filters(chosen)
+
     def _ask(self, name: str, question: Callable[[Log | Segment], Iterator[T]]) -> Iterator[T]:
         try:
             if (file := self._opened.get(name)) is None:
@@ -78,3 +106,7 @@ class StoreFiles:
     def _report(self, line: str) -> None:
         if len(self._damage) < _DAMAGE_LINES_MAX:
             self._damage[line] = None
+
+
+def _read_filter(file: Log | Segment) -> Iterator[np.ndarray]:
+    return iter([file.read_filter()] if isinstance(file, Segment) else [])

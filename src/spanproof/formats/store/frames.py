@@ -29,7 +29,7 @@ _LABEL: Final = struct.Struct("<4Q6I")
 _HEAD_BYTES: Final = _PREFIX.size + _LABEL.size
 _SEARCH_BYTES: Final = 2**20
 _PROTOBUF_BYTES_MAX: Final = 2**31
-_MIXER: Final = np.uint64(0x9E3779B97F4A7C15)  # odd, so that multiplying by it loses nothing
+MIXER: Final = np.uint64(0x9E3779B97F4A7C15)  # odd, so that multiplying by it loses nothing
 
 
 class Label(NamedTuple):
@@ -63,7 +63,7 @@ class Frame(NamedTuple):
 def hash_trace_ids(trace_ids: bytes) -> np.ndarray:
     """The sorted, distinct keys of ids of 16 bytes each."""
     halves = np.frombuffer(trace_ids, KEY)
-    keys = halves[::2] * _MIXER ^ halves[1::2]
+    keys = halves[::2] * MIXER ^ halves[1::2]
     keys.sort()
     is_new = np.ones(len(keys), bool)
     is_new[1:] = keys[1:] != keys[:-1]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+import time
 from pathlib import Path
 from typing import BinaryIO, Final
 
@@ -20,6 +21,8 @@ from spanproof.formats.store.directory import (
 )
 
 _NAMES_IN_NEW_STORE: Final = {LOCK, PARTIAL, "lost+found", "findings", "catalog"}
+_ATTEMPTS: Final = 10
+_PAUSE_SECONDS: Final = 0.03
 _held: Final[set[BinaryIO]] = set()
 
 
@@ -79,18 +82,23 @@ def _require_usable(directory: Path) -> None:
 
 
 def _lock(file: BinaryIO, directory: Path) -> None:
-    try:
-        if sys.platform == "win32":
-            import msvcrt
+    """Try for a moment: a reader holds a free lock briefly to see whether a server runs."""
+    for _ in range(_ATTEMPTS):
+        try:
+            if sys.platform == "win32":
+                import msvcrt
 
-            msvcrt.locking(file.fileno(), msvcrt.LK_NBLCK, 1)
+                msvcrt.locking(file.fileno(), msvcrt.LK_NBLCK, 1)
+            else:
+                import fcntl
+
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except (BlockingIOError, PermissionError):
+            time.sleep(_PAUSE_SECONDS)
         else:
-            import fcntl
-
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except (BlockingIOError, PermissionError):
-        message = f"another server is writing to {directory}"
-        raise UsageError(message, "stop it, or choose another directory") from None
+            return
+    message = f"another server is writing to {directory}"
+    raise UsageError(message, "stop it, or choose another directory")
 
 
 def _close_inherited_locks() -> None:

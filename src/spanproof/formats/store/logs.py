@@ -52,11 +52,11 @@ class Log:
             return self._read(chosen[::-1])
 
     def read_traces(self, keys: np.ndarray) -> Iterator[Record]:
-        """The records that have one of the sorted keys."""
+        """The records that have one of the sorted keys, of which there is at least one."""
         with self._lock:
             self._extend()
             known = np.frombuffer(bytes(self._keys), frames.KEY)
-            hits = np.flatnonzero(np.isin(known, keys, kind="sort"))
+            hits = np.flatnonzero(keys.take(np.searchsorted(keys, known), mode="clip") == known)
             rows = np.searchsorted(np.array(self._key_ends), hits, "right")
             return self._read([self._offsets[row] for row in sorted(set(rows.tolist()))])
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from operator import methodcaller
 from pathlib import Path
 from typing import Final
 
@@ -63,8 +64,8 @@ class StoreReader:
         padded = (one.ljust(_TRACE_ID_BYTES, b"\0") for one in trace_ids if any(one))
         keys = hash_trace_ids(b"".join(one for one in padded if len(one) == _TRACE_ID_BYTES))
         found: list[Record] = []
-        for number in self._files.refresh().files if len(keys) else ():
-            found += self._files.read(number, lambda file: file.read_traces(keys))
+        for number, some in self._files.choose(keys) if len(keys) else ():
+            found += self._files.read(number, methodcaller("read_traces", some))
         return found
 
     def usage(self) -> Usage:

@@ -13,6 +13,7 @@ import pyarrow as pa
 from spanproof.formats.store import disk, frames, segments
 from spanproof.formats.store.damage import IntactFrames, set_aside
 from spanproof.formats.store.directory import SEGMENT, parse_marker
+from spanproof.formats.store.filters import build_filter
 from spanproof.formats.store.records import Summary
 
 
@@ -48,12 +49,11 @@ def write_segment(
         offset += file.write(frames.encode_head(marker, label, frame.keys) + payload)
     offsets = np.repeat(np.frombuffer(rows, segments.ROW)["offset"], key_counts)
     index = _sort_index(np.frombuffer(keys, frames.KEY), offsets)
-    fences = _encode_fences(index)
-    file.writelines((rows, index.tobytes(), fences))
+    bloom, fences = build_filter(index["key"]), _encode_fences(index)
+    file.writelines((rows, index.tobytes(), bloom, fences))
+    checksums = zlib.crc32(rows), zlib.crc32(bloom)
     file.seek(0)
-    file.write(
-        segments.Header(marker, offset, zlib.crc32(rows), len(index), summary).encode(fences)
-    )
+    file.write(segments.Header(marker, offset, *checksums, len(index), summary).encode(fences))
 
 
 def _compress(label: frames.Label, payload: bytes) -> tuple[frames.Label, bytes]:

@@ -4,6 +4,7 @@
     frames   as in the log, with compressed payloads
     table    a ROW for each record
     index    an ENTRY for each trace of each record, sorted by key, in blocks of BLOCK_ENTRIES
+    filter   a Bloom filter of the keys
     fences   the first key of each block, then the CRC-32 of each block
 
 Only the header and the fences stay in memory, about 3 kB. Looking up a trace reads one block.
@@ -26,6 +27,7 @@ from spanproof.errors import TraceError
 from spanproof.formats.storage import Uri, open_binary
 from spanproof.formats.store import frames
 from spanproof.formats.store.directory import VERSION
+from spanproof.formats.store.filters import count_words
 from spanproof.formats.store.records import Record, Summary
 
 MAGIC: Final = b"\x89SPANSEG"
@@ -42,7 +44,7 @@ ENTRY: Final = np.dtype([("key", "<u8"), ("offset", "<u4")])
 BLOCK_ENTRIES: Final = 256
 BLOCK_BYTES: Final = BLOCK_ENTRIES * ENTRY.itemsize
 _PREFIX: Final = struct.Struct("<8sII")  # magic, version, checksum
-_FIELDS: Final = struct.Struct("<8s3Q8Q")
+_FIELDS: Final = struct.Struct("<8s4Q8Q")
 HEADER_BYTES: Final = _PREFIX.size + _FIELDS.size
 _FENCE_BYTES: Final = 12
 _READ_FLAGS: Final = os.O_RDONLY | getattr(os, "O_BINARY", 0)
@@ -54,8 +56,15 @@ class Header(NamedTuple):
     marker: bytes
     table_offset: int
     table_checksum: int
+    filter_checksum: int
     n_entries: int
     summary: Summary
+
+    @staticmethod
+    def decode(head: bytes) -> Header:
+        """The header at the start of a file. Its checksum is not tested."""
+        marker, offset, table, bloom, n_entries, *totals = _FIELDS.unpack_from(head, _PREFIX.size)
+        return Header(marker, offset, table, bloom, n_entries, Summary(*totals))
 
     def encode(self, fences: bytes) -> bytes:
         """The bytes at the start of the file."""
@@ -85,14 +94,14 @@ class Segment:
             if version > VERSION:
                 found = f"the segment has format {version}, newer than this release's {VERSION}"
                 raise DamagedIndexError(found, hint="upgrade spanproof", path=self._path)
-            marker, table_offset, table_checksum, n, *totals = _FIELDS.unpack(head[_PREFIX.size :])
-            self._header = Header(marker, table_offset, table_checksum, n, Summary(*totals))
-            self._index_offset = table_offset + self._header.summary.records * ROW.itemsize
-            self._index_end = self._index_offset + n * ENTRY.itemsize
-            n_blocks = -(-n // BLOCK_ENTRIES)
-            if self._index_end + n_blocks * _FENCE_BYTES != self._size:
+            header = self._header = Header.decode(head)
+            self._index_offset = header.table_offset + header.summary.records * ROW.itemsize
+            self._index_end = self._index_offset + header.n_entries * ENTRY.itemsize
+            self._filter_end = self._index_end + count_words(header.n_entries) * frames.KEY.itemsize
+            n_blocks = -(-header.n_entries // BLOCK_ENTRIES)
+            if self._filter_end + n_blocks * _FENCE_BYTES != self._size:
                 raise self._refuse("length")
-            fences = _read_at(file, self._index_end, n_blocks * _FENCE_BYTES)
+            fences = _read_at(file, self._filter_end, n_blocks * _FENCE_BYTES)
         if zlib.crc32(head[_PREFIX.size :] + fences) != checksum:
             raise self._refuse("header")
         numbers = struct.unpack(f"<{n_blocks}Q{n_blocks}I", fences)
@@ -111,6 +120,14 @@ class Segment:
         if zlib.crc32(table) != self._header.table_checksum:
             raise self._refuse("table")
         return np.frombuffer(table, ROW)
+
+    def read_filter(self) -> np.ndarray:
+        """The words of the filter."""
+        with self._open() as file:
+            words = _read_at(file, self._index_end, self._filter_end - self._index_end)
+        if zlib.crc32(words) != self._header.filter_checksum:
+            raise self._refuse("filter")
+        return np.frombuffer(words, frames.KEY)
 
     def read_range(self, start: int, stop: int) -> Iterator[Record]:
         """The records from one position up to another."""
@@ -141,7 +158,7 @@ class Segment:
             numbers = keys.tolist()
             data = self._read_blocks(self._choose_blocks(numbers))
             if len(numbers) == 1 and numbers[0].to_bytes(8, "little") not in data:
-                return iter(())  # the usual case, in which NumPy would take most of the time
+                return iter(())  # NumPy would take most of the time
         entries = np.frombuffer(data, ENTRY)
         known = np.ascontiguousarray(entries["key"])
         lows, highs = np.searchsorted(known, keys), np.searchsorted(known, keys, "right")
@@ -166,7 +183,7 @@ class Segment:
         return sorted(blocks)
 
     def _read_blocks(self, blocks: Iterable[int]) -> bytes:
-        """Every lookup does this for every segment, so it avoids the cost of a file object."""
+        """A lookup may do this for many segments, so it avoids the cost of a file object."""
         pieces = []
         descriptor = os.open(self._path, _READ_FLAGS)
         try:
