@@ -8,8 +8,9 @@ from tests.support.judged_store import judged_store, make_options, read_shop_req
 from tests.support.shop_runs import RECORDED
 
 import spanproof
-from spanproof.report.known import fingerprint, services
+from spanproof.report.known import services
 from spanproof.serve.judge import window
+from spanproof.serve.judge.contributions import identify_fault
 
 RUNS = sorted(path.name.removesuffix(".jsonl.gz") for path in RECORDED.glob("*.jsonl.gz"))
 PAIRS = ["healthy clock", "clock healthy", "healthy stale", "race lost", "healthy deadlock"]
@@ -31,12 +32,12 @@ def assert_agrees(directory, runs, beat):
         store.settle(61)
         expected = [finding for run in runs for finding in check(run)]
         assert {(one.fingerprint, one.code): one.count for one in store.findings} == Counter(
-            (fingerprint(one), one.code) for one in expected
+            (identify_fault(one), one.code) for one in expected
         )
         assert {(one.code, name) for one in store.findings for name in one.services} == {
             (one.code, name) for one in expected for name in services(one)
         }
-        causes = {fingerprint(one): one.code for one in expected if not one.explained_by}
+        causes = {identify_fault(one): one.code for one in expected if not one.explained_by}
         assert sorted(store.announced) == sorted(causes.values())
 
 

@@ -20,7 +20,7 @@ _TEXT_MAX: Final = 2000
 _NAME_MAX: Final = 200
 _LISTED_MAX: Final = 40
 _OF_PROCESS: Final = ("location", "lock", "locks", "channel")
-_PROCESS: Final = re.compile(r"(?<=\d) of .*", re.DOTALL)  # as in "revenue#4 of checkout"
+_PROCESS: Final = re.compile(r"#\d+(?: of .*)?\Z", re.DOTALL)  # as in "revenue#4 of checkout"
 
 
 class Description(msgspec.Struct, array_like=True):
@@ -80,9 +80,9 @@ def list_contributions(
 
 
 def identify_fault(finding: NamedFinding) -> str:
-    """Its fingerprint, as if its window had no other process.
+    """Its fingerprint, as if no other lock or variable in its window had the same name.
 
-    Locks and variables are named with their process only if there are several, as after a restart.
+    Those get their number and process only to distinguish them, as after a restart.
     """
     named = {
         key: _drop_process(finding.evidence[key]) for key in _OF_PROCESS if key in finding.evidence
