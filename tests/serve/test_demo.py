@@ -5,9 +5,9 @@ import sys
 from pathlib import Path
 
 import pytest
+from tests.support.server import clean_environment
 
 from spanproof.serve.judge.findings import read_findings
-from tests.support.server import clean_environment
 
 
 def run_shop(store, faults):

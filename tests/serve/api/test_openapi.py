@@ -1,6 +1,5 @@
 """The real server keeps to its OpenAPI document."""
 
-
 import pytest
 from tests.support.queries import join, list_spans, make_span, read_shop
 from tests.support.server import running_server

@@ -151,15 +151,13 @@ class Database:
         return len(dropped)
 
     def _is_elsewhere(self, one: Contribution, window: int) -> bool:
+        query = "SELECT 1 FROM contributions {} WHERE fingerprint = ?1 AND window != ?2 {}"
         if one.is_group:
-            query, more = "FROM contributions WHERE fingerprint = ? AND window != ?", ()
+            found = self._execute(query.format("", ""), (one.fingerprint, window))
         else:
-            query = (
-                "FROM contributions INDEXED BY by_place "
-                "WHERE fingerprint = ? AND window != ? AND place = ?"
-            )
-            more = (one.place,)
-        return bool(self._execute(f"SELECT 1 {query}", (one.fingerprint, window, *more)).fetchone())
+            query = query.format("INDEXED BY by_place", "AND place = ?3")
+            found = self._execute(query, (one.fingerprint, window, one.place))
+        return found.fetchone() is not None
 
     def _merge_until(self, window: int) -> None:
         where = "FROM contributions WHERE window <= ?"

@@ -65,7 +65,7 @@ def _select_messages(reader: StoreReader, entries: Sequence[Entry]) -> Iterator[
         if keys:
             at = np.minimum(np.searchsorted(ids, outline.trace_ids), len(keys) - 1)
             keep |= (ids[at] == outline.trace_ids) & (record.position <= last_of[at])
-        return keep  # type: ignore[no-any-return]
+        return keep
 
     records = {r.position: r for r in (reader.find(keys) if keys else ()) if r.position <= stop}
     for position in sorted(untraced - records.keys()):

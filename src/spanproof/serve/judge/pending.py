@@ -128,7 +128,7 @@ class Pending(msgspec.Struct):
 
 def split_ids(ids: np.ndarray) -> list[bytes]:
     """With the zeros at their ends, which `tolist` would strip from bytes."""
-    return np.ascontiguousarray(ids).view("V16").tolist()  # type: ignore[no-any-return]
+    return np.ascontiguousarray(ids).view("V16").tolist()
 
 
 def _take_until(entries: dict[bytes, Entry], arrival: int) -> list[Entry]:
