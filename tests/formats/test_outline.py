@@ -129,13 +129,26 @@ def test_a_refusal_names_the_cause_and_the_byte():
         read_outline("traces", data)
 
 
-@pytest.mark.parametrize("extra", range(4))
-def test_values_nest_as_deeply_as_the_official_classes_allow(extra):
+@pytest.mark.parametrize("depth", range(97, 104))
+def test_values_nest_as_deeply_as_the_official_classes_allow(depth):
+    """The span's value is at depth 5; a map adds three messages, and an array two."""
+    n_maps = 2 - (depth - 5) % 2
     value = text(1, "x")
-    for _ in range(46 + extra):
+    for _ in range(n_maps):
+        value = block(6, block(1, text(1, "key") + block(2, value)))
+    for _ in range((depth - 5 - 3 * n_maps) // 2):
         value = block(5, block(1, value))
     data = request_of(IDS + block(9, text(1, "key") + block(2, value)))
-    assert (compare("traces", data, random.Random(1)) is not None) == (extra < 2)
+    assert (compare("traces", data, random.Random(1)) is not None) == (depth <= 100)
+
+
+@pytest.mark.parametrize("value", [text(1, "text"), number(3, 300), number(2, 1)])
+def test_any_byte_of_a_usual_attribute_may_be_wrong(value):
+    pair = text(1, "key") + block(2, value)
+    for at, byte in enumerate(pair):
+        for other in (byte ^ 0x80, byte ^ 1, byte + 2, 0):
+            changed = pair[:at] + bytes([other]) + pair[at + 1 :]
+            compare("traces", request_of(IDS + block(9, changed)), random.Random(1))
 
 
 DENSE = {

@@ -14,7 +14,7 @@ what `CAUSE`s name.
 Source: protobuf.dev, "Encoding"; OTLP v1.11. Oracle: the official classes.
 """
 
-from numpy import uint64
+from numpy import uint8, uint64
 
 from spanproof.kernels._jit import b1, i4, i8, inline, kernel, out, ro, u1
 from spanproof.kernels._steps import utf8_fault
@@ -728,10 +728,29 @@ def scan(
 @inline
 def bits_of(data, pos, end):
     """The bits that are set in any of these bytes."""
-    bits = 0
+    bits = uint8(0)
     for k in range(pos, end):
-        bits |= int(data[uint64(k)])
-    return bits
+        bits = uint8(bits | data[uint64(k)])
+    return int(bits)
+
+
+@inline
+def is_ascii_attribute(data, pos, end):
+    """Whether a KeyValue is a key and then one short string or number, with only ASCII in texts."""
+    if end - pos < 6 or data[uint64(pos)] != 0x0A:
+        return False
+    value = pos + 2 + int(data[uint64(pos + 1)])
+    if end - value < 4 or data[uint64(value)] != 0x12:
+        return False
+    if int(data[uint64(value + 1)]) != end - value - 2:
+        return False
+    tag = data[uint64(value + 2)]
+    if tag == 0x0A:
+        fits, text_end = int(data[uint64(value + 3)]) == end - value - 4, end
+    else:
+        fits = (tag == 0x18 or tag == 0x10) and varint(data, value + 3, end)[1] == end
+        text_end = value + 3
+    return fits and bits_of(data, pos, text_end) < 0x80  # so each length has one byte, too
 
 
 @inline
@@ -856,6 +875,10 @@ def outline(data, rules, room, room_a_byte, trace_ids, starts, ends, flags, stac
             if item < flags.size:
                 note_id(data, pos, after, role, item, trace_ids, flags)
         elif role != ROLE_NONE:
+            child = int(rules[entry + uint64(2)])
+            if child == KEY_VALUE and depth + 2 <= DEPTH and is_ascii_attribute(data, pos, after):
+                pos = after
+                continue
             if depth == DEPTH:
                 status[0] = CAUSE_DEPTH
                 status[1] = start
@@ -879,7 +902,7 @@ def outline(data, rules, room, room_a_byte, trace_ids, starts, ends, flags, stac
             stack[uint64(NESTED_KIND + depth)] = kind
             depth += 1
             end = after
-            kind = int(rules[entry + uint64(2)])
+            kind = child
             continue
         pos = after
 
