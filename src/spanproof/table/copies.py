@@ -75,7 +75,7 @@ def find_copies(several: Sequence[Mixed]) -> list[dict[str, Mask]]:
 def drop_items(held: Mixed, dropped: Mapping[str, Mask]) -> Mixed:
     """Without the marked items, and without the metrics, scopes and resources that this empties."""
     kept = {kind: ~mask for kind, mask in dropped.items() if mask.any()}
-    points = {kind: kept[kind] for kind in POINTS if kind in kept}
+    points: dict[str, Mask] = {kind: kept[kind] for kind in POINTS if kind in kept}
     return Mixed(
         traces=held.traces.keep(kept["spans"], emptied=False) if "spans" in kept else held.traces,
         metrics=_keep_points(held.metrics, points) if points else held.metrics,
