@@ -5,6 +5,7 @@ from __future__ import annotations
 import http.client
 import os
 import random
+import signal
 import socket
 import sys
 import threading
@@ -135,7 +136,7 @@ class Load:
             enough.wait(PATIENCE_S)
             while len(self.acknowledged) < goal + 100 and not self.unanswered and not is_moment():
                 assert server.process.poll() is None
-            server.process.kill()
+            os.killpg(server.process.pid, signal.SIGKILL)  # with its judge
             list(senders)
         server.process.wait()
         assert len(self.acknowledged) >= goal, "".join(server.lines)
@@ -163,16 +164,29 @@ def is_evicting(directory):
 
 
 def kill_repeatedly(directory, n_kills, options, is_busy):
-    """Every other kill is aimed at a moment when `is_busy(directory)`."""
+    """Kills are aimed in turn at a moment when `is_busy(directory)`, and at a judge at work."""
     load, n_busy = Load(random.Random(n_kills)), 0
     for i in range(n_kills):
-        with running_server(directory, *options) as server:
+        with running_server(directory, *options, start_new_session=True) as server:
             load.send_unanswered(server)
+            if i % 2 and "--no-check" not in options:
+                wait_for_judge(server, load)
             load.send_until_killed(server, lambda i=i: i % 2 or is_busy(directory))
         load.assert_kept(directory)
         n_busy += is_busy(directory)
     print(f"{n_kills} kills, {n_busy} with {is_busy.__name__}, {len(load.acknowledged)} requests")
     return load
+
+
+def wait_for_judge(server, load):
+    """Until it has checked some of what the previous server received."""
+    before = sum(one.n_spans for one in load.acknowledged[:-20])
+    poll(lambda: count_checked_spans(server) >= before)
+    assert count_checked_spans(server) >= before
+
+
+def count_checked_spans(server):
+    return server.get_json("/api/status")["checking"]["spans_checked"]
 
 
 def count_served_spans(server, trace_id):
@@ -209,7 +223,7 @@ def test_kills_while_sealing_change_neither_spans_nor_findings(tmp_path, n_kills
         expected = spanproof.check(tmp_path / "sent.pb").counts
         assert {"status.origin", "structure.missing_parent"} <= set(expected)
         n_spans = sum(one.n_spans for one in load.acknowledged)
-        poll(lambda: server.get_json("/api/status")["checking"]["spans_checked"] >= n_spans)
+        poll(lambda: count_checked_spans(server) >= n_spans)
         poll(lambda: count_findings(server) == expected)
         assert count_findings(server) == expected
         for one in load.acknowledged:
