@@ -37,9 +37,9 @@ def _add_network(parser: argparse.ArgumentParser) -> None:
     add(
         "--http",
         metavar="HOST:PORT",
-        help="the address of OTLP/HTTP, the page and the API (default: localhost:4318)",
+        help="the address of OTLP/HTTP, the page and the API (default: 4318 on loopback)",
     )
-    add("--grpc", metavar="HOST:PORT", help="the address of OTLP/gRPC (default: localhost:4317)")
+    add("--grpc", metavar="HOST:PORT", help="the address of OTLP/gRPC (default: 4317 on loopback)")
     add(
         "--token-file",
         metavar="FILE",
@@ -66,7 +66,7 @@ def _add_network(parser: argparse.ArgumentParser) -> None:
         metavar="ORIGIN",
         action="append",
         default=[],
-        help="accept requests from web pages of this origin, such as http://localhost:3000; may "
+        help="accept requests from web pages of this origin, such as http://127.0.0.1:3000; may "
         "be repeated",
     )
     add(

@@ -66,10 +66,10 @@ class Inspection:
         """Run the checks for which whole traces suffice."""
         state, window = self._state, self._state.window
         recording = self._open([*window.select_context(), *window.entries])
+        self._catalog.add(recording, window.arrival, state.position, self._find_oldest_waiting())
         checks = choose_checks(self._options, recording, TRACE_CHECKS)
         answer = run_checks(self._options, recording, checks)
         has_histories = bool(choose_checks(self._options, recording, HISTORY_CHECKS))
-        self._catalog.add(recording, window.arrival, state.position, self._find_oldest_waiting())
         arrivals = self._list_arrivals()
         early = {entry.key.hex(): entry.is_early for entry in window.entries}
         findings, n_doubted = [], 0
