@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import os
 import re
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -148,8 +149,6 @@ def _parse_age(text: str) -> float:
 
 def read_server_options(args: argparse.Namespace, directory: Path) -> ServerOptions:
     """For a command, ports are free ones and nothing is deleted or checked before its end."""
-    from dataclasses import replace
-
     from spanproof.formats.store.retention import Retention
     from spanproof.serve.access import parse_address
     from spanproof.serve.protocol import Limits
@@ -178,11 +177,11 @@ def _read_judge_options(args: argparse.Namespace) -> JudgeOptions:
     from spanproof.report.plan import make_plan
     from spanproof.serve.judge.options import JudgeOptions
 
-    plan = make_plan(args.config, **check.read_plan_options(args) | {"limit": None})
+    chosen = check.read_plan_options(args)
+    chosen["limit"] = None
+    plan = make_plan(args.config, **chosen)
     options = JudgeOptions(plan=plan, names=args.config, budget=args.budget or _BUDGET_S)
     if args.quiet_time:
-        from dataclasses import replace
-
         rootless = max(options.rootless, args.quiet_time)
         options = replace(options, quiet=args.quiet_time, rootless=rootless)
     return options
