@@ -22,8 +22,8 @@ HAVE = {
     "--format": ALL - NO_ANSWER - {"record"},
     "--json": ALL - NO_ANSWER - {"record", "convert", "show", "draw", "lts draw", "lts convert"},
     "--quiet": ALL - {"node"},
-    "--color": {"check", "show", "draw", "consistency", "workload", "explain"},
-    "--config": {"check", "draw", "consistency", "history"},
+    "--color": {"check", "show", "draw", "consistency", "workload", "explain", "serve"},
+    "--config": {"check", "draw", "consistency", "history", "serve"},
     "--trace": {
         "check", "info", "show", "draw", "order", "critical-path", "scaling", "diff", "skew",
         "convert", "conform",

@@ -40,13 +40,14 @@ read = cache(spanproof.read)
 
 
 def test_a_recording_says_what_may_be_missing():
-    sides = [Recording(b"", missing=side) for side in (None, "before", "after", "both")]
+    path = SHOP / "one.jsonl.gz"
+    sides = [Recording(path, missing=side) for side in (None, "before", "after", "both")]
     assert [one.has_past for one in sides] == [False, True, False, True]
     assert [one.has_future for one in sides] == [False, False, True, True]
     with pytest.raises(UsageError, match="missing cannot be 'past'"):
         Recording(b"", missing="past")
     with pytest.raises(UsageError, match="a window is not a complete recording"):
-        spanproof.check(SHOP / "one.jsonl.gz", missing="after", threads=Threads(complete=True))
+        spanproof.check(path, missing="after", threads=Threads(complete=True))
 
 
 # -- the law

@@ -70,9 +70,9 @@ def locate(path: str | os.PathLike[str]) -> str:
     return storage.locate(path)
 
 
-def is_stored(path: str) -> bool:
+def is_stored(path: str | os.PathLike[str]) -> bool:
     """Whether it is a server's directory or one of its segments. Other paths load no module."""
-    if "://" in path:
+    if "://" in (path := os.fspath(path)):
         return path.endswith(".segment")
     try:
         if path == "-" or not Path(path).is_file():

@@ -56,17 +56,15 @@ class StoreReader:
         for number in reversed(self._files.refresh().files):
             yield from self._files.read(number, lambda file: file.read_period(since, until))
 
-    def find(self, trace_ids: Sequence[bytes]) -> list[Record]:
+    def find(self, trace_ids: Sequence[bytes]) -> Iterator[Record]:
         """The records that may have spans or log records of these traces, oldest first.
 
         An id may lack its trailing zero bytes, as NumPy gives it.
         """
         padded = (one.ljust(_TRACE_ID_BYTES, b"\0") for one in trace_ids if any(one))
         keys = hash_trace_ids(b"".join(one for one in padded if len(one) == _TRACE_ID_BYTES))
-        found: list[Record] = []
         for number, some in self._files.choose(keys) if len(keys) else ():
-            found += self._files.read(number, methodcaller("read_traces", some))
-        return found
+            yield from self._files.read(number, methodcaller("read_traces", some))
 
     def usage(self) -> Usage:
         """The totals. This reads no payload."""

@@ -43,7 +43,7 @@ def test_a_quiet_server_evicts_by_age(tmp_path):
         (seen,) = reader.records()
         now[0] = 82 * SECOND
         writer.lines.wait_for("evicted")
-        assert reader.find(old.trace_ids) == []
+        assert list(reader.find(old.trace_ids)) == []
         usage = reader.usage()
         assert (usage.bytes, usage.evicted_spans) == (0, count_spans([old]))
         assert usage.first == usage.end > seen.position

@@ -128,7 +128,7 @@ def test_a_torn_tail_is_cut_and_a_cursor_stays_valid(tmp_path, kept, zeros):
     n_torn = log.stat().st_size - start
     for reader in (follower, StoreReader(store)):
         assert data_of(reader.records()) == data_of(whole)
-        assert (reader.find(torn.trace_ids), reader.usage().damage) == ([], [])
+        assert (list(reader.find(torn.trace_ids)), reader.usage().damage) == ([], [])
     with open_writer(store) as writer:
         writer.store(later)
     assert writer.lines == [f"cut {n_torn} bytes of an unfinished write off the end of {log.name}"]

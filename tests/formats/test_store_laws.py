@@ -92,7 +92,7 @@ def test_an_id_may_lack_its_trailing_zeros(tmp_path):
         writer.store(request)
     reader = StoreReader(tmp_path)
     assert data_of(reader.find([b"\7"])) == [request.data]
-    assert reader.find([b"", bytes(16), b"\7" + bytes(16)]) == []
+    assert not list(reader.find([b"", bytes(16), b"\7" + bytes(16)]))
 
 
 @pytest.mark.parametrize("n_filters", [0, 2, 4])
@@ -111,7 +111,7 @@ def test_a_lookup_reads_one_block_of_the_segments_without_a_filter(
     assert data_of(reader.find(counted)) == data_of(requests)
     monkeypatch.setattr(os, "read", lambda *at: sizes.append(at[1]) or read(*at))
     absent = [bytes(8) + draw.randbytes(8) for _ in range(100)]
-    assert not any(reader.find([trace_id]) for trace_id in absent)
+    assert not any(list(reader.find([trace_id])) for trace_id in absent)
     assert 90 * (4 - n_filters) <= len(sizes) <= 100 * (4 - n_filters) + 7 * n_filters
     assert max(sizes) <= segments.BLOCK_BYTES
 
@@ -169,7 +169,7 @@ def test_an_empty_store_has_nothing(tmp_path):
     usage = reader.usage()
     assert (usage.bytes, usage.segments, usage.first, usage.end) == (0, 0, 0, 0)
     assert (usage.oldest_arrival, usage.evicted_until) == (None, None)
-    assert list(reader.records()) == reader.find([b"\1" * 16]) == []
+    assert list(reader.records()) == list(reader.find([b"\1" * 16])) == []
 
 
 def test_a_store_of_version_1_opens_whole(tmp_path):
