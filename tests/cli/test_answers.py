@@ -140,7 +140,12 @@ def test_config_replaces_the_projects_settings(command, folder):
     (folder.path / "spanproof.toml").write_text("[broken")
     (folder.path / "other.toml").write_text("[wrong]")
     run = f"spanproof {command} examples/consistency/stale-read.jsonl --config"
-    assert folder.run(f"{run} examples/consistency/spanproof.toml").status in (0, 1)
+    if command == "serve":
+        answer = folder.run("spanproof serve --config examples/consistency/spanproof.toml -- true")
+        assert "sent no telemetry" in answer.err
+        run = "spanproof serve --config"
+    else:
+        assert folder.run(f"{run} examples/consistency/spanproof.toml").status in (0, 1)
     assert folder.run(f"{run} other.toml").err.startswith("spanproof: other.toml:1")
 
 

@@ -6,7 +6,6 @@ from __future__ import annotations
 import argparse
 import os
 import signal
-from collections.abc import Iterable
 from typing import Any, Final
 
 from spanproof.cli import options, protocols, usage
@@ -39,22 +38,10 @@ Exit status: 0 passed, 1 failed, 2 usage, 3 unknown.
 """
 
 
-class _Parser(usage.Parser):
-    """What follows `--` is the node's, whichever version of argparse reads the rest."""
-
-    def parse_args(self, args: Iterable[str] | None = None, namespace: Any = None) -> Any:
-        words = list(args or ())
-        at = words.index("--") if "--" in words else len(words)
-        found, strange = self.parse_known_args(words[:at], namespace)
-        found.command = words[at + 1 :]
-        if strange or not found.command:
-            wrong = f"unrecognized arguments: {' '.join(strange)}" if strange else "no node to run"
-            self.error(f"{wrong}; the node's command goes last, after --")
-        return found
-
-
 def parser() -> argparse.ArgumentParser:
-    parser = _Parser(
+    parser = usage.CommandParser(
+        "node",
+        is_required=True,
         prog="spanproof maelstrom",
         usage="%(prog)s WORKLOAD [options] -- NODE…",
         description="Run copies of a program as the nodes of a distributed system, "

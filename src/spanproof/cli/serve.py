@@ -41,17 +41,16 @@ if it failed, else that of `check`.
 
 
 def parser() -> argparse.ArgumentParser:
-    parser = usage.parser(
-        "serve",
-        "Receive OpenTelemetry traces, metrics and logs over OTLP, store them, and print each new "
-        "finding. Jaeger's API answers queries.\n\n"
+    parser = usage.CommandParser(
+        "program",
+        is_required=False,
+        prog="spanproof serve",
+        usage="%(prog)s [options] [-- COMMAND…]",
+        description="Receive OpenTelemetry traces, metrics and logs over OTLP, store them, and "
+        "print each new finding. Jaeger's API answers queries.\n\n"
         "With -- COMMAND, run the command with its exporter pointed at a temporary server, and "
         "then print the report of `check`.",
-        _EPILOG,
-    )
-    parser.usage = "%(prog)s [options] [-- COMMAND…]"
-    parser.add_argument(
-        "command", nargs="*", metavar="COMMAND", help="a program and its arguments, after --"
+        epilog=_EPILOG,
     )
     serve_options.add_server_options(parser)
     check.add_report_options(parser)
@@ -135,7 +134,8 @@ def _describe_start(server: Server) -> str:
     ]
     if chosen.http.is_loopback and chosen.grpc.is_loopback:
         lines.append(
-            "Only this machine can connect. For containers: --http 0.0.0.0:4318 --token-file FILE"
+            "Only this machine can connect. For containers: --http 0.0.0.0:4318 "
+            "--grpc 0.0.0.0:4317 --token-file FILE"
         )
     appearing = "New findings appear below. " if chosen.judging else ""
     return "\n".join([*lines, f"{appearing}Ctrl-C stops the server.", "", ""])

@@ -43,6 +43,26 @@ class Parser(argparse.ArgumentParser):
         return format_full(self)
 
 
+class CommandParser(Parser):
+    """Only what follows `--` is the `command` of a program, in every version of argparse."""
+
+    def __init__(self, program: str, *, is_required: bool, **settings: Any) -> None:
+        super().__init__(**settings)
+        self._program, self._is_required = program, is_required
+
+    def parse_args(self, args: Any = None, namespace: Any = None) -> Any:
+        words = list(args or ())
+        at = words.index("--") if "--" in words else len(words)
+        found, strange = self.parse_known_args(words[:at], namespace)
+        found.command = words[at + 1 :]
+        hint = f"the {self._program}'s command goes last, after --"
+        if strange:
+            self.error(f"unrecognized arguments: {' '.join(strange)}; {hint}")
+        if not found.command and (self._is_required or "--" in words):
+            self.error(f"no {self._program} to run; {hint}")
+        return found
+
+
 class _Help(argparse._HelpAction):  # noqa: SLF001 - shtab recognises help by this class
     def __call__(self, parser: argparse.ArgumentParser, *_given: Any, **_named: Any) -> None:
         from spanproof.cli.screens import format_full, format_short
