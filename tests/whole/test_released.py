@@ -130,6 +130,11 @@ def test_rarer_messages_keep_their_released_words_in_fingerprints(code, current,
     assert restore_wording(code, current) == was
 
 
+def test_none_still_selects_every_trace():
+    path = ROOT / "examples/shop/recorded/one.jsonl.gz"
+    assert spanproof.check(path, trace=None).inputs == spanproof.check(path).inputs
+
+
 def test_a_face_loads_its_home_when_it_is_asked():
     program = """
 import sys, spanproof.emit.meta, spanproof.metrics, spanproof.check.consistency

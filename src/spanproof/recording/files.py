@@ -125,7 +125,7 @@ def _walk(directory: Path) -> Iterator[Path]:
 
 def is_whole_id(trace: str) -> bool:
     """Whether it is a whole trace id, which an index can look up, rather than its beginning."""
-    return bool(re.fullmatch(r"[0-9a-fA-F]{32}", trace))
+    return bool(trace and re.fullmatch(r"[0-9a-fA-F]{32}", trace))
 
 
 def can_look_up(source: object, trace: str) -> bool:
