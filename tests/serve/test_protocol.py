@@ -67,8 +67,25 @@ def test_bytes_that_look_like_the_mark_are_kept():
     assert send(as_json(request), JSON)[1].requests() == [request]
 
 
-def test_json_of_only_unknown_keys_gets_a_warning():
-    reply, store, _ = send(b' {"notYetInvented": 1}', JSON)
+@pytest.mark.parametrize(
+    ("sent", "stored"),
+    [
+        (r"a\ud83d", "a\ufffd"),
+        (r"\uDE00\ud83d\ude00", "\ufffd😀"),
+        (r"\\ud83d\\\ud83d", "\\ud83d\\\ufffd"),
+    ],
+)
+def test_a_text_that_was_cut_within_a_character_loses_no_span(sent, stored):
+    request = make_request()
+    spans_of(request)[0].name = "NAME"
+    _, store, _ = send(as_json(request).replace(b"NAME", sent.encode()), JSON)
+    spans_of(request)[0].name = stored
+    assert store.requests() == [request]
+
+
+@pytest.mark.parametrize("body", [b' {"notYetInvented": 1}', b'{"resourceLogs": [{}]}'])
+def test_json_of_only_unknown_keys_gets_a_warning(body):
+    reply, store, _ = send(body, JSON)
     partial = parse(reply, JSON, ExportTraceServiceResponse).partial_success
     assert (partial.rejected_spans, store.records) == (0, [])
     assert "nothing was stored" in partial.error_message

@@ -6,6 +6,7 @@ that a span is the same whichever way it came, and a retry in another encoding i
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 import numpy as np
@@ -20,6 +21,12 @@ from spanproof.vocabulary.otlp import DIALECT_FIELD
 _DIALECT_TAG: Final = varint(DIALECT_FIELD << 3)
 _PATH: Final = (1, 2, 2)  # the fields from a request to its resources, scopes and records
 _NO_TRACE_ID: Final = block(1, b"")  # the last of two fields counts
+_SIGNALS: Final = {b"Spans": "traces", b"Metrics": "metrics", b"Logs": "logs"}
+_SIGNAL_KEY: Final = re.compile(rb'"resource(Spans|Metrics|Logs)"')
+_SURROGATE: Final = re.compile(rb"\\u[dD][89a-fA-F]")
+_ESCAPE: Final = re.compile(  # the group is half of a surrogate pair
+    rb"\\(?:u[dD][89abAB]..\\u[dD][c-fC-F]..|(u[dD][89a-fA-F][0-9a-fA-F]{2})|\\)"
+)
 
 
 def convert_json(signal: str, body: bytes) -> tuple[bytes, str]:
@@ -27,6 +34,8 @@ def convert_json(signal: str, body: bytes) -> tuple[bytes, str]:
 
     A span with an id that is neither hex nor base64 loses its trace id, and so is rejected.
     """
+    if _SURROGATE.search(body):  # JavaScript's SDK may cut a long text within a character
+        body = _ESCAPE.sub(lambda found: rb"\ufffd" if found[1] else found[0], body)
     text = np.frombuffer(body, np.uint8)
     try:
         data = to_wire(text, signal, lines=False).data.tobytes()
@@ -34,6 +43,8 @@ def convert_json(signal: str, body: bytes) -> tuple[bytes, str]:
         if body.lstrip().startswith(b"{") and is_value(text):  # unknown keys must be ignored
             return b"", "the request has no key that OTLP knows; nothing was stored"
         raise
+    if not data and (other := _SIGNAL_KEY.search(body)) and _SIGNALS[other[1]] != signal:
+        return b"", f"nothing was stored: this request belongs at /v1/{_SIGNALS[other[1]]}"
     return _remove_dialects(data, signal, _PATH), ""
 
 
