@@ -8,10 +8,10 @@ import signal
 import sys
 import threading
 import time
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, TextIO
+from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import check, options, serve_options, usage
 
@@ -82,34 +82,38 @@ def _refuse_unused_options(args: argparse.Namespace) -> None:
 def _serve(args: argparse.Namespace) -> int:
     """Serve until Ctrl-C or SIGTERM."""
     from spanproof.serve.announcing import format_line
+    from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
     from spanproof.serve.webhook import Webhook
 
     options.report_config(args)
     chosen = serve_options.read_server_options(args, Path(args.data or serve_options.DIRECTORY))
     url = args.webhook or os.environ.get(serve_options.WEBHOOK_VARIABLE)
-    webhook = Webhook(url, _warn) if url else None
-    stopping = threading.Event()
+    printer, stopping = Printer(), threading.Event()
+
+    def warn(sentence: str) -> None:
+        printer.print(sys.stderr, _format_warning(sentence))
 
     def announce(finding: StoredFinding) -> None:
         if webhook:
             webhook.send(finding)
-        _write(sys.stdout, f"{time.strftime('%H:%M:%S')} {format_line(finding)}\n")
+        printer.print(sys.stdout, f"{time.strftime('%H:%M:%S')} {format_line(finding)}\n")
 
     with ExitStack() as stack:
-        if webhook:
+        stack.callback(printer.close)
+        if webhook := Webhook(url, warn) if url else None:
             stack.callback(webhook.close)
         for number in (signal.SIGINT, signal.SIGTERM):
             previous = signal.signal(number, lambda *_: stopping.set())
             stack.callback(signal.signal, number, previous)
-        server = stack.enter_context(Server(chosen, announce, _warn))
+        with Server(chosen, announce, warn) as server:
+            if not args.quiet:
+                printer.print(sys.stdout, _describe_start(server))
+            while not stopping.wait(1):  # on Windows, signals interrupt no endless wait
+                pass
+            status = server.read_status()
         if not args.quiet:
-            _write(sys.stdout, _describe_start(server))
-        while not stopping.wait(1):  # on Windows, signals interrupt no endless wait
-            pass
-        status = server.read_status()
-    if not args.quiet:
-        _write(sys.stderr, _describe_end(status, chosen.directory))
+            printer.print(sys.stderr, _describe_end(status, chosen.directory))
     return 0
 
 
@@ -243,13 +247,12 @@ def _check_received(args: argparse.Namespace, status: Status) -> int:
 
 
 def _warn(sentence: str) -> None:
+    from spanproof.cli.terminal import complain
+
+    complain(_format_warning(sentence))
+
+
+def _format_warning(sentence: str) -> str:
     from spanproof.findings.printable import printable
 
-    _write(sys.stderr, f"warning: {printable(sentence, 1000)}\n")
-
-
-def _write(stream: TextIO, text: str) -> None:
-    """A closed terminal or a full disk does not stop the server."""
-    with suppress(OSError, ValueError):
-        stream.write(text)
-        stream.flush()
+    return f"warning: {printable(sentence, 1000)}\n"
