@@ -18,7 +18,7 @@ from spanproof.errors import UsageError
 from spanproof.formats.otlp import wire
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
-from spanproof.serve.judge import database, inspection, intake, pending, state, window
+from spanproof.serve.judge import database, fetching, inspection, intake, pending, state, window
 from spanproof.serve.judge.findings import locate_database, read_findings
 from spanproof.serve.judge.messages import Checking
 
@@ -91,14 +91,47 @@ def test_a_late_parent_withdraws_the_finding(quick, pause):
     assert quick.counts == {}
 
 
-def test_a_late_span_moves_the_origin_of_an_error(quick):
-    *early, late = make_chain(1, "aab", error="none left")
-    quick.send(*early)
+@pytest.mark.parametrize("n_traces", [1, 3])
+def test_a_late_span_moves_the_origin_of_an_error(quick, n_traces):
+    chains = [make_chain(1 + k, "aab", error="none left") for k in range(n_traces)]
+    quick.send(*(request for chain in chains for request in chain[:2]))
     quick.wait(3600)
     assert [one.services for one in quick.findings] == [["a"]]
-    quick.send(late)
+    quick.send(*(chain[2] for chain in chains))
     quick.wait(8)
     assert [one.services for one in quick.findings] == [["b"]]
+
+
+def make_in_one_trace(number, **given):
+    """A call from a to b with ids of its own, in trace 1."""
+    own, shared = (wire.block(1, (trace << 8).to_bytes(16)) for trace in (number, 1))
+    return [request.replace(own, shared) for request in make_chain(number, "aab", **given)]
+
+
+@pytest.mark.parametrize("weight", [3, 20_000])
+def test_a_trace_that_never_ends_is_checked_without_blame_for_its_cut(quick, monkeypatch, weight):
+    for name in ("WEIGHT_MAX", "_BURST_WEIGHT_MAX"):
+        monkeypatch.setattr(window, name, weight)
+    late = []
+    for number in range(1, 30):  # the span at fault always comes with the next call
+        *early, last = make_in_one_trace(number, error="none left", at=quick.now)
+        quick.send(*early, *late)
+        quick.wait(5)
+        late = [last]
+    assert [one.services for one in quick.findings] == [["b"]]
+    assert quick.announced == ["status.origin"]
+    quick.send(*late)
+    quick.settle(8)
+    assert (quick.progress.spans_checked, quick.progress.spans_waiting) == (3 * 29, 0)
+
+
+def test_a_trace_that_late_spans_make_too_large_is_left_out_alone(quick, monkeypatch):
+    monkeypatch.setattr(fetching, "TRACE_WEIGHT_MAX", 7)
+    for number in range(1, 5):
+        quick.send(*make_in_one_trace(number), *make_holed(10 + number))
+        quick.settle(8)
+    assert quick.counts == {"structure.missing_parent": 4}
+    assert [(one.check, one.spans) for one in quick.progress.unchecked] == [("all", 12)]
 
 
 @pytest.mark.parametrize("pause", [0, 8, 3600])
@@ -244,7 +277,7 @@ def test_too_many_waiting_traces_are_checked_early_without_blame(quick, monkeypa
 
 
 def test_a_trace_that_is_too_large_is_reported(quick, monkeypatch):
-    monkeypatch.setattr(intake, "_TRACE_WEIGHT_MAX", 2)
+    monkeypatch.setattr(intake, "TRACE_WEIGHT_MAX", 2)
     quick.send(*make_chain(1, "aaa"))
     quick.wait(8)
     assert [(one.check, one.spans) for one in quick.progress.unchecked] == [("all", 3)]
@@ -295,10 +328,10 @@ def test_findings_outlive_eviction_and_evicted_spans_are_unchecked(tmp_path):
         assert unchecked == [("all", 4), ("structure", 1)]
 
 
-def make_counter(seconds, value):
+def make_counter(seconds, value, name="sold"):
     point = wire.fixed64(2, START) + wire.fixed64(3, START + seconds * SECOND)
     total = wire.block(1, point + wire.fixed64(6, value)) + wire.number(2, 2) + wire.number(3, 1)
-    return wire.block(1, wire.block(2, wire.block(2, wire.text(1, "sold") + wire.block(7, total))))
+    return wire.block(1, wire.block(2, wire.block(2, wire.text(1, name) + wire.block(7, total))))
 
 
 def test_a_point_is_compared_with_that_of_the_window_before(tmp_path, monkeypatch):
@@ -308,6 +341,30 @@ def test_a_point_is_compared_with_that_of_the_window_before(tmp_path, monkeypatc
             store.send(make_counter(seconds, value), signal="metrics")
             store.wait(60)
         assert store.counts == {"metric.silent_reset": 1}
+
+
+def test_a_series_that_fails_in_several_windows_counts_once(tmp_path, monkeypatch):
+    monkeypatch.setattr(window, "WEIGHT_MAX", 1)
+    monkeypatch.setattr(window, "_CONTEXT_WEIGHT", 0)
+    with judged_store(tmp_path, make_options(only="metric")) as store:
+        for minute, value in enumerate((50, 3, 40, 2), 1):
+            store.send(make_counter(60 * minute, value), signal="metrics")
+            store.wait(60)
+        (finding,) = store.findings
+        assert (finding.count, finding.last_seen - finding.first_seen) == (1, 120 * SECOND)
+
+
+@pytest.mark.parametrize("n_kept", [4, 1])
+def test_the_last_point_of_each_series_is_kept_or_the_gap_is_named(tmp_path, monkeypatch, n_kept):
+    for name in ("WEIGHT_MAX", "_BURST_WEIGHT_MAX", "_CONTEXT_WEIGHT"):
+        monkeypatch.setattr(window, name, 1)
+    monkeypatch.setattr(window, "_METRICS_WEIGHT_MAX", 2 * n_kept)
+    with judged_store(tmp_path, make_options(only="metric")) as store:
+        for seconds, value in ((60, 50), (120, 3)):
+            store.send(*(make_counter(seconds, value, name) for name in "wxyz"), signal="metrics")
+            store.settle(59)
+        gaps = [one.check for one in store.progress.unchecked]
+        assert (len(store.findings), gaps) == ((4, []) if n_kept == 4 else (0, ["metric"]))
 
 
 def test_a_log_record_waits_for_its_trace(tmp_path):

@@ -19,7 +19,9 @@ HISTORIES = "race,deadlock,lock,consistency"
 
 @cache
 def check(run):
-    report = spanproof.check(RECORDED / f"{run}.jsonl.gz", names=False, limit=None)
+    path = RECORDED / f"{run}.jsonl.gz"
+    report = spanproof.check(path, names=False, limit=10_000)
+    assert Counter(one.code for one in report.findings) == spanproof.check(path, names=False).counts
     return [one for one in report.findings if one.code != "structure.exported_twice"]
 
 
@@ -42,7 +44,7 @@ def assert_agrees(directory, runs, beat):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("runs", ["deadlock", "clock doubled"])
+@pytest.mark.parametrize("runs", ["race", "clock doubled"])
 def test_some_runs_with_a_few_windows(tmp_path, runs):
     assert_agrees(tmp_path, runs.split(), beat=50)
 

@@ -177,9 +177,7 @@ def _read_judge_options(args: argparse.Namespace) -> JudgeOptions:
     from spanproof.report.plan import make_plan
     from spanproof.serve.judge.options import JudgeOptions
 
-    chosen = check.read_plan_options(args)
-    chosen["limit"] = None
-    plan = make_plan(args.config, **chosen)
+    plan = make_plan(args.config, **check.read_plan_options(args))
     options = JudgeOptions(plan=plan, names=args.config, budget=args.budget or _BUDGET_S)
     if args.quiet_time:
         rootless = max(options.rootless, args.quiet_time)

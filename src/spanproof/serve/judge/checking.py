@@ -22,6 +22,7 @@ HISTORY_CHECKS: Final = tuple(
 """The checks for which a missing trace may look like a fault."""
 TRACE_CHECKS: Final = tuple(name for name in CHECKS if name not in HISTORY_CHECKS)
 _RETRIED: Final = "structure.exported_twice"  # exporters must send again what got no answer
+_FINDINGS_MAX: Final = 10**9  # without a limit, a race would be listed under each code that fits
 _COARSE_SPANS_MIN: Final = 20  # fewer do not show whether times were rounded to milliseconds
 
 
@@ -54,7 +55,7 @@ def run_checks(options: JudgeOptions, recording: Recording, checks: list[str]) -
     plan = replace(
         options.plan,
         checks=tuple(checks),
-        limit=None,
+        limit=_FINDINGS_MAX,
         budget=options.budget,
         threads=options.plan.threads._replace(
             complete=options.plan.threads.complete and not recording.is_window

@@ -19,6 +19,8 @@ from spanproof.topics.registry import about
 _TEXT_MAX: Final = 2000
 _NAME_MAX: Final = 200
 _LISTED_MAX: Final = 40
+# Late spans can refute these, and one trace suffices to find them again.
+_OF_ABSENCE: Final = ("status.origin", "status.mismatch", "pattern.gap")
 _OF_PROCESS: Final = ("location", "lock", "locks", "channel")
 _PROCESS: Final = re.compile(r"#\d+(?: of .*)?\Z", re.DOTALL)  # as in "revenue#4 of checkout"
 
@@ -35,9 +37,9 @@ class Description(msgspec.Struct, array_like=True):
 class Contribution(msgspec.Struct):
     """The occurrences of one fault at one place.
 
-    place        the id of a trace in hex, or else a digest of the evidence
+    place        the id of a trace in hex, or else a digest of the series or of the evidence
     is_group     it stands for all cases of the fault, and counts once however many windows have it
-    is_of_trace  it rests on this trace alone, so checking the trace again replaces it
+    is_of_trace  checking this trace again replaces it
     may_repeat   it may have come from the context, so it is dropped if another window has it
     digest       changes when the evidence does
     """
@@ -61,8 +63,9 @@ def list_contributions(
     found: dict[tuple[str, str], Contribution] = {}
     for finding in findings:
         is_group = bool(finding.subject) or finding.check == "skew"
-        digest = _digest(finding) if is_group or not finding.trace_id else ""
-        key = identify_fault(finding), finding.trace_id or digest
+        is_digested = is_group or not finding.trace_id
+        digest = _digest(finding.message, finding.evidence) if is_digested else ""
+        key = identify_fault(finding), finding.trace_id or _identify_series(finding) or digest
         if key not in found:
             is_own = bool(finding.trace_id) and finding.trace_id in arrivals and not of_histories
             found[key] = Contribution(
@@ -71,7 +74,7 @@ def list_contributions(
                 arrivals.get(finding.trace_id, arrivals[""]),
                 digest,
                 is_group=is_group,
-                is_of_trace=not of_histories and (not is_group or _has_one_case(finding)),
+                is_of_trace=not of_histories and (not is_group or finding.code in _OF_ABSENCE),
                 may_repeat=not is_own,
             )
         found[key].count += 1
@@ -96,14 +99,14 @@ def _drop_process(value: object) -> object:
     return _PROCESS.sub("", value) if isinstance(value, str) else value
 
 
-def _has_one_case(finding: NamedFinding) -> bool:
+def _identify_series(finding: NamedFinding) -> str:
+    """`check` counts a fault of a metric once for each series."""
     evidence = finding.evidence
-    return finding.check == "status" and evidence.get("spans", evidence.get("calls")) == 1
+    return _digest(evidence["metric"], evidence["series"]) if finding.check == "metric" else ""
 
 
-def _digest(finding: NamedFinding) -> str:
-    text = repr((finding.message, finding.evidence)).encode(errors="replace")
-    return hashlib.sha256(text).hexdigest()[:16]
+def _digest(*values: object) -> str:
+    return hashlib.sha256(repr(values).encode(errors="replace")).hexdigest()[:16]
 
 
 def _describe(finding: NamedFinding) -> Description:

@@ -14,6 +14,7 @@ from spanproof.errors import SpanproofError, locate
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api.catalog import Catalog
 from spanproof.serve.judge.database import Database
+from spanproof.serve.judge.fetching import TooLargeError
 from spanproof.serve.judge.inspection import HISTORIES, TRACES, EvictedError, Inspection
 from spanproof.serve.judge.intake import Intake
 from spanproof.serve.judge.messages import Checking, Message, NewFinding, Notice, Progress
@@ -69,6 +70,9 @@ class Judge:
                 self._check_window(is_full=is_full)
             except EvictedError:
                 has_more = True
+            except TooLargeError as error:
+                self._intake.leave_out(error.keys)
+                has_more = True
         self._report_progress()
         return has_more
 
@@ -104,7 +108,7 @@ class Judge:
         self._send(Checking(number))
         try:
             check()
-        except (EvictedError, OSError, sqlite3.Error):
+        except (EvictedError, TooLargeError, OSError, sqlite3.Error):
             self._send(Checking(None))
             raise
         except Exception as error:  # noqa: BLE001 - one window must not stop all later ones

@@ -94,6 +94,7 @@ class Database:
         self._changed.update(earlier)
         for one in contributions:
             if one.may_repeat and self._is_elsewhere(one, window):
+                self._refresh(one)
                 continue
             first = last = one.arrival
             if one.is_group and one.fingerprint in earlier:  # its example may be any of its cases
@@ -158,6 +159,17 @@ class Database:
             query = query.format("INDEXED BY by_place", "AND place = ?3")
             found = self._execute(query, (one.fingerprint, window, one.place))
         return found.fetchone() is not None
+
+    def _refresh(self, one: Contribution) -> None:
+        """A series has shown its fault again."""
+        if not one.is_group and one.digest not in ("", one.place):
+            description = msgspec.json.encode(one.description)
+            self._execute(
+                "UPDATE contributions INDEXED BY by_place SET last_seen = ?, description = ?, "
+                "digest = ?3 WHERE fingerprint = ? AND place = ? AND digest != ?3",
+                (one.arrival, description, one.digest, one.fingerprint, one.place),
+            )
+            self._changed.add(one.fingerprint)
 
     def _merge_until(self, window: int) -> None:
         where = "FROM contributions WHERE window <= ?"

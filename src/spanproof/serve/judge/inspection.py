@@ -35,6 +35,9 @@ _DOUBTED: Final = "their parents are missing, but may have been evicted or may b
 _TOO_FAST: Final = (
     "spans arrive faster than this check can follow; help: run spanproof check on the store"
 )
+_TOO_MANY_SERIES: Final = (
+    "too many series to compare each point with the last; help: run spanproof check on the store"
+)
 _MISSING: Final[dict[tuple[bool, bool], Missing | None]] = {  # by (has a past, has a future)
     (False, False): None,
     (True, False): "before",
@@ -48,7 +51,7 @@ class EvictedError(Exception):
 
 
 class Inspection:
-    """Commits nothing. Its methods raise EvictedError, and TraceError for unreadable spans."""
+    """Commits nothing. Raises EvictedError, TooLargeError, and TraceError for unreadable spans."""
 
     def __init__(
         self,
@@ -65,13 +68,14 @@ class Inspection:
     def check_traces(self, *, is_full: bool) -> None:
         """Run the checks for which whole traces suffice."""
         state, window = self._state, self._state.window
-        recording = self._open([*window.select_context(), *window.entries])
+        entries = [*window.select_context(), *window.entries]
+        recording = self._open(entries)
         self._catalog.add(recording, window.arrival, state.position, self._find_oldest_waiting())
         checks = choose_checks(self._options, recording, TRACE_CHECKS)
         answer = run_checks(self._options, recording, checks)
         has_histories = bool(choose_checks(self._options, recording, HISTORY_CHECKS))
         arrivals = self._list_arrivals()
-        early = {entry.key.hex(): entry.is_early for entry in window.entries}
+        early = {entry.key.hex(): entry.is_early for entry in entries}
         findings, n_doubted = [], 0
         for finding in self._withhold_conflicts(answer.findings, is_full=is_full):
             if finding.code == _MISSING_PARENT and (
@@ -84,6 +88,8 @@ class Inspection:
         contributions = list_contributions(findings, arrivals)
         self._database.replace(window.number, TRACES, contributions, arrivals[""])
         self._note_unknown(TRACES, answer.unknown)
+        if window.lacks_points and "metric" in checks:
+            state.open_unchecked[TRACES].append(Unchecked("metric", _TOO_MANY_SERIES, 0))
         if n_doubted:
             state.open_unchecked[TRACES].append(Unchecked("structure", _DOUBTED, n_doubted))
         window.n_checked, window.has_histories = len(window.entries), has_histories

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
-from functools import partial
+from collections.abc import Sequence
 from typing import Final
 
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.store.reader import StoreReader
-from spanproof.serve.judge.fetching import find_roots
+from spanproof.serve.judge.fetching import TRACE_WEIGHT_MAX, find_roots
 from spanproof.serve.judge.options import JudgeOptions
+from spanproof.serve.judge.pending import Entry
 from spanproof.serve.judge.state import State
+from spanproof.serve.judge.window import count_spans
 
 EVICTED: Final = "evicted before they were checked; help: raise --max-size or --max-age"
 _TICK_NS: Final = 250_000_000  # also the time that a record may take to appear in the log
 _READ_BYTES_MAX: Final = 64 << 20  # at a time, so that progress is reported
-_TRACE_WEIGHT_MAX: Final = 200_000
+_LARGE_TRACES_MAX: Final = 1000
 _TOO_LARGE: Final = (
-    f"in a trace of over {_TRACE_WEIGHT_MAX:,} spans; help: run spanproof check on the store"
+    f"in a trace of over {TRACE_WEIGHT_MAX:,} spans; help: run spanproof check on the store"
 )
 
 
@@ -41,7 +43,8 @@ class Intake:
                 return False
             self._complete_until(record.arrival)
             outline = read_outline(record.signal, record.data)
-            state.pending.add(record, outline)
+            longest_ns = self._rootless_ns + self._quiet_ns
+            state.ready += state.pending.add(record, outline, self._quiet_ns, longest_ns)
             state.ready += state.pending.take_excess()
             state.position = record.position + 1
             state.spans_read += outline.count * (record.signal == "traces")
@@ -61,6 +64,12 @@ class Intake:
         state.first_stored, state.evicted_until = usage.first, usage.evicted_until
         self._skip_evicted()
         return True
+
+    def leave_out(self, keys: list[bytes]) -> None:
+        """Stop checking traces that have grown too large by their late spans."""
+        state = self._state
+        state.add_unchecked("all", _TOO_LARGE, count_spans(state.window.remove(set(keys))))
+        state.large_traces = dict.fromkeys([*state.large_traces, *keys][-_LARGE_TRACES_MAX:])
 
     def _skip_evicted(self) -> bool:
         state, usage = self._state, self._reader.usage()
@@ -85,13 +94,18 @@ class Intake:
         if (tick := pending.clock - pending.clock % _TICK_NS) != self._tick:
             self._tick = tick
             self._state.ready += pending.take_complete(
-                tick, self._quiet_ns, self._rootless_ns, partial(find_roots, self._reader)
+                tick, self._quiet_ns, self._rootless_ns, self._find_roots
             )
+
+    def _find_roots(self, entries: Sequence[Entry]) -> set[bytes]:
+        large = self._state.large_traces
+        return find_roots(self._reader, [entry for entry in entries if entry.key not in large])
 
     def _place_ready(self) -> bool:
         state, n_taken = self._state, 0
         for entry in state.ready:
-            if entry.first < state.first_stored or entry.weight > _TRACE_WEIGHT_MAX:
+            is_large = entry.weight > TRACE_WEIGHT_MAX or entry.key in state.large_traces
+            if entry.first < state.first_stored or is_large:
                 reason = EVICTED if entry.first < state.first_stored else _TOO_LARGE
                 state.add_unchecked("all", reason, entry.spans)
                 state.window.has_past = True

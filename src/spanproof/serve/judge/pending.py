@@ -19,6 +19,7 @@ from spanproof.formats.store.records import Record
 PENDING_MAX: Final = 200_000
 NO_TRACE: Final = bytes(16)
 _ITEM_BYTES: Final = 2048  # a larger item weighs as much as several
+_ANY_END: Final = 2**64 - 1
 
 
 class Entry(msgspec.Struct, array_like=True, gc=False):
@@ -29,7 +30,10 @@ class Entry(msgspec.Struct, array_like=True, gc=False):
     arrival      of its last record
     weight       its spans, log records and data points; large ones count several times
     is_final     when it was complete, no other span was waiting
-    is_early     it was taken for complete because too many traces were waiting
+    is_early     it is checked though incomplete: it does not end, or too many traces were waiting
+    is_metrics   its items are data points
+    since        the arrival of its first record
+    ends_until   of a trace that does not end: spans that end later are left to its next entry
     """
 
     key: bytes
@@ -41,10 +45,20 @@ class Entry(msgspec.Struct, array_like=True, gc=False):
     has_root: bool = False
     is_final: bool = False
     is_early: bool = False
+    is_metrics: bool = False
+    since: int = 0
+    ends_until: int = _ANY_END
 
     @property
     def is_trace(self) -> bool:
         return len(self.key) == len(NO_TRACE)
+
+    def split_off(self, end: int) -> Entry:
+        """The entry for the spans that end later. It counts one, so that spans are waiting."""
+        rest = Entry(self.key, self.last, self.last, self.arrival, min(self.spans, 1))
+        rest.has_root, rest.since = self.has_root, self.arrival
+        self.spans, self.is_early, self.ends_until = self.spans - rest.spans, True, end
+        return rest
 
 
 class Pending(msgspec.Struct):
@@ -62,25 +76,38 @@ class Pending(msgspec.Struct):
     def __len__(self) -> int:
         return len(self.active) + len(self.rootless)
 
-    def add(self, record: Record, outline: Outline) -> None:
-        """O(items log items)."""
+    def add(self, record: Record, outline: Outline, quiet_ns: int, longest_ns: int) -> list[Entry]:
+        """Return the settled part of each trace that has been arriving for over `longest_ns`.
+
+        That part ended `quiet_ns` before the newest span, so the children of its spans have come.
+        O(items log items).
+        """
         if not outline.count:
-            return
+            return []
         arrival = self.clock = max(self.clock, record.arrival) if self else record.arrival
         position, is_spans = record.position, record.signal == "traces"
         weight = max(1, len(record.data) // (outline.count * _ITEM_BYTES))
         ids, sizes = np.unique(outline.trace_ids, return_counts=True)
         counts = [outline.count] if record.signal == "metrics" else sizes.tolist()
         roots = set(split_ids(outline.trace_ids[outline.is_root]))
+        overdue = []
         for trace_id, n in zip(split_ids(ids), counts, strict=True):
             key = position.to_bytes(8) if trace_id == NO_TRACE else trace_id
             entry = self.active.pop(key, None) or self.rootless.pop(key, None)
-            entry = self.active[key] = entry or Entry(key, position, position, arrival)
+            if entry is None:
+                entry = Entry(key, position, position, arrival, since=arrival)
+                entry.is_metrics = record.signal == "metrics"
+            self.active[key] = entry
             entry.last, entry.arrival = position, arrival
             entry.spans += n * is_spans
             entry.weight += n * weight
             entry.has_root = entry.has_root or trace_id in roots or trace_id == NO_TRACE
+            if arrival - entry.since > longest_ns:
+                newest = int(outline.ends[outline.trace_ids == np.array(key, "S16")].max())
+                self.active[key] = entry.split_off(max(newest - quiet_ns, 0))
+                overdue.append(entry)
         self.spans += outline.count * is_spans
+        return self._release(overdue)
 
     def take_complete(
         self,

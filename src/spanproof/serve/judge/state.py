@@ -30,6 +30,7 @@ class State(msgspec.Struct):
     evicted_until    the arrival of the newest evicted record, or 0
     unchecked        in closed windows
     open_unchecked   in the open window, by the part of its checks
+    large_traces     the ids of the last traces that grew too large to be checked
     history_credit   how many spans the checks of histories may still be given, and since when
     """
 
@@ -43,6 +44,7 @@ class State(msgspec.Struct):
     evicted_until: int = 0
     unchecked: list[Unchecked] = []
     open_unchecked: dict[str, list[Unchecked]] = {}
+    large_traces: dict[bytes, None] = {}
     history_credit: tuple[int, int] = (_HISTORY_SPANS_MAX, 0)
 
     def add_unchecked(self, check: str, reason: str, spans: int) -> None:

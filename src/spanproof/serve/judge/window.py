@@ -7,7 +7,7 @@ only on the log, and not on how often it was checked.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from operator import attrgetter
 from typing import Final
 
@@ -21,6 +21,8 @@ _BURST_NS: Final = 2 * 10**9
 _AGE_NS_MAX: Final = 15 * 60 * 10**9  # clocks get set, so old constraints must expire
 _CONTEXT_SPANS: Final = 2_000
 _CONTEXT_WEIGHT: Final = 10_000  # of metrics, and of log records without a trace
+_METRICS_NS: Final = 90 * 10**9  # SDKs export each series every 60 s
+_METRICS_WEIGHT_MAX: Final = 300_000
 
 
 class Window(msgspec.Struct):
@@ -28,6 +30,7 @@ class Window(msgspec.Struct):
 
     context         the last entries before it
     has_past        whether the store had spans before it
+    lacks_points    whether the context is too small for the last point of each series
     n_checked       how many entries the checks of traces have seen
     n_in_histories  the same for the checks of whole histories
     has_histories   whether those have anything to check
@@ -40,6 +43,7 @@ class Window(msgspec.Struct):
     context: list[Entry] = []
     weight: int = 0
     has_past: bool = False
+    lacks_points: bool = False
     n_checked: int = 0
     n_in_histories: int = 0
     has_histories: bool = False
@@ -68,6 +72,16 @@ class Window(msgspec.Struct):
     def has_unchecked_histories(self) -> bool:
         return self.has_histories and any(e.is_trace for e in self.entries[self.n_in_histories :])
 
+    def remove(self, keys: Collection[bytes]) -> list[Entry]:
+        """Take these traces out, and return their entries. The rest is to be checked again."""
+        removed = [entry for entry in self.entries if entry.key in keys]
+        self.entries = [entry for entry in self.entries if entry.key not in keys]
+        self.context = [entry for entry in self.context if entry.key not in keys]
+        self.weight -= sum(entry.weight for entry in removed)
+        self.n_checked, self.n_in_histories, self.has_past = 0, 0, True
+        self.is_withholding &= bool(self.entries)
+        return removed
+
     def count_final(self) -> int:
         """How many entries it had when, for the last time, no span was waiting."""
         return max((k + 1 for k, entry in enumerate(self.entries) if entry.is_final), default=0)
@@ -82,9 +96,17 @@ class Window(msgspec.Struct):
     def open_next(self) -> Window:
         earlier = [*self.context, *self.entries]
         traces = _take_last([e for e in earlier if e.spans], _CONTEXT_SPANS)
-        records = _take_last([e for e in earlier if not e.is_trace], _CONTEXT_WEIGHT)
-        has_past = self.has_past or bool(count_spans(self.entries))
-        return Window(self.number + 1, context=traces + records, has_past=has_past)
+        untraced = [e for e in earlier if not e.is_trace]
+        since = max((e.arrival for e in untraced), default=0) - _METRICS_NS
+        recent = [e for e in untraced if e.is_metrics and e.arrival >= since]
+        metrics = _take_last(recent, _METRICS_WEIGHT_MAX)
+        kept = {e.key for e in (*metrics, *_take_last(untraced, _CONTEXT_WEIGHT))}
+        return Window(
+            self.number + 1,
+            context=traces + [e for e in untraced if e.key in kept],
+            has_past=self.has_past or bool(count_spans(self.entries)),
+            lacks_points=len(metrics) < len(recent),
+        )
 
 
 def count_spans(entries: Iterable[Entry]) -> int:
