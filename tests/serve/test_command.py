@@ -3,8 +3,10 @@
 import gzip
 import json
 import signal
+import socket
 import subprocess
 import sys
+from base64 import b64encode
 from pathlib import Path
 
 import pytest
@@ -135,6 +137,38 @@ def test_a_mistake_is_refused_before_anything_runs(arguments, text, tmp_path, ca
     assert cli.main(["serve", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0", *arguments]) == 2
     assert text in capsys.readouterr().err
     assert not list(tmp_path.iterdir())
+
+
+def test_a_port_in_use_leaves_the_directory_untouched(tmp_path, capsys):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        address = f"127.0.0.1:{taken.getsockname()[1]}"
+        assert cli.main(["serve", "--http", "127.0.0.1:0", "--grpc", address]) == 2
+    assert "already in use" in capsys.readouterr().err
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.thorough
+def test_a_run_without_spans_does_not_pass_and_a_probe_is_no_loss(capsys):
+    script = """
+import http.client, os
+server = http.client.HTTPConnection(os.environ["OTEL_EXPORTER_OTLP_ENDPOINT"][len("http://"):])
+body = '{"resourceLogs": [{"scopeLogs": [{"logRecords": [{"timeUnixNano": "1"}]}]}]}'
+server.request("POST", "/v1/logs", body, {"Content-Type": "application/json"})
+server.getresponse().read()
+server.request("GET", "/v1/traces")
+assert server.getresponse().status == 405
+"""
+    assert cli.main(["serve", "--", sys.executable, "-c", script]) == 3
+    errors = capsys.readouterr().err
+    assert ("no span arrived" in errors, "refused" in errors) == (True, False)
+
+
+@pytest.mark.thorough
+def test_a_browser_is_asked_for_the_token_as_its_password(tmp_path):
+    with running_server(tmp_path / "d", "--no-check", environment={"SPANPROOF_TOKEN": "a:b"}) as s:
+        assert "Basic" in s.request("GET", "/")[1].get_all("www-authenticate")[1]
+        for given, status in ((b"me:a:b", 200), (b":a:b", 200), (b"a:b", 401), (b"\xff", 401)):
+            assert s.get("/", {"Authorization": b"Basic " + b64encode(given)})[0] == status
 
 
 def test_without_the_extra_one_line_says_how_to_install_it(monkeypatch, capsys):

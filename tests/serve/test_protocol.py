@@ -212,3 +212,11 @@ def test_a_bug_is_answered_and_reported_once(monkeypatch):
 def test_a_refusal_is_short_and_valid_text():
     refusal = RefusalError(Reason.MALFORMED, "\udc80" * 10_000)
     assert parse(refusal, PROTOBUF, Status).message == "?" * 400
+
+
+def test_the_first_refusal_of_each_kind_is_reported():
+    lines = []
+    receiver = Receiver(ListStore().append, Limits(), lines.append)
+    for k, reason in enumerate((Reason.UNAUTHENTICATED, Reason.UNAUTHENTICATED, Reason.MALFORMED)):
+        receiver.refuse(reason, f"cause {k}")
+    assert [line.partition(": ")[2] for line in lines] == ["cause 0", "cause 2"]

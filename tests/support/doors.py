@@ -144,7 +144,12 @@ def method_of(signal):
 @contextmanager
 def open_doors(access=None, site=echo, address=f"{HOME}:0", **limits):
     store, failures, access = ListStore(), [], access or Access()
-    doors = Doors(store, Receiver(store.append, Limits(**limits), failures.append), failures)
+
+    def note_failure(line):
+        if not line.startswith("refused"):
+            failures.append(line)
+
+    doors = Doors(store, Receiver(store.append, Limits(**limits), note_failure), failures)
     with ExitStack() as stack:
         doors.http = HttpDoor(parse_address(address), doors.receiver, site, access)
         stack.callback(doors.http.stop)

@@ -6,7 +6,6 @@ import argparse
 import os
 import signal
 import sys
-import threading
 import time
 from contextlib import ExitStack
 from importlib.util import find_spec
@@ -89,7 +88,8 @@ def _serve(args: argparse.Namespace) -> int:
     options.report_config(args)
     chosen = serve_options.read_server_options(args, Path(args.data or serve_options.DIRECTORY))
     url = args.webhook or os.environ.get(serve_options.WEBHOOK_VARIABLE)
-    printer, stopping = Printer(), threading.Event()
+    printer = Printer()
+    signals: list[int] = []  # no Event: a second signal could interrupt the holder of its lock
 
     def warn(sentence: str) -> None:
         printer.print(sys.stderr, _format_warning(sentence))
@@ -104,13 +104,13 @@ def _serve(args: argparse.Namespace) -> int:
         if webhook := Webhook(url, warn) if url else None:
             stack.callback(webhook.close)
         for number in (signal.SIGINT, signal.SIGTERM):
-            previous = signal.signal(number, lambda *_: stopping.set())
+            previous = signal.signal(number, lambda received, _frame: signals.append(received))
             stack.callback(signal.signal, number, previous)
         with Server(chosen, announce, warn) as server:
             if not args.quiet:
                 printer.print(sys.stdout, _describe_start(server))
-            while not stopping.wait(1):  # on Windows, signals interrupt no endless wait
-                pass
+            while not signals:
+                time.sleep(0.1)
             status = server.read_status()
         if not args.quiet:
             printer.print(sys.stderr, _describe_end(status, chosen.directory))
@@ -236,14 +236,15 @@ def _check_received(args: argparse.Namespace, status: Status) -> int:
             f"{args.command[0]} sent no usable telemetry: the server {' and '.join(losses)}"
             if losses
             else f"{args.command[0]} sent no telemetry, so nothing was checked",
-            "its OTLP exporter must take its address from OTEL_EXPORTER_OTLP_ENDPOINT, and its "
-            "SDK must be shut down before it exits",
+            "it needs an SDK that exports to OTEL_EXPORTER_OTLP_ENDPOINT and is shut down before "
+            "it exits; in Python, put opentelemetry-instrument before the command",
         )
     check_status = check.run(args)
     if losses:
         _warn(f"the server {' and '.join(losses)}; the report does not cover that telemetry")
-        return check_status or Verdict.UNKNOWN.exit_status
-    return check_status
+    if lacks_spans := not received.accepted.get("traces"):
+        _warn("no span arrived, so no trace was checked; is tracing or sampling turned off?")
+    return check_status or (Verdict.UNKNOWN.exit_status if losses or lacks_spans else 0)
 
 
 def _warn(sentence: str) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import os
 import re
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -134,10 +135,10 @@ def _parse_size(text: str) -> int:
     from spanproof.errors import UsageError
     from spanproof.scale.options import parse_size
 
-    try:
-        return parse_size(text)
-    except UsageError:
-        raise argparse.ArgumentTypeError(f"{text!r} is not a size, such as 500MB or 4GB") from None
+    if text.strip()[-1:].isalpha():  # "4" for "4GB" would delete all that is stored
+        with suppress(UsageError):
+            return parse_size(text)
+    raise argparse.ArgumentTypeError(f"{text!r} is not a size, such as 500MB or 4GB")
 
 
 def _parse_age(text: str) -> float:

@@ -10,7 +10,9 @@ import hashlib
 import hmac
 import re
 import ssl
+from base64 import b64decode
 from collections.abc import Collection
+from contextlib import suppress
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 from pathlib import Path
@@ -132,6 +134,9 @@ class Access:
         if self.token is None:
             return True
         scheme, _, token = header.partition(" ")
+        if scheme.lower() == "basic":  # a browser's: the token is the password (RFC 7617)
+            with suppress(ValueError):
+                scheme, token = "bearer", b64decode(token).decode().partition(":")[2]
         given, wanted = (
             hashlib.sha256(text.encode(errors="replace")).digest()
             for text in (token.strip(" "), self.token)

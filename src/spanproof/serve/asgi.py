@@ -31,6 +31,7 @@ _PROBES: Final = ("/healthz", "/readyz")
 _INLINE_BYTES_MAX: Final = 1 << 20  # about 2 ms; a thread would cost a small request more
 _QUERIES_MAX: Final = 64  # running or waiting
 _CLOSE: Final = ("connection", "close")
+_PASSWORD_PROMPT: Final = ("www-authenticate", 'Basic realm="spanproof", charset="UTF-8"')
 _POLICY: Final = (
     "default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'self'; "
     "frame-ancestors 'none'"
@@ -140,8 +141,10 @@ class Application:
             if signal is None:
                 status = error.reason.http_status
                 response = error_response(status, error.message)
-                return replace(response, headers=_REFUSAL_HEADERS.get(status, ()))
-            reply = self._receiver.refuse(error.reason, error.message)
+                prompt = (_PASSWORD_PROMPT,) if (status, path) == (401, "/") else ()
+                return replace(response, headers=_REFUSAL_HEADERS.get(status, ()) + prompt)
+            is_probe = scope["method"] in ("GET", "HEAD")  # no telemetry was lost
+            reply = error if is_probe else self._receiver.refuse(error.reason, error.message)
         status = reply.reason.http_status if isinstance(reply, RefusalError) else 200
         media_type = JSON if media_type == JSON else PROTOBUF
         body = reply.encode(media_type)

@@ -29,6 +29,7 @@ Append: TypeAlias = Callable[[str, bytes, Outline], Future[None]]
 Reply: TypeAlias = Success | RefusalError
 
 COMPRESSIONS: Final = ("identity", "gzip", "zstd")
+_REPORTED_ELSEWHERE: Final = (Reason.INTERNAL, Reason.NOT_STORED)
 _OVERHEAD_BYTES: Final = 16 << 10  # of a request's objects, so that tiny ones are bounded too
 _REJECTION: Final = (
     "spans with an invalid id were rejected: a trace id has 16 bytes, a span id has 8, "
@@ -48,7 +49,8 @@ class Counts:
 class Receiver:
     """The protocol that both doors share; any thread may call it.
 
-    `notify` gets a line for the user the first time that each place in the code fails.
+    `notify` gets a line for the user at the first refusal of each kind, and the first time that
+    each place in the code fails.
     """
 
     def __init__(
@@ -77,6 +79,9 @@ class Receiver:
         """Count a refused request, and return its answer."""
         with self._lock:
             self._counts.refused[reason.label] += 1
+            is_first = self._counts.refused[reason.label] == 1
+        if is_first and self._notify and reason not in _REPORTED_ELSEWHERE:
+            self._notify(f"refused a request, and will only count more of its kind: {message}")
         return RefusalError(reason, message)
 
     def report_failure(self, error: BaseException) -> str:

@@ -21,6 +21,7 @@ from spanproof.serve.http import HttpDoor
 from spanproof.serve.judge.findings import StoredFinding, read_findings
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.process import JudgeProcess
+from spanproof.serve.listening import listen
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.site import Routes
 from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
@@ -59,8 +60,10 @@ class Server:
 
     def __enter__(self) -> Self:
         options, directory = self.options, self.options.directory
-        for address in (options.http, options.grpc):  # before the directory is made
+        for address in (options.http, options.grpc):  # before the directory is made or changed
             options.access.check_address(address)
+            for listener in listen(address):
+                listener.close()
         with ExitStack() as stack:
             self._writer = StoreWriter(
                 directory, options.retention, notify=self._notify, seal_bytes=options.segment_bytes
