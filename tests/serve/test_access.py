@@ -116,7 +116,7 @@ def test_a_token_is_needed_for_everything_but_the_probes():
         for wrong in ("", "secret", "Bearer", "Bearer secre", "Bearer secrets", "Basic secret"):
             for path in ("/", "/metrics", "/healthz/../", "/v1/traces"):
                 answer = doors.ask("GET", path, Authorization=wrong)
-                assert (answer.status, answer.getheader("www-authenticate")) == (401, "Bearer")
+                assert (answer.status, answer.headers["www-authenticate"]) == (401, "Bearer")
             error = doors.call(BODY, metadata=[("authorization", wrong)])
             assert error.code() is Code.UNAUTHENTICATED
         assert doors.post(BODY, Authorization="Bearer ü").status == 401

@@ -97,7 +97,7 @@ def test_http_refuses_with_a_status_in_the_encoding_of_the_request(doors):
     answer = doors.post(b"{}", JSON, Content_Encoding="br")
     assert (answer.status, answer.getheader("content-type")) == (415, JSON)
     assert "gzip" in json_format.Parse(answer.body, Status()).message
-    assert (doors.store.records, doors.receiver.counts.refused.total()) == ([], 5)
+    assert (doors.store.records, doors.receiver.counts.refused.total()) == ([], 4)  # not the GET
 
 
 def test_grpc_refuses_with_the_codes_of_the_specification(doors):
