@@ -14,6 +14,7 @@ from cells import code, table
 FIGURES: Final = Path(__file__).parents[1] / "benchmarks/figures.json"
 FASTER: Final = "as fast"
 LONGER: Final = "as long"
+_DISCARDING: Final = "rotel, discarding them: {1}"
 
 
 class Row(NamedTuple):
@@ -84,6 +85,24 @@ SECTIONS: Final = (
         "Each command ran once, on lean spans with planted faults that it had to find. Times are "
         "the processor time of all processes, and memory is the peak of their sum. Ratios of times "
         "vary by up to 30% between runs.",
+    ),
+    Section(
+        "The server",
+        (
+            Row("serve", 0, "Acknowledge spans on disk, by HTTP", _DISCARDING),
+            Row("serve", 1, "The same by gRPC", _DISCARDING),
+            Row("serve", 2, "By HTTP, and also seal and index them", _DISCARDING),
+            Row("serve", 3, "Also check causality, structure, skew, status and requests",
+                _DISCARDING),
+            Row("serve_latency", 0, "99th percentile of acknowledgements by HTTP, at half of the "
+                "highest load", "rotel, discarding the same load: {1}", LONGER, "{0} at {2}"),
+            Row("serve_large", 0, "Get a trace by its id among 10,000,000 spans",
+                "a fiftieth of the spans: {1}", LONGER),
+            Row("serve_large", 1, "Memory after 10,000,000 spans", "after a tenth: {1}",
+                "as large"),
+        ),
+        "Eight connections send the shop's spans, 512 a request. Processor time and memory are "
+        "those of all of a server's processes. The senders share its two cores.",
     ),
     Section(
         "Recording and checking Python programs",
