@@ -171,6 +171,15 @@ def test_a_browser_is_asked_for_the_token_as_its_password(tmp_path):
             assert s.get("/", {"Authorization": b"Basic " + b64encode(given)})[0] == status
 
 
+@pytest.mark.thorough
+def test_a_burst_of_signals_stops_the_server(tmp_path):
+    with running_server(tmp_path / "store", "--no-check") as server:
+        for number in (signal.SIGTERM, signal.SIGINT) * 20:
+            server.process.send_signal(number)
+        # A signal that comes after the shutdown ends it like any other command.
+        assert server.process.wait(PATIENCE_S) in (0, 130, 143, -signal.SIGINT, -signal.SIGTERM)
+
+
 def test_without_the_extra_one_line_says_how_to_install_it(monkeypatch, capsys):
     monkeypatch.setitem(sys.modules, "uvicorn", None)
     assert cli.main(["serve", "--", "true"]) == 2
