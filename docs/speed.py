@@ -96,6 +96,7 @@ SECTIONS: Final = (
                 _DISCARDING),
             Row("serve_latency", 0, "99th percentile of acknowledgements by HTTP, at half of the "
                 "highest load", "rotel, discarding the same load: {1}", LONGER, "{0} at {2}"),
+            Row("serve_latency", 1, "The same by gRPC", "rotel: {1}", LONGER, "{0} at {2}"),
             Row("serve_large", 0, "Get a trace by its id among 10,000,000 spans",
                 "a fiftieth of the spans: {1}", LONGER),
             Row("serve_large", 1, "Memory after 10,000,000 spans", "after a tenth: {1}",
