@@ -237,8 +237,12 @@ def test_kills_while_sealing_change_neither_spans_nor_findings(tmp_path, n_kills
 @pytest.mark.compiled
 @with_kills(1)
 def test_kills_while_evicting_lose_only_what_is_counted_as_evicted(tmp_path, n_kills):
-    load = kill_repeatedly(tmp_path, n_kills, ("--max-size", "32kB", "--no-check"), is_evicting)
-    assert len(load.assert_kept(tmp_path)) < len(load.acknowledged)
+    options = ("--max-size", "32kB", "--no-check")
+    load = kill_repeatedly(tmp_path, n_kills, options, is_evicting)
+    with running_server(tmp_path, *options) as server:
+        load.send_unanswered(server)  # some are stored already, and would count as kept
+    assert 0 < len(load.assert_kept(tmp_path)) < len(load.acknowledged)
+    assert not is_evicting(tmp_path)
 
 
 # The server, with each fsync of a log held until the test says whether it succeeds.
