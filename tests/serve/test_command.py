@@ -159,8 +159,27 @@ server.request("GET", "/v1/traces")
 assert server.getresponse().status == 405
 """
     assert cli.main(["serve", "--", sys.executable, "-c", script]) == 3
-    errors = capsys.readouterr().err
-    assert ("no span arrived" in errors, "refused" in errors) == (True, False)
+    report = capsys.readouterr().out
+    assert report.startswith("unknown")
+    assert ("no span arrived" in report, "refused" in report) == (True, False)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("form", ["text", "json", "ndjson", "sarif", "junit", "html"])
+def test_every_form_of_the_report_names_a_rejected_span(form, tmp_path, capsys):
+    script = """
+import http.client, json, os
+server = http.client.HTTPConnection(os.environ["OTEL_EXPORTER_OTLP_ENDPOINT"][len("http://"):])
+span = {"traceId": "ab" * 16, "name": "work", "startTimeUnixNano": "1", "endTimeUnixNano": "2"}
+spans = [span | {"spanId": "cd" * 8}, span | {"spanId": "00" * 8}]
+body = json.dumps({"resourceSpans": [{"scopeSpans": [{"spans": spans}]}]})
+server.request("POST", "/v1/traces", body, {"Content-Type": "application/json"})
+assert server.getresponse().status == 200
+"""
+    options = ["--format", form, "-o", str(tmp_path / "report")]
+    assert cli.main(["serve", *options, "--", sys.executable, "-c", script]) == 3
+    assert "the server rejected 1 item with an invalid id" in (tmp_path / "report").read_text()
+    assert "passed" not in "".join(capsys.readouterr())
 
 
 @pytest.mark.thorough

@@ -39,6 +39,7 @@ def parser() -> argparse.ArgumentParser:
         "messages. In logs of Raft and Paxos, find violations of the protocol's guarantees.",
         _EPILOG,
     )
+    parser.set_defaults(losses=())
     options.add_paths(parser)
     options.add_trace(parser)
     parser.add_argument(
@@ -60,7 +61,10 @@ def parser() -> argparse.ArgumentParser:
 
 
 def add_report_options(parser: argparse.ArgumentParser) -> None:
-    """What `run` needs besides `paths`, for a command that provides the input itself."""
+    """What `run` needs, for a command that provides the input itself.
+
+    That command sets `paths`, and `losses`: sentences about what did not reach the input.
+    """
     parser.set_defaults(
         trace="", missing=None, monitor=None, sort=False, keep_going=False, max_bytes=None
     )
@@ -242,6 +246,7 @@ def _write_baseline(args: argparse.Namespace, output: Output) -> int:
 
 def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) -> Report:
     from spanproof.errors import UsageError
+    from spanproof.report.results import add_losses
     from spanproof.report.run import check
 
     if args.sort and args.monitor is None:
@@ -256,7 +261,8 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
             how["monitor"] = loaded(args.monitor, Monitor, "a monitor")
             stack.enter_context(owned(args.monitor))
         chosen: dict[str, Any] = {**read_plan_options(args), **read_scaling(args)}
-        return check(paths, names=args.config, trace=args.trace, draw=draw, **chosen, **how)
+        report = check(paths, names=args.config, trace=args.trace, draw=draw, **chosen, **how)
+    return add_losses(report, args.losses)
 
 
 def read_plan_options(args: argparse.Namespace) -> dict[str, Any]:

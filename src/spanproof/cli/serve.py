@@ -218,9 +218,8 @@ def _receive_from_command(args: argparse.Namespace, directory: Path) -> tuple[in
 
 
 def _check_received(args: argparse.Namespace, status: Status) -> int:
-    """The status of `check`, but unknown instead of passed if some telemetry was not stored."""
+    """Run `check`. What the server did not store is named in the report, and is no pass."""
     from spanproof.errors import UsageError
-    from spanproof.findings import Verdict
     from spanproof.findings.durations import plural
 
     received, losses = status.received, []
@@ -239,12 +238,10 @@ def _check_received(args: argparse.Namespace, status: Status) -> int:
             "it needs an SDK that exports to OTEL_EXPORTER_OTLP_ENDPOINT and is shut down before "
             "it exits; in Python, put opentelemetry-instrument before the command",
         )
-    check_status = check.run(args)
-    if losses:
-        _warn(f"the server {' and '.join(losses)}; the report does not cover that telemetry")
-    if lacks_spans := not received.accepted.get("traces"):
-        _warn("no span arrived, so no trace was checked; is tracing or sampling turned off?")
-    return check_status or (Verdict.UNKNOWN.exit_status if losses or lacks_spans else 0)
+    args.losses = [f"the server {loss}" for loss in losses]
+    if not received.accepted.get("traces"):
+        args.losses.append("no span arrived: tracing may be off, or sampling may drop every trace")
+    return check.run(args)
 
 
 def _warn(sentence: str) -> None:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from spanproof.findings import Judgement, Severity, Verdict
 from spanproof.findings.durations import plural, unread
-from spanproof.report.model import CheckResult
+from spanproof.report.model import CheckResult, Report
 from spanproof.topics.registry import about, check_of
 
 
@@ -60,6 +61,25 @@ def result_of(
         reason=reason,
         missing=judgement.missing if verdict is Verdict.UNKNOWN else (),
         assumed=judgement.assumed,
+    )
+
+
+def add_losses(report: Report, losses: Sequence[str]) -> Report:
+    """Name what never reached the first input. No check that held without it is a pass."""
+    if not losses:
+        return report
+    first, *others = report.inputs
+    checks = tuple(
+        replace(result, verdict=Verdict.UNKNOWN, reason="; ".join(losses))
+        if result.verdict is Verdict.HOLDS
+        else result
+        for result in report.checks
+    )
+    return replace(
+        report,
+        verdict=Verdict.of([report.verdict, Verdict.UNKNOWN]),
+        inputs=(replace(first, left_out=(*first.left_out, *losses)), *others),
+        checks=checks,
     )
 
 
