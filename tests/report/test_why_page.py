@@ -1,0 +1,309 @@
+"""The page of `spanproof why`: hostile text, the laws of its pictures, and empty parts."""
+
+from __future__ import annotations
+
+import random
+from dataclasses import replace
+from html.parser import HTMLParser
+from itertools import combinations, pairwise
+
+import pytest
+
+from spanproof.diagnosis.why.model import (
+    Attribute,
+    Diagnosis,
+    Evidence,
+    Example,
+    Figures,
+    Frame,
+    Histogram,
+    Kind,
+    Link,
+    OperationRow,
+    Period,
+    Step,
+    Suspect,
+    Symptom,
+)
+from spanproof.report.why.distributions import distributions
+from spanproof.report.why.figures import percent
+from spanproof.report.why.flame import flames
+from spanproof.report.why.graph import NARROW, WIDE, service_graph
+from spanproof.report.why.layers import Edge, Size, arrange
+from spanproof.report.why.neighbourhood import ranked_calls
+from spanproof.report.why.page import render
+from spanproof.report.why.tables import OPEN_MAX, ROWS_MAX, operation_table
+
+MS = 10**6
+START = 1_772_373_900 * 10**9
+FAST = Figures(200, 0, 10 * MS, 40 * MS)
+SLOW = Figures(200, 0, 100 * MS, 900 * MS)
+FAILING = Figures(200, 50, 10 * MS, 40 * MS)
+NO_CALLS = Figures(0, 0, None, None)
+HOSTILE = "\"'></title></style></svg><script>x</script><img src=x>{{7*7}}\x1b\u202e\ud800"
+
+
+def incident(t="") -> Diagnosis:
+    """A diagnosis with every part. `t` is appended to each of its texts."""
+    web, shop, pay, old = (name + t for name in ("web", "shop", "pay", "old"))
+    suspect = Suspect(
+        service=pay,
+        instance="pay-7f9" + t,
+        operation="charge" + t,
+        kind=Kind.OWN_TIME,
+        summary="charge takes longer" + t,
+        time_share=0.94,
+        failure_share=0.25,
+        requests=180,
+        evidence=(Evidence(Kind.RESOURCE, "the CPU is at its limit" + t, 170, 12.5),),
+        consequences=("shop times out" + t,),
+        path=(Step(web, "GET /" + t), Step(shop, "order" + t), Step(pay, "charge" + t)),
+        attribute=Attribute("region" + t, "eu" + t, 0.97, 0.02),
+        good=Example("a" * 32 + t, "b" * 16 + t, 10 * MS, failed=False),
+        bad=Example("c" * 32 + t, "d" * 16 + t, 900 * MS, failed=True),
+        advice="profile pay" + t,
+    )
+    histogram = Histogram((MS, 10 * MS, 100 * MS, 1000 * MS), (100, 100, 0), (0, 5, 15))
+    return Diagnosis(
+        changed=True,
+        too_few="",
+        headline="GET / became slower" + t,
+        before=Period("before" + t, START, START + 60_000 * MS, 200, 0, 900, 10, 20),
+        during=Period("during" + t, START + 60_000 * MS, START + 120_000 * MS, 20, 5, 90, 0, 0),
+        moment_ns=START + 60_000 * MS,
+        symptom=Symptom(web, "GET /" + t, FAST, SLOW, histogram),
+        suspects=(suspect,),
+        operations=(OperationRow(pay, "charge" + t, FAST, SLOW, "slower" + t),),
+        links=(
+            Link(web, shop, FAST, FAILING),
+            Link(shop, pay, FAST, SLOW),
+            Link(shop, old, FAST, NO_CALLS),
+            Link(pay, pay, FAST, SLOW),
+            Link(pay, web, FAST, FAST),
+        ),
+        frames=(
+            Frame(-1, web, "GET /" + t, 10 * MS, 10 * MS),
+            Frame(0, old, "lookup" + t, 15 * MS, 0),
+            Frame(0, shop, "order" + t, 10 * MS, 10 * MS),
+            Frame(2, pay, "charge" + t, 5 * MS, 80 * MS),
+        ),
+        notes=("logs were not compared" + t,),
+    )
+
+
+def with_services(n: int, seed: int) -> Diagnosis:
+    """The incident among `n` more services, with long names, cycles and self-calls."""
+    rng, base = random.Random(seed), incident()
+    names = ["web", "shop", "pay", *(f"{'very-long-' * rng.randrange(5)}s{i}" for i in range(n))]
+    pairs = {(rng.choice(names[:i]), names[i]) for i in range(3, len(names))}
+    pairs |= {(rng.choice(names), rng.choice(names[3:])) for _ in range(n)}
+    during = [FAST] * 12 + [SLOW, FAILING, NO_CALLS]
+    links = [Link(*pair, FAST, rng.choice(during)) for pair in sorted(pairs)]
+    return replace(base, links=(*base.links, *links))
+
+
+class Page(HTMLParser):
+    """The elements and the text of a rendered page, without its style sheet."""
+
+    def __init__(self, diagnosis: Diagnosis) -> None:
+        super().__init__()
+        self.elements, self.ids, self.targets, self.text = [], set(), set(), ""
+        self.source = render(diagnosis)
+        self.feed(self.source)
+
+    def handle_starttag(self, tag, attrs):
+        self.elements.append((tag, [name for name, _ in attrs]))
+        self.ids.update(value for name, value in attrs if name == "id")
+        self.targets.update(value for name, value in attrs if name in ("href", "src"))
+
+    def handle_data(self, data):
+        if self.lasttag != "style":
+            self.text += data
+
+
+def overlap(a, b) -> bool:
+    across = a.x < b.x + b.width and b.x < a.x + a.width
+    return across and a.y < b.y + b.height and b.y < a.y + a.height
+
+
+# -- the page
+
+
+def test_a_card_shows_everything_about_its_suspect():
+    text = Page(incident()).text
+    for part in (
+        *("pay · charge on pay-7f9", "charge takes longer", "94 % of the added time"),
+        *("25 % of the added failures", "the CPU is at its limit", "170 requests, p ≤ 1e-12"),
+        *("shop times out", "shop · order", "region = eu in 97 % of the bad requests and 2 %"),
+        *("Bad example: 900 ms failed", "a" * 32, "c" * 32, "help: profile pay"),
+        *("1 min from 2026-03-01 14:05:00 UTC", "logs were not compared"),
+    ):
+        assert part in text
+
+
+def test_hostile_text_stays_text():
+    hostile = Page(replace(incident(HOSTILE), too_few="few" + HOSTILE))
+    harmless = Page(replace(incident("x" * 300), too_few="few"))
+    assert hostile.elements == harmless.elements
+    assert "<script>x</script><img src=x>{{7*7}}\\x1b\\u202e\\ud800" in hostile.text
+    assert not {"\x1b", "\u202e", "\ud800"} & set(hostile.source)
+
+
+def test_the_page_loads_nothing_and_its_links_lead_to_its_sections():
+    page = Page(incident())
+    assert "default-src 'none'" in page.source
+    assert not any(word in page.source for word in ("<script", "script-src", "url(", "@import"))
+    assert page.targets == {f"#{name}" for name in page.ids}
+
+
+def test_the_bytes_do_not_depend_on_the_order_of_links():
+    diagnosis = with_services(40, 1)
+    assert render(diagnosis) == render(replace(diagnosis, links=diagnosis.links[::-1]))
+
+
+@pytest.mark.parametrize(
+    ("changed", "too_few", "expected"),
+    [(True, "", "✗ Changed"), (False, "", "✓ Nothing changed"), (False, "only 2", "? Too few")],
+)
+def test_each_answer_renders_without_any_part(changed, too_few, expected):
+    empty = Period("before", None, None, 0, 0, 0, 0, 0)
+    page = Page(
+        Diagnosis(changed=changed, too_few=too_few, headline="", before=empty, during=empty)
+    )
+    assert expected in page.text
+    assert too_few in page.text
+    assert "None" not in page.text
+    assert not page.ids | page.targets
+
+
+def test_a_period_without_requests_and_a_suspect_without_a_service_render():
+    base = incident()
+    bare = Suspect(
+        **dict.fromkeys(("service", "instance", "operation")),
+        kind=Kind.MIX,
+        summary="",
+        time_share=0,
+        failure_share=0,
+        requests=0,
+        evidence=(Evidence(Kind.MIX, "more searches", 0, None),),
+    )
+    page = Page(
+        replace(
+            base,
+            suspects=(bare,),
+            links=(),
+            symptom=Symptom("", "", FAST, NO_CALLS, Histogram((0, 0), (3,), (0,))),
+            operations=(OperationRow("", "", FAST, NO_CALLS, "gone"),),
+            frames=(Frame(-1, "", "", 5, 0),),
+        )
+    )
+    assert "None" not in page.source
+    for part in ("All traffic", "No calls between services", "No requests were timed", "→ –"):
+        assert part in page.text
+
+
+def test_a_long_table_is_collapsed_and_counts_what_it_leaves_out():
+    rows = [OperationRow("s", str(i), FAST, SLOW, "slower") for i in range(ROWS_MAX + 2)]
+    table = operation_table([*rows, OperationRow("s", "rare", FAST, FAST, "too few")])
+    assert (len(table.first), len(table.rest)) == (OPEN_MAX, ROWS_MAX - OPEN_MAX)
+    assert table.left_out == "Not listed: 3 operations, of which 2 changed."
+
+
+def test_only_none_and_all_read_as_0_and_100_percent():
+    shown = [percent(share) for share in (0, 0.0001, 0.025, 0.94, 0.999, 1)]
+    assert shown == ["0 %", "< 0.1 %", "2.5 %", "94 %", "> 99 %", "100 %"]
+
+
+# -- the service graph
+
+
+@pytest.mark.parametrize("room", [WIDE, NARROW], ids=["wide", "narrow"])
+@pytest.mark.parametrize("n", [0, 3, 20, 100])
+def test_the_graph_keeps_the_path_counts_the_rest_and_has_no_overlap(n, room):
+    diagnosis = with_services(n, n)
+    graph = service_graph(diagnosis, ranked_calls(diagnosis), room)
+    styles = {node.title: node.style for node in graph.nodes}
+    assert [styles[name] for name in ("web", "shop", "pay")] == ["on-path", "on-path", "first"]
+    assert sum("on-path" in arrow.style for arrow in graph.arrows) == 2
+    assert len(graph.nodes) == min(n + 4, room.services)
+    assert (f"{n + 4 - room.services} services" in graph.left_out) == (n + 4 > room.services)
+    boxes = [node.box for node in graph.nodes] + [a.label for a in graph.arrows if a.label]
+    assert not any(overlap(a, b) for a, b in combinations(boxes, 2))
+    assert all(0 <= box.x <= graph.width - box.width for box in boxes)
+    assert all(0 <= box.y <= graph.height - box.height for box in boxes)
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_an_edge_joins_its_boxes_and_passes_behind_no_other(seed):
+    rng = random.Random(seed)
+    sizes = [Size(rng.randrange(50, 200), 40) for _ in range(rng.randrange(2, 10))]
+    labels = [None, None, Size(90, 18)]
+    edges = [Edge(*rng.sample(range(len(sizes)), 2), rng.choice(labels)) for _ in range(seed)]
+    layout = arrange(sizes, edges, 400)
+    obstacles = layout.boxes + [route.label for route in layout.routes if route.label]
+    for edge, route in zip(edges, layout.routes, strict=True):
+        for i, (x, y) in ((edge.source, route.points[0]), (edge.target, route.points[-1])):
+            box = layout.boxes[i]
+            assert box.x < x < box.x + box.width
+            assert y in (box.y, box.y + box.height)
+        for (x0, y0), (x1, y1) in pairwise(route.points):
+            piece = type(box)(min(x0, x1), min(y0, y1), abs(x1 - x0), abs(y1 - y0))
+            assert not any(overlap(piece, other) for other in obstacles if other != route.label)
+
+
+def test_the_path_points_down_even_in_a_cycle():
+    graph = service_graph(incident(), ranked_calls(incident()), WIDE)
+    y = {node.title: node.box.y for node in graph.nodes}
+    assert y["web"] < y["shop"] < y["pay"]
+
+
+@pytest.mark.parametrize(
+    ("before", "during", "change", "lines"),
+    [
+        (FAST, SLOW, "slower", ("p50 10 ms → 100 ms",)),
+        (FAST, FAST._replace(p99_ns=90 * MS), "slower", ("p99 40 ms → 90 ms",)),
+        (FAST, FAILING, "more errors", ("errors 0 % → 25 %",)),
+        (NO_CALLS, FAST, "new", ("new: 200 calls",)),
+        (FAST, NO_CALLS, "gone", ("gone: 200 calls",)),
+        (FAST, SLOW._replace(calls=2), "", ()),
+        (FAILING, FAILING, "", ()),
+        (SLOW, FAST, "", ()),
+    ],
+)
+def test_a_link_is_marked_with_its_figures_unless_nothing_changed(before, during, change, lines):
+    diagnosis = replace(incident(), links=(Link("a", "b", before, during),))
+    [call] = ranked_calls(diagnosis)
+    assert (call.change, call.lines) == (change, lines)
+    assert not ranked_calls(replace(diagnosis, changed=False))[0].change
+
+
+# -- distributions and the flame graph
+
+
+def test_distributions_show_shares_on_one_logarithmic_axis():
+    picture = distributions(incident().symptom)
+    assert picture.top == "80 %"
+    assert [(bar.left, bar.height) for bar in picture.before.bars] == [(0, 62.5), (33.33, 62.5)]
+    assert [bar.height for bar in picture.during.bars] == [31.25, 93.75]
+    ticks = {tick.text: tick.at for tick in picture.ticks}
+    assert picture.before.marks[0].at == ticks["10 ms"] == 33.33
+    assert picture.during.marks[0].at == ticks["100 ms"] == 66.67
+
+
+def test_a_frame_has_the_width_of_its_period_and_the_colour_of_its_own_change():
+    graph = flames(incident())
+    during = [(b.operation, b.depth, b.width, b.style) for b in graph.during.blocks]
+    assert during == [
+        ("GET /", 0, 100, "same"),
+        ("order", 1, 90, "same"),
+        ("charge", 2, 80, "more3"),
+    ]
+    [gone] = [block for block in graph.before.blocks if block.operation == "lookup"]
+    assert (gone.width, gone.style, gone.change) == (37.5, "less2 gone", "−15 ms")
+
+
+def test_a_vanished_frame_is_listed_even_if_it_is_too_narrow_to_draw():
+    frames = (Frame(-1, "a", "root", 1000 * MS, 1001 * MS), Frame(0, "b", "tiny", 10, 0))
+    graph = flames(replace(incident(), frames=frames))
+    assert [(change.name, change.state) for change in graph.changes] == [("b · tiny", "gone")]
+    assert (graph.before.n_left_out, graph.during.n_left_out, graph.n_gone) == (1, 0, 1)
