@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from spanproof.report.model import Report
     from spanproof.report.picture import draw
     from spanproof.report.run import check
+    from spanproof.report.why.run import why
     from spanproof.runtime import CausalConsistencyTracker, LamportClock, VectorClock
     from spanproof.table import Table
     from spanproof.table.mixed import Mixed
@@ -95,6 +96,7 @@ _HOME: Final = {
     "read_mixed": "spanproof.recording.tables",
     "scaling": "spanproof.topics.speed.scaling.answer",
     "skew": "spanproof.topics.clocks.answer",
+    "why": "spanproof.report.why.run",
 }
 
 __all__ = [
@@ -135,6 +137,7 @@ __all__ = [
     "read_mixed",
     "scaling",
     "skew",
+    "why",
 ]
 
 

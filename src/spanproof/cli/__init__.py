@@ -17,6 +17,7 @@ from spanproof.cli.terminal import Inert, complain, fitting
 COMMANDS: Final = {  # name: what it does; its code is the module of that name here, - as _
     "check": "find N+1 calls, lost context, clock skew, deadlocks and more",
     "serve": "receive telemetry over OTLP, store it and check it live",
+    "why": "compare two periods: what changed, and where did it begin?",
     "info": "count spans, services, missing parents and more",
     "show": "draw a trace in the terminal, with its findings marked",
     "draw": "draw a trace, or threads and locks, as a space-time diagram",
@@ -48,10 +49,10 @@ COMMANDS: Final = {  # name: what it does; its code is the module of that name h
 }
 RETIRED: Final = {"warmup": "do nothing (kept for old scripts)"}  # released; not in the manual
 _COMMON: Final = (
-    "check", "serve", "show", "critical-path", "record", "consistency", "info", "convert",
-    "explain",
+    "check", "serve", "why", "show", "critical-path", "record", "consistency", "info",
+    "convert", "explain",
 )  # fmt: skip
-_READING: Final = ("check", "show", "critical-path", "consistency", "info", "convert")
+_READING: Final = ("check", "why", "show", "critical-path", "consistency", "info", "convert")
 """Commands that need no linear algebra, and start no program of the user's that might."""
 _RARE_GC: Final = (100_000, 50, 50)
 

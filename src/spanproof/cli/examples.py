@@ -30,6 +30,13 @@ _TRACES: Final = {
         "spanproof serve --fail-on warning -o report.html -- pytest",
         "spanproof serve --http 0.0.0.0:4318 --token-file token.txt",
     ),
+    "why": Brief(
+        "--before --during --at --by --output",
+        "spanproof why --before good.json --during bad.json",
+        "spanproof why traces/ --at 14:05 --window 10m -o why.html",
+        "spanproof why traces/",
+        "spanproof why traces/ --by service.version",
+    ),
     "info": Brief(
         "--format --keep-going",
         "spanproof info traces.json",

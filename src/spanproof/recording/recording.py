@@ -145,7 +145,11 @@ class Recording:
 
     def with_spans(self, spans: Table) -> Recording:
         """Internal: a whole recording of these spans alone, which are normalised already."""
-        contents = Contents(list, identify(replace(spans, part=None)))
+        return self.with_identity(identify(replace(spans, part=None)))
+
+    def with_identity(self, identity: Identity) -> Recording:
+        """Internal: the same, where the caller has numbered the traces."""
+        contents = Contents(list, identity)
         return Context(self.how, self.vouched, self.threads, self.thresholds, []).open(contents)
 
     def _with(self, contents: Contents, vouched: Vouched, threads: Threads) -> Recording:

@@ -48,6 +48,12 @@ class Identity:
     trace: Int32
     link_trace: Int32
 
+    def with_table(self, table: Table) -> Identity:
+        """Internal: the same parents, for a table that differs only in its times."""
+        other = Identity(table, self.trace, self.link_trace)
+        vars(other)["_resolved"] = self._resolved
+        return other
+
     @property
     def span(self) -> Int32:
         """int32[n]: number of the span id's bytes; −1 for none."""

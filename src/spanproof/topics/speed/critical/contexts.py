@@ -6,6 +6,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.arrays import Int32
+
 CONTEXTS_MAX: Final = 100_000  # that are collected from parts
 
 
@@ -84,3 +86,19 @@ def merge_contexts(one: Contexts | None, other: Contexts | None) -> Contexts | N
     if len(known) > CONTEXTS_MAX:
         return None
     return Contexts([key[0] for key in known], [key[1] for key in known], own_ns, traces, first)
+
+
+def number_contexts(rows: Int32, parent: Int32, label: Int32) -> tuple[Int32, Int32, Int32]:
+    """(by row: its context, for `rows` and their ancestors; by context: its caller; its label)."""
+    from spanproof.kernels.critical_path import contexts
+
+    context, stack = np.full(parent.size, -1, np.int32), np.zeros(parent.size, np.int32)
+    room = 1 << 14
+    while True:
+        caller, called = np.zeros(room, np.int32), np.zeros(room, np.int32)
+        slots = np.full(2 * room, -1, np.int32)
+        count = contexts(rows, parent, label, context, caller, called, slots, stack)
+        if count >= 0:
+            return context, caller[:count].copy(), called[:count].copy()
+        room *= 8  # as many as there are spans at most
+        context.fill(-1)

@@ -16,7 +16,12 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Integers
 from spanproof.table.identity import Identity
 from spanproof.table.labels import Labels
-from spanproof.topics.speed.critical.contexts import Contexts, ContextTotal, Operation
+from spanproof.topics.speed.critical.contexts import (
+    Contexts,
+    ContextTotal,
+    Operation,
+    number_contexts,
+)
 from spanproof.topics.speed.critical.paths import Paths
 from spanproof.vocabulary.attributes import SERVICE_NAME
 
@@ -134,22 +139,10 @@ class Totals:
     @cached_property
     def _contexts(self) -> tuple[Int32, Int32, Int32]:
         """(int32[s]: context of each segment, −1 in flight; its caller; its operation)."""
-        from spanproof.kernels.critical_path import contexts
-
-        above = self.paths.calls.above
         rows = np.flatnonzero(self.paths.on_path).astype(np.int32)
-        context, stack = np.full(above.size, -1, np.int32), np.zeros(above.size, np.int32)
-        room = 1 << 14
-        while True:
-            caller, called = np.zeros(room, np.int32), np.zeros(room, np.int32)
-            slots = np.full(2 * room, -1, np.int32)
-            count = contexts(rows, above, self.label, context, caller, called, slots, stack)
-            if count >= 0:
-                break
-            room *= 8  # as many as there are spans at most
-            context.fill(-1)
+        context, caller, called = number_contexts(rows, self.paths.calls.above, self.label)
         of_segment = np.where(self.paths.waits == 0, context[self.paths.row], -1)
-        return of_segment.astype(np.int32), caller[:count].copy(), called[:count].copy()
+        return of_segment.astype(np.int32), caller, called
 
     def _sums(self, group: Int32, n_groups: int) -> list[int]:
         from spanproof.kernels.critical_path import sums

@@ -1,0 +1,222 @@
+"""Where requests begin to go another way: other calls, or other log messages.
+
+One deviation causes others, so in each trace only the first is blamed: a callee before its caller,
+and an earlier call before a later one. Spans with a failure below them are not compared, because
+retries and early returns are the failure's effects.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64
+from spanproof.diagnosis.why.changes import (
+    BEFORE,
+    DURING,
+    SURPRISE_MIN,
+    Change,
+    Sides,
+    Split,
+    find_dominant,
+    find_only,
+)
+from spanproof.diagnosis.why.marks import Deviation, Marks, Sort, find_deviations, find_many
+from spanproof.diagnosis.why.messages import Messages
+from spanproof.diagnosis.why.model import Kind
+from spanproof.diagnosis.why.statistics import fisher_surprise
+from spanproof.findings.durations import plural
+from spanproof.order.requests import subtree_maxima
+from spanproof.table.grouping import Groups, mask_of, rows_where
+
+_WEIGHTS: Final = {Sort.ERROR_LOG: 1.0, Sort.CALL: 0.5, Sort.MANY_CALLS: 0.2, Sort.LOG: 0.3}
+_FIRST_SHARE_MIN: Final = 0.25  # of a deviation's traces, in which none came before it
+_NEW_MESSAGE_RATIO: Final = 4
+
+
+def find_deviating(split: Split, messages: Messages) -> Iterator[Change]:
+    scene = split.scene
+    intact = split.is_compared
+    if scene.failed.any():
+        awaited = np.where(scene.is_message, -1, scene.parent)
+        intact = intact & (subtree_maxima(awaited, scene.failed) == 0)
+    # A call's own children are its answers, which `failures` tests.
+    children = rows_where(split.is_compared & (scene.parent >= 0))
+    children = children[scene.answer[scene.parent[children]] < 0]
+    calls = Marks.of(scene.parent[children], _find_targets(split, children), children)
+    records = rows_where(messages.row >= 0)
+    logged = Marks.of(messages.row[records], messages.template[records], records)
+    is_error = messages.is_error[logged.example]
+    working = intact & (scene.callee < 0)
+    deviations = [
+        *find_deviations(split, Sort.CALL, calls, working),
+        *find_deviations(split, Sort.MANY_CALLS, find_many(split, calls), working),
+    ]
+    if len(np.unique(split.side[logged.row])) > 1:
+        logging = _find_logging(split, logged.row)
+        errors = logged.take(is_error)
+        deviations += find_deviations(split, Sort.LOG, logged.take(~is_error), intact & logging)
+        deviations += find_deviations(split, Sort.ERROR_LOG, errors, split.is_compared)
+    deviations = [
+        each for each in deviations if not _is_recovery(split, each, logged.row[is_error])
+    ]
+    for deviation, rows in _blame_first(split, deviations):
+        yield _describe(split, messages, deviation, rows)
+
+
+def _find_targets(split: Split, rows: Int32) -> Int32:
+    """A call counts as its callee, since its own name may be just `GET`."""
+    callee = split.scene.callee[rows]
+    return np.where(callee >= 0, callee, split.scene.operation[rows])
+
+
+def _find_logging(split: Split, logged: Int32) -> np.ndarray:
+    """By row: whether its service has log records in both periods."""
+    service, side = split.scene.service[logged], split.side[logged]
+    n = len(split.scene.places.services)
+    both = mask_of(service[side == BEFORE], n) & mask_of(service[side == DURING], n)
+    return np.asarray(both[split.scene.service])
+
+
+def _is_recovery(split: Split, deviation: Deviation, with_errors: Int32) -> bool:
+    """Whether what vanished belonged to spans that logged an error, such as an error page."""
+    if deviation.appears:
+        return False
+    rows = deviation.marked.row[split.side[deviation.marked.row] == BEFORE]
+    return bool(np.isin(rows, with_errors).mean() > 0.5)
+
+
+def _blame_first(split: Split, deviations: list[Deviation]) -> Iterator[tuple[Deviation, Int32]]:
+    """The deviations that often come first, each with its spans in those traces."""
+    if not deviations:
+        return
+    scene = split.scene
+    rows = np.concatenate([each.rows for each in deviations])
+    number = np.repeat(np.arange(len(deviations)), [each.rows.size for each in deviations])
+    rank = np.array([(d.sort is not Sort.ERROR_LOG) * 1e9 - d.surprise for d in deviations])
+    order = np.lexsort((rank[number], scene.duration[rows], scene.end[rows], scene.trace[rows]))
+    traces, first = np.unique(scene.trace[rows[order]], return_index=True)
+    blamed = np.full(scene.root.size, -1)
+    blamed[traces] = number[order[first]]
+    for nth, deviation in enumerate(deviations):
+        own = deviation.rows[blamed[scene.trace[deviation.rows]] == nth]
+        if own.size >= _FIRST_SHARE_MIN * deviation.rows.size:
+            yield deviation, own
+
+
+def _describe(split: Split, messages: Messages, deviation: Deviation, rows: Int32) -> Change:
+    scene, sort, marked = split.scene, deviation.sort, deviation.marked
+    k0, n0, k1, n1 = deviation.counts
+    name = scene.operations[deviation.operation]
+    side = DURING if deviation.appears else BEFORE
+    shown = marked.take(split.side[marked.row] == side)
+    excess, target = np.zeros(0, np.int64), -1
+    if sort in (Sort.LOG, Sort.ERROR_LOG):
+        verb = "logs" if deviation.appears else "no longer logs"
+        noun = " the error" if sort is Sort.ERROR_LOG else ""
+        what = f"{verb}{noun} {messages.quote(int(shown.example[0]))}"
+    else:
+        target = int(_find_targets(split, shown.example[:1])[0])
+        callee = scene.title(target)
+        if scene.service_of_operation[target] == scene.service_of_operation[deviation.operation]:
+            callee = scene.operations[target]
+        if sort is Sort.MANY_CALLS:
+            what = f"calls {callee} {int(np.median(shown.count)):,} times"
+        else:
+            what = f"now calls {callee}" if deviation.appears else f"no longer calls {callee}"
+        if deviation.appears:
+            excess = _measure_added_time(split, deviation, rows)
+    if not deviation.appears:
+        k0, k1 = n0 - k0, n1 - k1
+    return Change(
+        kind=Kind.LOG if target < 0 else Kind.CALLS,
+        service=int(scene.service_of_operation[deviation.operation]),
+        instance=deviation.instance,
+        operation=deviation.operation,
+        text=f"{name} {what} in {k1:,} of {plural(n1, 'span')}, against {k0:,} of {n0:,}",
+        surprise=float(deviation.surprise),
+        rows=rows,
+        peers=deviation.peers,
+        excess_ns=excess,
+        weight=_WEIGHTS[sort],
+        target=target if deviation.appears else -1,
+        stops=not deviation.appears,
+    )
+
+
+def _measure_added_time(split: Split, deviation: Deviation, rows: Int32) -> Int64:
+    """The time in all children, beyond what was usual."""
+    scene = split.scene
+    before = deviation.peers[split.side[deviation.peers] == BEFORE]
+    usual = int(np.median(scene.duration[before] - scene.own_ns[before]))
+    return np.asarray((scene.duration[rows] - scene.own_ns[rows] - usual).clip(0))
+
+
+def find_bad_answers(split: Split, changes: list[Change]) -> Iterator[Change]:
+    """A callee that looks well, but after whose answer several different callers stop."""
+    scene = split.scene
+    stopping = [change for change in changes if change.stops]
+    if len({change.operation for change in stopping}) < 2:
+        return
+    # For each span, the last answer from another service that it or its local children received.
+    answers = rows_where(scene.is_answer & ~scene.is_message & (split.side == DURING))
+    answers = answers[np.argsort(scene.end[answers], kind="stable")]
+    rank = np.zeros(len(scene), np.int64)
+    rank[scene.parent[answers]] = np.arange(1, answers.size + 1)
+    last = np.append(-1, answers)[subtree_maxima(np.where(scene.is_entry, -1, scene.parent), rank)]
+    witnesses: dict[int, list[Change]] = {}
+    for change in stopping:
+        rows = last[change.rows]
+        service = find_dominant(np.where(rows >= 0, scene.service[rows], -1))
+        witnesses.setdefault(service, []).append(change)
+    for service, callers in witnesses.items():
+        if service < 0 or len({change.service for change in callers}) < 2:
+            continue
+        rows = last[np.concatenate([change.rows for change in callers])]
+        rows = np.unique(rows[(rows >= 0) & (scene.service[rows] == service)]).astype(np.int32)
+        names = ", ".join(sorted({scene.places.services[change.service] for change in callers}))
+        yield Change(
+            kind=Kind.CALLS,
+            service=service,
+            instance=find_only(scene.instance[rows]),
+            operation=find_dominant(scene.operation[rows]),
+            text=f"its callers {names} stop after its answer, which may be wrong",
+            surprise=min(change.surprise or 0 for change in callers),
+            rows=rows,
+            peers=rows_where(split.is_compared & scene.is_answer & (scene.service == service)),
+            weight=_WEIGHTS[Sort.CALL],
+            explains=tuple(callers),
+        )
+
+
+def find_new_messages(split: Split, messages: Messages, side: Sides) -> Iterator[Change]:
+    """Error messages without a span, by their rate per request. `side` is by record."""
+    scene = split.scene
+    records = rows_where(messages.is_error & (messages.row < 0) & (side >= 0))
+    if not records.size or not (side == BEFORE).any():
+        return
+    service = scene.places.service_of(messages.instance[records])
+    groups = Groups.by(records, service, messages.template[records])
+    n0, n1 = (split.requests(each).size for each in (BEFORE, DURING))
+    needed = split.surprise_min(len(groups))
+    for number in np.flatnonzero(groups.sizes > 1)[:10_000].tolist():
+        own = groups.members(number)
+        during = own[side[own] == DURING]
+        k0, k1 = min(own.size - during.size, n0), min(during.size, n1)
+        surprise = fisher_surprise(k0, n0, k1, n1)
+        if surprise >= needed and k1 * n0 > _NEW_MESSAGE_RATIO * k0 * n1:
+            nothing = np.zeros(0, np.int32)
+            yield Change(
+                kind=Kind.LOG,
+                service=scene.places.instances[messages.instance[own[0]]].service,
+                instance=find_only(messages.instance[during]),
+                text=f"it logs the error {messages.quote(int(during[0]))} "
+                f"{plural(during.size, 'time')}, against {own.size - during.size:,}",
+                surprise=surprise - needed + SURPRISE_MIN,
+                rows=nothing,
+                peers=nothing,
+                weight=_WEIGHTS[Sort.LOG],
+                n_requests=k1,
+            )

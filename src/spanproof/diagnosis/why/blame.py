@@ -1,0 +1,193 @@
+"""Changes → causes, ranked by the harm that they explain.
+
+A queue, a gap or a timeout may only be the result of another change: a slow callee holds its
+callers' workers and connections, and added calls load their callee. Such a change is a
+*consequence*, and its harm counts for its cause.
+
+Harm is measured in requests. A failed request counts 1. A slowed one counts the added share of its
+time, and the sum of those is divided among the causes by the critical-path time that each added.
+A request that only went another way counts its change's weight.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Float64, Int32, Mask
+from spanproof.diagnosis.why.changes import BEFORE, DURING, Change, Split
+from spanproof.diagnosis.why.model import Kind
+from spanproof.table.grouping import mask_of, rows_where
+
+_CHANGES_MAX: Final = 60  # that are compared in pairs
+_DEPTH_MAX: Final = 200
+_BELOW_SHARE: Final = 0.5  # of failed calls, that have the cause's spans below them
+_LOAD_SHARE: Final = 0.3  # of a service's usual busy time, that the cause must add
+_OFF_PATH_WEIGHT: Final = 0.1  # of time that no request waited for
+
+
+@dataclass(eq=False)
+class Cause:
+    """The changes of one service, the most harmful first, and those that follow from them."""
+
+    changes: list[Change]
+    consequences: list[Change] = field(default_factory=list)
+    harm: float = 0.0
+    time_share: float = 0.0
+    failure_share: float = 0.0
+    traces: Mask = field(default_factory=lambda: np.zeros(0, np.bool_))
+
+
+class _Harm(NamedTuple):
+    """What one change did, by trace."""
+
+    added_ns: Float64  # on the critical path
+    failed: Mask
+    other: Float64
+
+    def plus(self, other: _Harm) -> _Harm:
+        added_ns, failed = self.added_ns + other.added_ns, self.failed | other.failed
+        return _Harm(added_ns, failed, np.maximum(self.other, other.other))
+
+
+class _Reach(NamedTuple):
+    """What lies above a change's spans."""
+
+    is_above: Mask  # by row
+    added_ns: Float64  # by service: how much longer its workers were busy
+
+
+def rank_causes(split: Split, changes: list[Change]) -> list[Cause]:
+    if not changes:
+        return []
+    harms = {change: _measure_harm(split, change) for change in changes}
+    total = _add_up(list(harms.values()))
+    slowed = float((total.added_ns / (total.added_ns + split.usual_request_ns)).sum())
+    explained_ns = max(float(total.added_ns.sum()), 1.0)
+
+    def weigh(own: list[Change]) -> float:
+        harm = _add_up([harms[change] for change in own])
+        others = harm.other[~harm.failed].sum() + sum(c.n_requests * c.weight for c in own)
+        return float(slowed * harm.added_ns.sum() / explained_ns + harm.failed.sum() + others)
+
+    changes = sorted(changes, key=lambda change: -weigh([change]))[:_CHANGES_MAX]
+    causes: dict[int, Cause] = {}
+    for change, origin in _trace_back(split, changes).items():
+        cause = causes.setdefault(origin.service, Cause([]))
+        (cause.changes if change is origin else cause.consequences).append(change)
+    added_ns, n_failed = _measure_totals(split)
+    for cause in causes.values():
+        own = cause.changes + cause.consequences
+        harm = _add_up([harms[change] for change in own])
+        cause.harm = weigh(own)
+        cause.time_share = float(harm.added_ns.sum()) / max(added_ns, explained_ns)
+        cause.failure_share = int(harm.failed.sum()) / max(n_failed, int(total.failed.sum()), 1)
+        cause.traces = (harm.added_ns > 0) | harm.failed | (harm.other > 0)
+    return sorted(causes.values(), key=lambda cause: -cause.harm)
+
+
+def _add_up(harms: list[_Harm]) -> _Harm:
+    total = harms[0]
+    for harm in harms[1:]:
+        total = total.plus(harm)
+    return total
+
+
+def _measure_harm(split: Split, change: Change) -> _Harm:
+    scene, n = split.scene, split.scene.root.size
+    trace = scene.trace[change.rows]
+    touched = mask_of(trace, n)
+    added_ns, other = np.zeros(n), touched * change.weight
+    if change.excess_ns.size:
+        excess = change.excess_ns
+        if change.kind is Kind.CALLS or change.surprise is None:  # the time is in their children
+            on_path = np.where(scene.path_ns[change.rows] > 0, excess, 0)
+        elif change.kind is Kind.QUEUE and scene.is_message[change.rows[0]]:
+            on_path = np.zeros_like(excess)
+        else:
+            on_path = np.minimum(excess, scene.path_ns[change.rows])
+        added_ns = np.minimum(np.bincount(trace, on_path, n), scene.request_ns)
+        off_path = np.bincount(trace, excess - on_path, n)
+        other += _OFF_PATH_WEIGHT * off_path / (off_path + split.usual_request_ns)
+    return _Harm(added_ns, touched & scene.request_failed & change.fails, other)
+
+
+def _measure_totals(split: Split) -> tuple[float, float]:
+    """(added time, added failed requests), against what each kind of request used to take."""
+    scene, n = split.scene, len(split.scene.operations)
+    before, during = split.requests(BEFORE), split.requests(DURING)
+    sizes = np.bincount(scene.request[before], minlength=n).clip(1)
+    totals = []
+    for values in (scene.request_ns, scene.request_failed):
+        usual = np.bincount(scene.request[before], values[before], n) / sizes
+        totals.append(float(values[during].sum() - usual[scene.request[during]].sum()))
+    return totals[0], totals[1]
+
+
+def _trace_back(split: Split, changes: list[Change]) -> dict[Change, Change]:
+    """For each change, the one at the beginning of its chain of causes."""
+    cause_of = {effect: change for change in changes for effect in change.explains}
+    if waiting := [change for change in changes if change.waits]:
+        scene = split.scene
+        entries = rows_where(split.is_compared & scene.is_entry & (split.side == BEFORE))
+        n_services = len(scene.places.services)
+        busy_ns = np.bincount(scene.service[entries], scene.duration[entries], n_services)
+        busy_ns *= split.requests(DURING).size / max(split.requests(BEFORE).size, 1)
+        reaches = {change: _find_reach(split, change) for change in changes}
+        for change in waiting:
+            fits = {
+                other: _measure_fit(split, change, other, reaches[other], busy_ns)
+                for other in changes
+                if other is not change
+            }
+            for other in sorted(fits, key=lambda each: -fits[each]):
+                if fits[other] >= 1 and _follow(cause_of, other) is not change:
+                    cause_of[change] = other
+                    break
+    return {change: _follow(cause_of, change) for change in changes}
+
+
+def _follow(cause_of: dict[Change, Change], change: Change) -> Change:
+    while change in cause_of:
+        change = cause_of[change]
+    return change
+
+
+def _find_reach(split: Split, change: Change) -> _Reach:
+    scene = split.scene
+    is_above = np.zeros(len(scene), np.bool_)
+    added_ns = np.zeros(len(scene.places.services))
+    rows: Int32 = change.rows
+    excess = change.excess_ns if change.excess_ns.size else np.zeros(rows.size)
+    if change.kind is Kind.QUEUE and rows.size and scene.is_message[rows[0]]:
+        return _Reach(is_above, added_ns)  # nobody is busy while a message waits
+    for _ in range(_DEPTH_MAX):
+        is_above[rows] = True
+        entries = scene.is_entry[rows]
+        added_ns += np.bincount(scene.service[rows[entries]], excess[entries], added_ns.size)
+        goes_on = (scene.parent[rows] >= 0) & ~scene.is_message[rows]
+        rows, excess = scene.parent[rows[goes_on]], excess[goes_on]
+        if not rows.size:
+            break
+    return _Reach(is_above, added_ns)
+
+
+def _measure_fit(
+    split: Split, effect: Change, cause: Change, reach: _Reach, busy_ns: Float64
+) -> float:
+    """1 or more if the cause is enough to explain the effect."""
+    scene = split.scene
+    if cause.kind is Kind.RESOURCE:  # a process without CPU is late at both ends of its calls
+        ends = (scene.instance[effect.rows], scene.instance[scene.answer[effect.rows]])
+        touches = (ends[0] == cause.instance) | (ends[1] == cause.instance)
+        return np.inf if touches.mean() > _BELOW_SHARE else 0.0
+    if not cause.excess_ns.size:
+        return 0.0
+    if cause.target >= 0 and scene.service_of_operation[cause.target] == effect.service:
+        return np.inf
+    fit = reach.added_ns[effect.service] / (_LOAD_SHARE * max(busy_ns[effect.service], 1))
+    if effect.fails:
+        fit = max(fit, reach.is_above[effect.rows].mean() / _BELOW_SHARE)
+    return float(fit)

@@ -1,0 +1,103 @@
+"""What the tests of `why` are given, and what they return."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.diagnosis.why.model import Kind
+from spanproof.diagnosis.why.scene import Scene
+from spanproof.diagnosis.why.statistics import find_quantiles
+
+BEFORE, DURING, NEITHER = 0, 1, -1
+Sides = npt.NDArray[np.int8]
+SURPRISE_MIN: Final = 2.0  # after the correction for the number of tests
+_DOMINANT_SHARE: Final = 0.6
+
+
+@dataclass(frozen=True)
+class Split:
+    """A scene in two periods. `n_tried` counts the splits from which this one was chosen."""
+
+    scene: Scene
+    of_trace: Sides
+    n_tried: int = 1
+
+    @cached_property
+    def side(self) -> Sides:
+        """By row."""
+        return np.append(self.of_trace, np.int8(NEITHER))[self.scene.trace]
+
+    @cached_property
+    def is_compared(self) -> Mask:
+        """By row."""
+        return self.scene.is_work & (self.side != NEITHER)
+
+    def requests(self, side: int) -> Int64:
+        """The traces of one period, but for those that only wait."""
+        return np.flatnonzero((self.of_trace == side) & (self.scene.root >= 0))
+
+    @cached_property
+    def usual_request_ns(self) -> Int64:
+        """By trace: the median duration of its kind of request before, or else of all requests."""
+        scene, before = self.scene, self.requests(BEFORE)
+        durations, n = scene.request_ns[before], len(scene.operations)
+        sizes, (medians,) = find_quantiles(scene.request[before], durations, n, (0.5,))
+        overall = int(np.median(durations)) if before.size else 0
+        return np.append(np.where(sizes > 0, medians, overall), overall)[scene.request].clip(1)
+
+    def surprise_min(self, n_tests: int) -> float:
+        """What a test must reach if it is one of so many (Bonferroni)."""
+        return SURPRISE_MIN + float(np.log10(max(n_tests, 1) * self.n_tried))
+
+
+@dataclass(frozen=True, kw_only=True, eq=False)
+class Change:
+    """A significant change in what one place does itself. Places are numbers of the scene, or −1.
+
+    rows       the spans that show it, in the second period
+    peers      all spans of the place in both periods, those included
+    excess_ns  by `rows`: the time that the change added to each
+    fails      its spans are where failures begin
+    weight     the part of a request that counts as harmed, apart from time and failures
+    waits      it may be the mere result of a slow callee, as a queue or a timeout is
+    target     the operation that it calls more often
+    stops      its spans leave out something that they used to do
+    explains   the changes that are known to follow from it
+    n_requests the requests that it stands for, if it has no spans
+    """
+
+    kind: Kind
+    service: int
+    instance: int = -1
+    operation: int = -1
+    text: str
+    surprise: float | None
+    rows: Int32
+    peers: Int32
+    excess_ns: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
+    fails: bool = False
+    weight: float = 0.0
+    waits: bool = False
+    target: int = -1
+    stops: bool = False
+    explains: tuple[Change, ...] = ()
+    n_requests: int = 0
+    advice: str = ""
+
+
+def find_dominant(values: Integers, weights: Integers | None = None) -> int:
+    """The value that has most of the weight, or −1."""
+    sums = np.bincount(values + 1, weights, 1)
+    best = int(sums.argmax())
+    return best - 1 if sums[best] >= _DOMINANT_SHARE * sums.sum() else -1
+
+
+def find_only(values: Integers) -> int:
+    """The value that all have, or −1."""
+    return int(values[0]) if values.size and (values == values[0]).all() else -1

@@ -1,0 +1,171 @@
+"""Where failures begin: in a span itself, in a call that was given up, or in a silent callee."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.diagnosis.why.changes import BEFORE, DURING, Change, Split, find_dominant, find_only
+from spanproof.diagnosis.why.model import Kind
+from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan
+from spanproof.diagnosis.why.scene import Scene
+from spanproof.diagnosis.why.statistics import find_quantiles, fisher_surprise
+from spanproof.findings.durations import plural
+from spanproof.order.requests import subtree_maxima
+from spanproof.table.grouping import mask_of, rows_where
+
+_FAILING: Final = Level(0.001, prior=0.3, baseline_min=0)
+_MISSING: Final = Level(0.2, baseline_min=3)  # spans get lost, and the newest have not arrived
+_ABSORBED_WEIGHT: Final = 0.3  # of a request that succeeds in spite of a failure
+_MISSING_WEIGHT: Final = 0.05
+_MESSAGE_MAX: Final = 100
+
+
+def find_failures(split: Split) -> Iterator[Change]:
+    scene = split.scene
+    passed_on = scene.failed & (scene.parent >= 0) & ~scene.is_message
+    # A wrapper between two failed spans often has no status of its own.
+    has_failure_below = subtree_maxima(np.where(scene.is_message, -1, scene.parent), passed_on) > 0
+    inherits = mask_of(scene.parent[has_failure_below & ~scene.is_entry | passed_on], len(scene))
+    begins = scene.failed & ~inherits
+    is_call = scene.callee >= 0
+    if begins.any():
+        yield from _find_errors(split, rows_where(split.is_compared & ~is_call), begins)
+        answered = rows_where(split.is_compared & (scene.answer >= 0))
+        yield from _find_failed_calls(split, answered, begins)
+    yield from _find_silence(split, rows_where(split.is_compared & is_call))
+
+
+def _find_errors(split: Split, rows: Int32, begins: Mask) -> Iterator[Change]:
+    scene = split.scene
+    cells = Cells(rows, scene.operation[rows], scene.instance[rows])
+    first = rows[cells.example]
+    families = [
+        [scene.operation[first]],
+        [np.arange(len(cells))],
+        [scene.instance[first]],
+        [scene.service[first]],
+    ]
+    for hit in scan(split, cells, begins[rows].view(np.int8), [_FAILING], families):
+        bad, peers = rows[hit.bad], rows[hit.members]
+        operation = find_dominant(scene.operation[bad])
+        where = f" in {scene.operations[operation]}" if operation >= 0 else " here"
+        yield Change(
+            kind=Kind.ERRORS,
+            service=int(scene.service[bad[0]]),
+            instance=find_only(scene.instance[peers[split.side[peers] == DURING]]),
+            operation=operation,
+            text=f"errors begin{where}: {_compare(split, peers, begins)}{_quote(scene, bad)}",
+            surprise=hit.surprise,
+            rows=bad,
+            peers=peers,
+            excess_ns=_measure_excess(split, rows, hit, scene.operation, scene.own_ns),
+            fails=True,
+            weight=_ABSORBED_WEIGHT,
+        )
+
+
+def _find_failed_calls(split: Split, rows: Int32, begins: Mask) -> Iterator[Change]:
+    """The caller saw a failure and the callee did not: a timeout, a lost connection or a 4xx."""
+    scene = split.scene
+    callee = scene.instance[scene.answer[rows]]
+    cells = Cells(rows, scene.callee[rows], callee)
+    instances = callee[cells.example]
+    families = [[cells.place], [instances], [scene.places.service_of(instances)]]
+    for hit in scan(split, cells, begins[rows].view(np.int8), [_FAILING], families):
+        bad, peers = rows[hit.bad], rows[hit.members]
+        yield Change(
+            kind=Kind.ERRORS,
+            service=int(scene.service[scene.answer[bad[0]]]),
+            instance=find_only(callee[hit.members][split.side[peers] == DURING]),
+            operation=find_dominant(scene.callee[bad]),
+            text="calls to it fail although its spans do not: "
+            + _compare(split, peers, begins)
+            + _quote(scene, bad),
+            surprise=hit.surprise,
+            rows=bad,
+            peers=peers,
+            fails=True,
+            weight=_ABSORBED_WEIGHT,
+            waits=True,
+        )
+
+
+def _find_silence(split: Split, rows: Int32) -> Iterator[Change]:
+    scene = split.scene
+    unanswered = scene.answer < 0
+    level = unanswered[rows] * (1 + scene.failed[rows])
+    cells = Cells(rows, scene.callee[rows])
+    families = [[scene.service_of_operation[scene.callee[rows[cells.example]]]], [cells.place]]
+    for hit in scan(split, cells, level, [_MISSING, _FAILING], families):
+        bad, peers = rows[hit.bad], rows[hit.members]
+        service = int(scene.service_of_operation[scene.callee[bad[0]]])
+        fails = bool(scene.failed[bad].mean() > 0.5)
+        instance = _find_silent_instance(split, service)
+        if fails:
+            text = f"calls to it fail without a span of its own: {_compare(split, peers, unanswered & scene.failed)}"
+        else:
+            text = f"it has no span for calls or messages that did not fail: {_compare(split, peers, unanswered)}"
+        yield Change(
+            kind=Kind.SILENT,
+            service=service,
+            instance=instance,
+            operation=find_only(scene.callee[bad]) if hit.family else -1,
+            text=text + _quote(scene, bad),
+            surprise=hit.surprise,
+            rows=bad,
+            peers=peers,
+            excess_ns=_measure_excess(split, rows, hit, scene.callee, scene.duration),
+            fails=fails,
+            weight=_ABSORBED_WEIGHT if fails else _MISSING_WEIGHT,
+            waits=instance < 0,
+        )
+
+
+def _find_silent_instance(split: Split, service: int) -> int:
+    """The only instance of the service, or the only one whose share of the answers collapsed."""
+    scene = split.scene
+    rows = rows_where(split.is_compared & scene.is_answer & (scene.service == service))
+    n = len(scene.places.instances)
+    before, during = (
+        np.bincount(scene.instance[rows[split.side[rows] == side]], minlength=n)
+        for side in (BEFORE, DURING)
+    )
+    known, n0, n1 = np.flatnonzero(before).tolist(), int(before.sum()), int(during.sum())
+    if len(known) == 1:
+        return int(known[0])
+    silent = [
+        instance
+        for instance in known
+        if 2 * during[instance] * n0 < before[instance] * n1
+        and fisher_surprise(int(during[instance]), n1, int(before[instance]), n0) > 1
+    ]
+    return int(silent[0]) if len(silent) == 1 else -1
+
+
+def _measure_excess(split: Split, rows: Int32, hit: Hit, place: Int32, values: Int64) -> Int64:
+    """How much longer than usual the bad spans took."""
+    peers, bad = rows[hit.members], rows[hit.bad]
+    before, n_places = peers[split.side[peers] == BEFORE], len(split.scene.operations)
+    _sizes, (median,) = find_quantiles(place[before], values[before], n_places, (0.5,))
+    return (values[bad] - median[place[bad]]).clip(0)
+
+
+def _compare(split: Split, peers: Int32, marked: Mask) -> str:
+    before, during = (marked[peers[split.side[peers] == side]] for side in (BEFORE, DURING))
+    return (
+        f"{during.sum():,} of {plural(during.size, 'span')}, "
+        f"against {before.sum():,} of {before.size:,}"
+    )
+
+
+def _quote(scene: Scene, rows: Int32) -> str:
+    """The most frequent status message or HTTP status, in brackets."""
+    codes, texts = scene.table.codes("spans", "status_message")
+    message = texts[int(np.bincount(codes[rows]).argmax())].as_py().partition("\n")[0]
+    status = int(np.bincount(scene.attributes.http_status[rows]).argmax())
+    message = message or (f"HTTP {status}" if status >= 400 else "")
+    return f" ({message[:_MESSAGE_MAX]})" if message else ""

@@ -1,0 +1,89 @@
+"""New findings of `check`, as changes.
+
+A pattern such as a queue appears when a threshold is crossed, which chance can do. So it is a cause
+by itself only in an operation that is new. Elsewhere it is evidence for a measured change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Int32
+from spanproof.diagnosis.why.changes import BEFORE, DURING, SURPRISE_MIN, Change, Split, find_only
+from spanproof.diagnosis.why.model import Kind
+from spanproof.diagnosis.why.statistics import fisher_surprise
+from spanproof.findings import Severity
+from spanproof.table.grouping import rows_where
+
+_KINDS: Final = {"pattern.queue": Kind.QUEUE, "pattern.n_plus_one": Kind.CALLS}
+_AT_CALLEE: Final = ("pattern.abandoned_work", "pattern.retry_storm")
+
+
+class NewFinding(NamedTuple):
+    """A finding of the second period, whose code the first does not have in that service."""
+
+    code: str
+    severity: Severity
+    message: str
+    advice: str
+    rows: Int32
+    cost_ns: int
+
+
+def place_findings(
+    split: Split, findings: Iterable[NewFinding], measured: list[Change]
+) -> Iterator[Change]:
+    scene = split.scene
+    changed = {change.service for change in measured}
+    for finding in findings:
+        rows = finding.rows[split.side[finding.rows] == DURING]
+        if not rows.size:
+            continue
+        row = _find_callee(split, rows) if finding.code in _AT_CALLEE else int(rows[0])
+        operation, service = int(scene.operation[row]), int(scene.service[row])
+        peers = rows_where(split.is_compared & (scene.operation == operation))
+        during = peers[split.side[peers] == DURING]
+        is_new = during.size == peers.size and _is_new(split, during)
+        if finding.severity is Severity.ERROR:
+            stands_alone = True
+        elif finding.code in _AT_CALLEE:
+            stands_alone = not scene.failed[split.side == BEFORE].any()
+        else:
+            stands_alone = is_new
+        if not stands_alone and service not in changed:
+            continue
+        rows = during if is_new else np.union1d(rows[scene.operation[rows] == operation], [row])
+        is_timed = is_new and finding.cost_ns > 0
+        yield Change(
+            kind=_KINDS.get(finding.code, Kind.FINDING),
+            service=service,
+            instance=find_only(scene.instance[rows]),
+            operation=operation,
+            text=f"{finding.code}: {finding.message}",
+            surprise=None,
+            rows=rows.astype(np.int32),
+            peers=peers,
+            excess_ns=np.full(rows.size if is_timed else 0, finding.cost_ns // rows.size),
+            fails=stands_alone and bool(scene.request_failed[scene.trace[rows]].any()),
+            weight=(1.0 if finding.severity is Severity.ERROR else 0.2) * stands_alone,
+            advice=finding.advice,
+        )
+
+
+def _is_new(split: Split, during: Int32) -> bool:
+    n0, n1 = (split.requests(side).size for side in (BEFORE, DURING))
+    return fisher_surprise(0, n0, min(split.scene.count_traces(during), n1), n1) >= SURPRISE_MIN - 1
+
+
+def _find_callee(split: Split, rows: Int32) -> int:
+    """Where the failure of these calls began, or else their answer."""
+    scene = split.scene
+    own = rows_where(scene.trace == scene.trace[rows[0]])
+    failed = own[scene.failed[own]]
+    if not failed.size:
+        return int(rows[0])
+    first = int(failed[np.lexsort((scene.duration[failed], scene.end[failed]))[0]])
+    return int(scene.answer[first]) if scene.answer[first] >= 0 else first

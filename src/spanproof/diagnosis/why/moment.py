@@ -1,0 +1,122 @@
+"""When did it begin? The interval in which some place differs most from the time before it.
+
+Every operation gives three series: the logarithm of its own time, whether it failed, and whether
+a request called it. Requests are put into bins by their start. The best intervals by a two-sample
+z statistic (the CUSUM test for an epidemic change; Levin and Kline 1985) are only proposals: the
+full comparison decides, and pays for the number of intervals that it could have been given.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Float64, Int32, Int64, Integers
+from spanproof.diagnosis.why.changes import Change
+from spanproof.diagnosis.why.telemetry import LATEST, Interval, Telemetry
+from spanproof.table.grouping import mask_of, number_keys, rows_where
+
+N_BINS: Final = 40
+_BASELINE_MIN: Final = 8  # requests
+_SERIES_MAX: Final = 4000  # of one sort, the busiest
+_JITTER_NS: Final = 1e6
+_VARIANCE_MIN: Final = 0.01
+
+
+def propose_intervals(telemetry: Telemetry) -> list[Interval]:
+    """The best interval of each sort of series. There is none without enough requests."""
+    scene = telemetry.scene
+    starts = np.sort(telemetry.start_ns[scene.root >= 0])
+    if starts.size < 2 * _BASELINE_MIN:
+        return []
+    edges = np.unique(starts[np.arange(N_BINS) * starts.size // N_BINS])
+    bin_of = (np.searchsorted(edges, telemetry.start_ns, "right") - 1).clip(0)
+    first = max(int(np.searchsorted(edges, starts[_BASELINE_MIN])), edges.size // 10, 1)
+    bounds = [*edges.tolist(), LATEST]
+    found = (_find_interval(*sums, first) for sums in _sum_series(telemetry, bin_of, edges.size))
+    return list(dict.fromkeys((bounds[low], bounds[high]) for low, high in filter(None, found)))
+
+
+def _sum_series(
+    telemetry: Telemetry, bin_of: Int64, n_bins: int
+) -> Iterator[tuple[Float64, Float64, Float64]]:
+    """For each sort: float64[series, bins] of sizes, of sums and of sums of squares."""
+    scene = telemetry.scene
+    rows = rows_where(scene.is_work)
+    bins, operation = bin_of[scene.trace[rows]], scene.operation[rows]
+    far_end = scene.instance[np.where(scene.answer[rows] >= 0, scene.answer[rows], rows)]
+
+    def add_up(series: Integers, values: Float64) -> tuple[Float64, Float64, Float64]:
+        sizes = np.bincount(series)
+        rank = np.full(sizes.size, _SERIES_MAX)
+        busiest = np.argsort(-sizes, kind="stable")[:_SERIES_MAX]
+        rank[busiest] = np.arange(busiest.size)
+        cell, shape = rank[series] * n_bins + bins, (_SERIES_MAX + 1, n_bins)
+        n, total, squares = (
+            np.bincount(cell, each, shape[0] * shape[1])
+            .reshape(shape)[: busiest.size]
+            .astype(np.float64)
+            for each in (None, values, values * values)
+        )
+        return n, total, squares
+
+    yield add_up(number_keys(operation, far_end), np.log(scene.own_ns[rows] + _JITTER_NS))
+    if scene.failed.any():
+        yield add_up(operation, scene.failed[rows].astype(np.float64))
+    calls = scene.n_children[rows] * (scene.answer[rows] < 0)
+    n, total, squares = add_up(number_keys(operation, scene.instance[rows]), np.log1p(calls))
+    yield np.concatenate([n, n]), np.concatenate([total, -total]), np.concatenate([squares] * 2)
+    messages = telemetry.messages
+    if (errors := messages.row[messages.is_error & (messages.row >= 0)]).size:
+        yield add_up(operation, mask_of(errors, len(scene))[rows].astype(np.float64))
+
+
+def _find_interval(
+    n: Float64, total: Float64, squares: Float64, first: int
+) -> tuple[int, int] | None:
+    """The bins [low, high) whose mean is furthest above that of the bins before them."""
+    n, total, squares = (
+        np.pad(each.cumsum(axis=1), ((0, 0), (1, 0))) for each in (n, total, squares)
+    )
+    best, found = 0.0, None
+    with np.errstate(divide="ignore", invalid="ignore"):
+        variance = squares[:, -1:] / n[:, -1:] - (total[:, -1:] / n[:, -1:]) ** 2
+        for low in range(first, n.shape[1] - 1):
+            n0, sum0 = n[:, low : low + 1], total[:, low : low + 1]
+            n1, sum1 = n[:, low + 1 :] - n0, total[:, low + 1 :] - sum0
+            rise = sum1 / n1 - sum0 / n0
+            z = rise / np.sqrt((variance + _VARIANCE_MIN) * (1 / n0 + 1 / n1))
+            z = np.where((n0 > 1) & (n1 > 2), z, 0).max(axis=0, initial=0)
+            # An incident is taken to go on, unless the data after it is clearly different.
+            last = z.size - 1 if z[-1] >= 0.9 * z.max() else int(z.argmax())
+            if z.max() > best:
+                best, found = float(z.max()), (low, low + 1 + last)
+    return found
+
+
+def sharpen_start(telemetry: Telemetry, change: Change, interval: Interval) -> int:
+    """The start of the request from which on the change's spans are most often bad."""
+    scene = telemetry.scene
+    if not change.rows.size:
+        return interval[0]
+    peers: Int32 = change.peers[telemetry.start_ns[scene.trace[change.peers]] < interval[1]]
+    is_bad = np.isin(peers, change.rows)
+    if change.excess_ns.size and change.surprise is not None:  # those before it were not graded
+        values = scene.duration if change.target >= 0 or change.fails else scene.own_ns
+        if not scene.is_message[change.rows[0]] and not change.fails:
+            is_bad |= values[peers] >= np.quantile(values[change.rows], 0.1)
+    if change.fails:
+        is_bad |= scene.failed[peers]
+    starts = telemetry.start_ns[scene.trace[peers]]
+    order = np.argsort(starts, kind="stable")
+    k1 = np.cumsum(is_bad[order][::-1])[::-1]
+    n1 = np.arange(peers.size, 0, -1)
+    fit = _log_likelihood(k1, n1) + _log_likelihood(k1[0] - k1, n1[0] - n1)
+    fit[~is_bad[order] | (k1 * n1[0] <= k1[0] * n1)] = -np.inf
+    return int(starts[order[fit.argmax()]]) if np.isfinite(fit.max()) else interval[0]
+
+
+def _log_likelihood(k: Integers, n: Integers) -> Float64:
+    return np.asarray(sum(each * np.log(each.clip(1) / n.clip(1)) for each in (k, n - k)))

@@ -1,0 +1,123 @@
+"""Instances whose CPU, memory, disk or pool is near its limit, and was not before.
+
+Only the share of a limit counts: an idle service can use ten times its usual CPU for no reason.
+Source: OpenTelemetry semantic conventions, "Instrument naming": `*.utilization` is a fraction of
+a limit, and `*.usage` or `*.used` goes with a `*.limit`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Float64, Int32, Int64
+from spanproof.diagnosis.why.changes import BEFORE, DURING, Change, Sides, Split
+from spanproof.diagnosis.why.model import Kind
+from spanproof.diagnosis.why.places import Places
+from spanproof.table.grouping import Groups, rows_where
+from spanproof.table.metrics import Metrics
+from spanproof.table.series import series_of
+from spanproof.table.texts import Texts
+
+_SHARE: Final = re.compile(r"utili[sz]ation")
+_OF_REQUEST: Final = re.compile(r"request_utili[sz]ation")  # a container may exceed its request
+_USAGE: Final = re.compile(r"(.*)[._](?:usage|used)")
+_STATE_KEYS: Final = (
+    *("state", "cpu.mode", "system.memory.state", "system.filesystem.state"),
+    *("system.paging.state", "db.client.connection.state"),
+)
+_UNUSED: Final = frozenset({"idle", "free", "cached", "buffers", "buffered", "reserved"})
+_HIGH: Final = 0.5
+_FULL: Final = 0.85
+_RISE_MIN: Final = 0.3
+
+
+class Usage(NamedTuple):
+    """By point of the metrics that are, or give, a share of a limit."""
+
+    series: Int32
+    instance: Int32
+    time_ns: Int64
+    share: Float64
+    names: Texts
+    point: Int32  # its row of the metrics' number points
+
+
+def read_usage(places: Places, metrics: Metrics) -> Usage:
+    metric = metrics.numbers("number_points", "parent_id")
+    resource = metrics.numbers("scopes", "resource")[metrics.numbers("metrics", "scope")][metric]
+    instance = places.register(metrics)[resource]
+    names, values = Texts(*metrics.codes("metrics", "name")).take(metric), metrics.values()
+    in_percent = Texts(*metrics.codes("metrics", "unit")).take(metric).matches("%".__eq__)
+    is_share = names.matches(lambda name: _SHARE.search(name) and not _OF_REQUEST.search(name))
+    share = np.where(is_share, np.where(in_percent, values / 100, values), np.nan)
+    series = series_of(metrics) if metric.size else metric
+    _divide_by_limits(metrics, names, instance, values, share)
+    for key in _STATE_KEYS:
+        states = metrics.attribute("number_points", key)
+        share[np.array([state in _UNUSED for state in states], np.bool_)] = np.nan
+    rows = rows_where(np.isfinite(share))
+    times = metrics.numbers("number_points", "time_unix_nano")[rows]
+    return Usage(series[rows], instance[rows], times, share[rows], names.take(rows), rows)
+
+
+def _divide_by_limits(
+    metrics: Metrics, names: Texts, instance: Int32, values: Float64, share: Float64
+) -> None:
+    """Fill in `share` for `X.usage`, where the instance has a single value of `X.limit`."""
+    codes = {name: code for code, name in enumerate(names.dictionary.to_pylist())}
+    is_counter = metrics.numbers("metrics", "is_monotonic")[
+        metrics.numbers("number_points", "parent_id")
+    ]
+    for name, code in codes.items():
+        if (found := _USAGE.fullmatch(name)) and (
+            limit := codes.get(f"{found[1]}.limit")
+        ) is not None:
+            limits = (names.codes == limit) & (values > 0)
+            n = int(instance.max(initial=-1)) + 1
+            low, high = np.full(n, np.inf), np.zeros(n)
+            np.minimum.at(low, instance[limits], values[limits])
+            np.maximum.at(high, instance[limits], values[limits])
+            rows = (names.codes == code) & (low == high)[instance] & ~is_counter
+            share[rows] = values[rows] / high[instance[rows]]
+
+
+def find_saturation(split: Split, usage: Usage, side: Sides) -> Iterator[Change]:
+    """`side` is by point. A new instance is compared with the others of its service."""
+    scene = split.scene
+    service = scene.places.service_of(usage.instance)
+    points = rows_where(side >= 0)
+    groups = Groups.by(points, usage.series[points]).sort(*[usage.time_ns] * 3)
+    best: dict[int, tuple[float, str]] = {}
+    for number in np.flatnonzero(groups.max(usage.share[groups.rows]) > _HIGH).tolist():
+        own = groups.members(number)
+        before, during = (usage.share[own[side[own] == each]] for each in (BEFORE, DURING))
+        if not before.size:
+            same = (service == service[own[0]]) & (usage.names.codes == usage.names.codes[own[0]])
+            before = usage.share[same & (side == BEFORE)]
+        if not before.size or not during.size:
+            continue
+        # What had risen when the first period ended is not new.
+        usual, level = max(np.quantile(before, 0.75), before[-1]), float(np.median(during))
+        instance, rise = int(usage.instance[own[0]]), level - usual
+        if level > _HIGH and rise > _RISE_MIN and rise > best.get(instance, (0.0, ""))[0]:
+            name = usage.names.at(int(own[0]))
+            what = next((w for w in ("CPU", "memory", "disk") if w.lower() in name), "usage")
+            state = "is at its limit" if level >= _FULL else "is nearing its limit"
+            figures = f"{name} rose from {100 * np.median(before):.0f} % to {100 * level:.0f} %"
+            best[instance] = level, f"its {what} {state}: {figures}"
+    for instance, (level, text) in best.items():
+        peers = rows_where(split.is_compared & scene.is_entry & (scene.instance == instance))
+        yield Change(
+            kind=Kind.RESOURCE,
+            service=scene.places.instances[instance].service,
+            instance=instance,
+            text=text,
+            surprise=None,
+            rows=peers[split.side[peers] == DURING],
+            peers=peers,
+            weight=min(level, 1.0) / 2,
+        )

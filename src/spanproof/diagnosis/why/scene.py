@@ -1,0 +1,239 @@
+"""The spans of both periods, with what each did itself. Nothing here depends on the periods.
+
+An *answer* is a span that another process began for its parent, and a *call* is a parent that only
+waits for answers. The *own time* of a call is its gap: its duration less that of its answers.
+
+No timestamps of two processes are compared. Each answer is moved to the middle of its parent, with
+all that is below it, so the results are the same for any offsets between the clocks.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from functools import cached_property
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.diagnosis.why.places import Places
+from spanproof.order.recorded import followers
+from spanproof.recording import Recording
+from spanproof.table import views
+from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
+from spanproof.table.texts import Style
+from spanproof.topics.speed.critical.calls import calls_of
+from spanproof.topics.speed.critical.paths import paths_without_waits
+from spanproof.vocabulary.otlp import SpanKind
+
+_GENERIC: Final = re.compile(r"(?:HTTPS? ?)?[A-Z]* ?/?\**")  # a gateway's name for every request
+_WRAPPED_SHARE: Final = 0.8  # of a span without children, spent beside one sibling
+
+
+class Scene:
+    """Arrays are by row of the spans, and −1 stands for none.
+
+    parent     int32  without cycles, and among spans that have both times
+    operation  int32  numbers a service and a label; `operations` has their names
+    answer     int32  of a call or a producer: the row of its last answer
+    callee     int32  of the same: the answer's operation, or the usual one if there is no answer
+    own_ns     int64  the duration without that of the children
+    path_ns    int64  own time on the critical path of its request
+    is_work    bool   it has both times, and does not just wait for a message or a client
+    root       int32  by trace: the request's first span; none if the trace only waits
+    """
+
+    def __init__(self, recording: Recording) -> None:
+        self.identity, self.attributes = recording.identity, recording.call_attributes
+        self.table, self.trace = self.identity.table, self.identity.trace
+        self.places = Places()
+        self.instance = self.places.register(self.table, of_spans=True)[self.identity.resource]
+        self.service = self.places.service_of(self.instance)
+        self.kind = self.table.numbers("spans", "kind")
+        self.failed = self.attributes.failed
+        self.recorded_start = self.table.numbers("spans", "start_time_unix_nano")
+        requests = recording.requests
+        self.is_timed = requests.timed & (self.trace >= 0)
+        self.duration = np.where(self.is_timed, requests.duration, 0)
+        self.parent = np.where(self.is_timed, requests.parent, np.int32(-1))
+        self.n_children = np.bincount(self.parent + 1, minlength=len(self) + 1)[1:]
+        self._name_operations(recording)
+        self._find_calls()
+        self._align_clocks()
+        self._measure_times()
+
+    def __len__(self) -> int:
+        return len(self.table)
+
+    def _name_operations(self, recording: Recording) -> None:
+        labels = recording.labels
+        self.operation = number_keys(self.service, labels.code)
+        example = np.zeros(int(self.operation.max(initial=-1)) + 1, np.int32)
+        example[self.operation] = np.arange(len(self), dtype=np.int32)
+        self.service_of_operation = self.service[example]
+        self.operations = [labels.of(row) for row in example.tolist()]
+
+    def _find_calls(self) -> None:
+        parent, kind = self.parent, self.kind
+        above = kind[parent]
+        handed_over = (kind == SpanKind.CONSUMER) | (above == SpanKind.PRODUCER)
+        served = (kind == SpanKind.SERVER) & (above == SpanKind.CLIENT)
+        served |= (kind == SpanKind.CONSUMER) & (above == SpanKind.PRODUCER)
+        elsewhere = (self.instance != self.instance[parent]) & (kind != SpanKind.CLIENT)
+        self.is_answer = (parent >= 0) & (elsewhere | served)
+        self.is_entry = self.is_answer | (parent < 0)
+        self.is_message = self.is_answer & (handed_over | followers(self.table))
+        answers = rows_where(self.is_answer)
+        may_call = (kind == SpanKind.CLIENT) | (kind == SpanKind.PRODUCER)
+        may_call |= (kind == SpanKind.UNSPECIFIED) & ~self.is_entry
+        answers = answers[may_call[parent[answers]]]
+        self.answer = np.full(len(self), -1, np.int32)
+        self.answer[parent[answers]] = answers
+        self.callee = np.where(self.answer >= 0, self.operation[self.answer], np.int32(-1))
+        self._presume_callees(may_call & self.is_timed & (self.n_children == 0))
+
+    def _presume_callees(self, unanswered: Mask) -> None:
+        """A call without an answer goes where most similar calls go, if those have answers."""
+        rows = rows_where(unanswered | (self.answer >= 0))
+        attributes, parent = self.attributes, self.parent[rows]
+        caller, name = self.service[rows], attributes.name.take(rows).templates(Style.NAME).codes
+        peer = attributes.peer.take(rows).codes
+        url = attributes.url.take(rows).templates(Style.PATH).codes
+        within = np.where(parent >= 0, self.operation[parent], -1)
+        is_database = attributes.statement.take(rows).present
+        callee = self.callee[rows]
+        for keys, usable in (
+            ((caller, name, peer, url, within), ~is_database),
+            ((caller, name, peer, url), ~is_database & (peer >= 0)),
+        ):
+            similar = number_keys(*keys)
+            usual = _find_usual(similar, self.callee[rows], self.service_of_operation)[similar]
+            callee = np.where((callee < 0) & usable, usual, callee)
+        self.callee[rows] = callee
+
+    def _align_clocks(self) -> None:
+        rows = rows_where(self.is_answer)
+        parent, start = self.parent[rows], self.recorded_start
+        offset = ((self.duration[parent] - self.duration[rows]) // 2).clip(0)
+        offset = np.where(self.is_message[rows], self.duration[parent], offset)
+        # Only differences within a process are summed, so the whole trace has the root's clock.
+        step = np.where(self.parent >= 0, start - start[self.parent], start)
+        step[rows] = offset
+        self.start = sum_over_ancestors(self.parent, step)
+        self.end = self.start + self.duration
+
+    def _measure_times(self) -> None:
+        ends = np.where(self.is_timed, self.end, 0)
+        times = {"start_time_unix_nano": self.start, "end_time_unix_nano": ends}
+        table = self.table.with_columns("spans", {k: views.column(v) for k, v in times.items()})
+        calls = calls_of(self.identity.with_table(table))
+        wrappers, beside_ns = self._find_wrappers()
+        calls = replace(calls, parent=np.where(mask_of(wrappers, len(self)), -1, calls.parent))
+        paths, waits, _n_waiting = paths_without_waits(calls)
+        if not paths.traces.size:
+            paths, waits, _n_waiting = paths_without_waits(calls, keep_waits=True)
+        self.root, self.is_work = paths.begin, self.is_timed & (waits.reason < 0)
+        self.path_ns = np.bincount(paths.row, paths.high - paths.low, len(self)).astype(np.int64)
+        self.own_ns = self.duration - self._cover_children()
+        self.own_ns[wrappers] -= beside_ns
+        self.own_ns = self.own_ns.clip(0)
+
+    def _cover_children(self) -> Int64:
+        """The union of the local children's intervals, plus the durations of the answers."""
+        rows = rows_where(self.is_answer & ~self.is_message)
+        covered = np.bincount(self.parent[rows], self.duration[rows], len(self))
+        rows = rows_where((self.parent >= 0) & ~self.is_answer)
+        siblings = Groups.numbered(rows, self.parent[rows], len(self))
+        rows = siblings.sort(self.start, self.start, self.start).rows
+        parent = self.parent[rows]
+        # Parents are laid end to end on one axis, where a running maximum needs no groups.
+        length = np.where(siblings.sizes > 0, self.duration, 0).astype(np.float64)
+        base, first, length = (
+            (np.cumsum(length) - length)[parent],
+            self.start[parent],
+            length[parent],
+        )
+        low = (self.start[rows] - first).clip(0, length) + base
+        high = (self.end[rows] - first).clip(0, length) + base
+        reach = np.maximum.accumulate(np.append(0, high))[:-1]
+        covered += np.bincount(parent, (high - np.maximum(low, reach)).clip(0), len(self))
+        return covered.astype(np.int64)
+
+    def _find_wrappers(self) -> tuple[Int32, Int64]:
+        """(internal spans without children that wait for the call beside them; for how long)."""
+        local = (self.parent >= 0) & ~self.is_answer
+        rows = rows_where(local & (self.n_children == 0) & (self.kind <= SpanKind.INTERNAL))
+        is_busy = local & (
+            (self.n_children > 0) | (self.kind == SpanKind.CLIENT) | (self.callee >= 0)
+        )
+        rows = rows[~is_busy[rows]]
+        busy = rows_where(is_busy & mask_of(self.parent[rows], len(self))[self.parent])
+        busy = busy[np.argsort(self.duration[busy], kind="stable")]
+        longest = np.full(len(self), -1, np.int32)
+        longest[self.parent[busy]] = busy
+        sibling = longest[self.parent[rows]]
+        low = np.maximum(self.start[rows], self.start[sibling])
+        beside = np.minimum(self.end[rows], self.end[sibling]) - low
+        longer = np.maximum(self.duration[rows], self.duration[sibling])
+        waits = (sibling >= 0) & (beside > _WRAPPED_SHARE * longer)
+        return rows[waits], beside[waits]
+
+    @cached_property
+    def request(self) -> Int32:
+        """By trace: the operation that names it. That of a gateway's `/*` is its first callee."""
+        root = self.root
+        request = np.where(root >= 0, self.operation[root] if len(self) else -1, -1)
+        generic = np.array([*(bool(_GENERIC.fullmatch(n)) for n in self.operations), False])
+        rows = rows_where(self.is_answer & np.append(generic[request], False)[self.trace])
+        rows = rows[np.argsort(-self.start[rows], kind="stable")]
+        request[self.trace[rows]] = self.operation[rows]
+        return request.astype(np.int32)
+
+    @cached_property
+    def request_ns(self) -> Int64:
+        """By trace: the duration of its critical path."""
+        total = np.bincount(self.trace + 1, self.path_ns, self.root.size + 1)
+        return total[1:].astype(np.int64)
+
+    @cached_property
+    def request_failed(self) -> Mask:
+        """By trace."""
+        return np.append(self.failed, False)[self.root]
+
+    def count_traces(self, rows: Integers) -> int:
+        return int(np.count_nonzero(mask_of(self.trace[rows], self.root.size)))
+
+    def service_name(self, operation: int) -> str:
+        return self.places.services[self.service_of_operation[operation]]
+
+    def title(self, operation: int) -> str:
+        """ "service · operation"."""
+        return f"{self.service_name(operation)} · {self.operations[operation]}"
+
+
+def sum_over_ancestors(parent: Int32, values: Int64) -> Int64:
+    """For each row of a forest, its value plus those of its ancestors. O(n log depth)."""
+    sums, above = values.copy(), parent.copy()
+    rows = np.flatnonzero(above >= 0)
+    while rows.size:
+        up = above[rows]
+        sums[rows] += sums[up]
+        above[rows] = up = above[up]
+        rows = rows[up >= 0]
+    return sums
+
+
+def _find_usual(group: Int32, callee: Int32, service_of: Int32) -> Int32:
+    """By group: its most frequent callee, if nearly all of its answers come from that service."""
+    n_groups = int(group.max(initial=-1)) + 1
+    known = rows_where(callee >= 0)
+    pairs = Groups.by(known, group[known], callee[known])
+    first = pairs.first[np.lexsort((callee[pairs.first], pairs.sizes))]
+    usual = np.full(n_groups, -1, np.int32)
+    usual[group[first]] = callee[first]
+    agrees = service_of[callee[known]] == service_of[usual[group[known]]]
+    n_known = np.bincount(group[known], minlength=n_groups)
+    is_clear = np.bincount(group[known], agrees, n_groups) >= 0.9 * n_known
+    is_usual = n_known >= 0.1 * np.bincount(group, minlength=n_groups)
+    return np.where(is_clear & is_usual, usual, np.int32(-1))

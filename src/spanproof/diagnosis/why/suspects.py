@@ -1,0 +1,143 @@
+"""A cause as a person reads it: its place, its evidence, the path to it, and two example traces."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int32
+from spanproof.diagnosis.why.attributes import find_attribute
+from spanproof.diagnosis.why.blame import Cause
+from spanproof.diagnosis.why.changes import BEFORE, Change, Split, find_only
+from spanproof.diagnosis.why.model import Evidence, Example, Kind, Step, Suspect
+from spanproof.diagnosis.why.scene import Scene
+from spanproof.order.names import Names
+
+_EVIDENCE_MAX: Final = 4
+_PATH_MAX: Final = 30
+_UUID: Final = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
+_ADVICE: Final = {
+    Kind.OWN_TIME: "look for a deployment, a slow dependency without spans, a lock or a lack of CPU",
+    Kind.GAP: "check its network, its proxy, and whether it has the CPU to accept calls",
+    Kind.QUEUE: "check the size of its pool of workers or consumers, and the load on it",
+    Kind.ERRORS: "read the status and the logs of the bad example's span",
+    Kind.SILENT: "check that it runs, can be reached, and exports its spans",
+    Kind.CALLS: "compare the two example traces, and look for a deployment or a changed setting",
+    Kind.LOG: "find the code that writes this message",
+    Kind.RESOURCE: "raise the limit, or find out what uses the resource",
+    Kind.FINDING: "run spanproof check on the second period",
+}
+
+
+def find_symptom(split: Split, cause: Cause) -> int:
+    """The kind of request that the cause harmed most, or −1."""
+    scene = split.scene
+    traces = np.flatnonzero(cause.traces & (scene.root >= 0))
+    if not traces.size:
+        return -1
+    added = (scene.request_ns[traces] - split.usual_request_ns[traces]).clip(0)
+    harm = scene.request_failed[traces] + added / max(added.mean(), 1) + 0.01
+    return int(np.bincount(scene.request[traces], harm).argmax())
+
+
+def describe_cause(split: Split, cause: Cause) -> Suspect:
+    scene, places = split.scene, split.scene.places
+    saturated = [change for change in cause.changes if change.kind is Kind.RESOURCE]
+    measured = [change for change in cause.changes if change.kind is not Kind.RESOURCE]
+    main = (measured or saturated)[0]
+    lead = (saturated or [main])[0]
+    kind = lead.kind
+    if kind is Kind.OWN_TIME and any(
+        change.kind is Kind.QUEUE and change.operation == main.operation for change in measured
+    ):
+        kind = Kind.QUEUE
+    good, bad = _choose_examples(split, main, find_symptom(split, cause))
+    operation = main.operation
+    if operation >= 0 and scene.service_of_operation[operation] != lead.service:
+        operation = -1
+    changes = [lead, *(change for change in cause.changes if change is not lead)]
+    return Suspect(
+        service=places.services[lead.service],
+        instance=places.instances[lead.instance].name if lead.instance >= 0 else None,
+        operation=scene.operations[operation] if operation >= 0 else None,
+        kind=kind,
+        summary=f"{name_place(split, lead)}: {lead.text}",
+        time_share=round(cause.time_share, 3),
+        failure_share=round(cause.failure_share, 3),
+        requests=max(int(cause.traces.sum()), lead.n_requests),
+        evidence=tuple(_state_evidence(scene, change) for change in changes[:_EVIDENCE_MAX]),
+        consequences=tuple(
+            f"{name_place(split, change)}: {change.text}"
+            for change in cause.consequences[:_EVIDENCE_MAX]
+        ),
+        path=_follow_path(scene, bad, lead.service) if bad >= 0 else (),
+        attribute=find_attribute(split, main),
+        good=_describe_example(scene, good),
+        bad=_describe_example(scene, bad),
+        advice=lead.advice or _ADVICE[kind],
+    )
+
+
+def name_place(split: Split, change: Change) -> str:
+    """The instance where its name says which service it is, or there are several; else the service."""
+    scene, places = split.scene, split.scene.places
+    service = places.services[change.service]
+    instance = places.instances[change.instance].name if change.instance >= 0 else None
+    if instance is None:
+        return service
+    if instance.startswith(service):
+        return instance
+    own = split.is_compared & (scene.service == change.service) & (split.side != BEFORE)
+    if find_only(np.append(scene.instance[own], change.instance)) >= 0:
+        return service
+    return f"{service} ({instance[:8] if _UUID.fullmatch(instance) else instance})"
+
+
+def _state_evidence(scene: Scene, change: Change) -> Evidence:
+    surprise = None if change.surprise is None else round(float(change.surprise), 1)
+    n_requests = change.n_requests or scene.count_traces(change.rows)
+    return Evidence(change.kind, change.text, n_requests, surprise)
+
+
+def _choose_examples(split: Split, change: Change, request: int) -> tuple[int, int]:
+    """(a good span, a bad one), in typical requests of the same kind if there are any."""
+    scene = split.scene
+
+    def choose(rows: Int32, kind: int, *, failed: bool) -> int:
+        trace = scene.trace[rows]
+        fit = 2 * (scene.request[trace] == kind) + (scene.request_failed[trace] == failed)
+        rows = rows[fit == fit.max(initial=0)]
+        order = np.argsort(scene.request_ns[scene.trace[rows]], kind="stable")
+        return int(rows[order[order.size // 2]]) if rows.size else -1
+
+    bad = choose(change.rows, request, failed=change.fails)
+    kind = int(scene.request[scene.trace[bad]]) if bad >= 0 else request
+    return choose(change.peers[split.side[change.peers] == BEFORE], kind, failed=False), bad
+
+
+def _describe_example(scene: Scene, row: int) -> Example | None:
+    if row < 0:
+        return None
+    names, trace = Names(scene.table), scene.trace[row]
+    return Example(
+        names.id_of(row, "trace_id"),
+        names.id_of(row),
+        int(scene.request_ns[trace]),
+        bool(scene.request_failed[trace]),
+    )
+
+
+def _follow_path(scene: Scene, row: int, service: int) -> tuple[Step, ...]:
+    """The entry of each service on the way, and the place itself."""
+    is_at_callee = (
+        scene.callee[row] >= 0 and scene.service_of_operation[scene.callee[row]] == service
+    )
+    operations = [scene.callee[row] if is_at_callee else scene.operation[row]]
+    while (row := int(scene.parent[row])) >= 0 and len(operations) < _PATH_MAX:
+        if scene.is_entry[row]:
+            operations.append(scene.operation[row])
+    return tuple(
+        Step(scene.service_name(each), scene.operations[each]) for each in operations[::-1]
+    )

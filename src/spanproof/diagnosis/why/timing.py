@@ -1,0 +1,218 @@
+"""Where time was added: in a span's own time, between a call and its answer, or in a queue."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Integers
+from spanproof.diagnosis.why.changes import BEFORE, DURING, Change, Split, find_dominant, find_only
+from spanproof.diagnosis.why.model import Kind
+from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan
+from spanproof.diagnosis.why.scene import Scene
+from spanproof.diagnosis.why.statistics import find_quantiles
+from spanproof.findings.durations import plural, roughly
+from spanproof.table.grouping import number_keys, rows_where
+
+# A span is slow at a level if it exceeds the baseline's 90th percentile by the level's factor.
+_FACTORS: Final = (1, 2, 5, 20, 100)
+_LEVELS: Final = (
+    Level(0.3, baseline_min=20),
+    Level(0.1, baseline_min=3),
+    Level(0.04),
+    Level(0.008),
+    Level(0.002),
+)
+_SHIFT_MIN: Final = 1.2  # times the median, at the first level
+_JITTER_NS: Final = 1_000_000  # what scheduling adds to any span
+_JITTER_SHARE: Final = 0.05  # the same for fast systems, of the median request
+_SMALL_SHARE: Final = 0.1  # of its requests' time: a shift that adds less must be a large one
+_SMALL_FACTOR: Final = 2.0
+
+
+class _Times(NamedTuple):
+    """By scanned row."""
+
+    rows: Int32
+    values: Int64
+    usual: Int64
+    level: Integers
+
+
+def find_time_changes(split: Split) -> Iterator[Change]:
+    scene = split.scene
+    is_call = scene.answer >= 0
+    awaited = is_call & ~scene.is_message[scene.answer]
+    # The time of a call without an answer is its callee's, and that of a failure may be a timeout.
+    is_own = ~awaited & (is_call | (scene.callee < 0))
+    yield from _find_slow_work(split, rows_where(split.is_compared & is_own))
+    yield from _find_gaps(split, rows_where(split.is_compared & awaited))
+    yield from _find_backlogs(split, rows_where(split.is_compared & scene.is_message))
+
+
+def _grade(split: Split, rows: Int32, place: Int32, values: Int64) -> _Times:
+    before = split.side[rows] == BEFORE
+    n_places = int(place.max(initial=-1)) + 1
+    _sizes, (median, high) = find_quantiles(place[before], values[before], n_places, (0.5, 0.9))
+    requests = split.usual_request_ns[split.requests(BEFORE)]
+    jitter = min(_JITTER_NS, _JITTER_SHARE * np.median(requests) if requests.size else 0)
+    lowest = np.maximum(high, _SHIFT_MIN * median) + jitter
+    level = (values > lowest[place]).astype(np.int8)
+    slow = np.flatnonzero(level)
+    ratio = values[slow] / (high + jitter).clip(1)[place[slow]]
+    level[slow] = np.searchsorted(_FACTORS[1:], ratio) + 1
+    return _Times(rows, values, median[place], level)
+
+
+def _find_slow_work(split: Split, rows: Int32) -> Iterator[Change]:
+    scene = split.scene
+    operation, instance = scene.operation[rows], scene.instance[rows]
+    times = _grade(split, rows, operation, scene.own_ns[rows])
+    cells = Cells(rows, operation, instance)
+    first = rows[cells.example]
+    families = [
+        [scene.operation[first]],
+        [np.arange(len(cells))],
+        [scene.instance[first]],
+        [scene.service[first]],
+    ]
+    for hit in scan(split, cells, times.level, _LEVELS, families):
+        if _matters(split, times, hit):
+            bad, excess = rows[hit.bad], (times.values - times.usual)[hit.bad]
+            during = hit.members[split.side[rows[hit.members]] == DURING]
+            named = find_dominant(scene.operation[bad], excess)
+            what = f"own time of {scene.operations[named]}" if named >= 0 else "own time"
+            yield Change(
+                kind=Kind.OWN_TIME,
+                service=int(scene.service[bad[0]]),
+                instance=find_only(instance[during]),
+                operation=named,
+                text=_describe(split, times, hit, what),
+                surprise=hit.surprise,
+                rows=bad,
+                peers=rows[hit.members],
+                excess_ns=excess,
+            )
+
+
+def _find_gaps(split: Split, rows: Int32) -> Iterator[Change]:
+    """A slow link has two ends. The one whose other links are slow too is blamed, or the callee."""
+    scene = split.scene
+    answer = scene.answer[rows]
+    caller, callee = scene.instance[rows], scene.instance[answer]
+    place = number_keys(scene.service[rows], scene.callee[rows])
+    times = _grade(split, rows, place, scene.own_ns[rows])
+    cells = Cells(rows, place, caller, callee)
+    ends = caller[cells.example], callee[cells.example]
+    services = [scene.places.service_of(end) for end in ends]
+    inward = [
+        [ends[1]],
+        [services[1]],
+        [number_keys(*services)],
+        [cells.place],
+        [number_keys(*ends)],
+    ]
+    of_instance, of_service = [ends, [ends[0]]], [services, [services[0]]]
+    blamed: list[int] = []
+    for hit in scan(split, cells, times.level, _LEVELS, [*inward, *of_instance, *of_service]):
+        if not _matters(split, times, hit):
+            continue
+        bad = rows[hit.bad]
+        during = hit.members[split.side[rows[hit.members]] == DURING]
+        service, instance = int(scene.service[answer[hit.bad[0]]]), find_only(callee[during])
+        if hit.family >= len(inward) + len(of_instance):
+            service, instance = hit.key, -1
+        elif hit.family >= len(inward):
+            service, instance = scene.places.instances[hit.key].service, hit.key
+        for earlier in blamed:  # its other links need not be equally slow
+            if ((caller[hit.bad] == earlier) | (callee[hit.bad] == earlier)).mean() > 0.9:
+                service, instance = scene.places.instances[earlier].service, earlier
+        if instance >= 0:
+            blamed.append(instance)
+        excess = (times.values - times.usual)[hit.bad]
+        arrives = scene.service[answer[hit.bad]] == service
+        is_queue = bool(arrives.all()) and _waits_before_start(scene, bad)
+        direction = "to" if arrives.all() else "to and from" if arrives.any() else "from"
+        what = (
+            "the wait before it starts on a call"
+            if is_queue
+            else f"the gap in calls {direction} it"
+        )
+        yield Change(
+            kind=Kind.QUEUE if is_queue else Kind.GAP,
+            service=service,
+            instance=instance,
+            operation=find_only(scene.callee[bad]) if arrives.all() else -1,
+            text=_describe(split, times, hit, what),
+            surprise=hit.surprise,
+            rows=bad,
+            peers=rows[hit.members],
+            excess_ns=excess,
+            waits=True,
+        )
+
+
+def _waits_before_start(scene: Scene, calls: Int32) -> bool:
+    """Whether the gaps vary widely, and only on the way there. An offset changes no spread."""
+    answer = scene.answer[calls]
+    link = number_keys(scene.instance[calls], scene.instance[answer])
+    busiest = link == np.bincount(link).argmax()
+    calls, answer = calls[busiest], answer[busiest]
+    there = scene.recorded_start[answer] - scene.recorded_start[calls]
+    gap = scene.own_ns[calls]
+    spreads = [np.subtract(*np.quantile(leg - leg[0], (0.9, 0.1))) for leg in (there, gap - there)]
+    return bool(spreads[0] > max(5 * spreads[1], np.median(gap) / 2))
+
+
+def _find_backlogs(split: Split, rows: Int32) -> Iterator[Change]:
+    """Between two clocks, a message's wait is measured from the shortest waits of its period."""
+    scene = split.scene
+    sender, instance = scene.parent[rows], scene.instance[rows]
+    waits = scene.recorded_start[rows] - scene.recorded_start[sender]
+    link = number_keys(scene.instance[sender], instance, split.side[rows])
+    least = np.full(int(link.max(initial=-1)) + 1, np.iinfo(np.int64).max)
+    np.minimum.at(least, link, waits)
+    waits -= least[link]
+    _sizes, (low,) = find_quantiles(link, waits, least.size, (0.1,))
+    times = _grade(split, rows, scene.operation[rows], (waits - low[link]).clip(0))
+    cells = Cells(rows, scene.operation[rows], instance)
+    first = rows[cells.example]
+    families = [[scene.operation[first]], [scene.instance[first]], [scene.service[first]]]
+    for hit in scan(split, cells, times.level, _LEVELS, families):
+        if hit.level > 1:
+            bad = rows[hit.bad]
+            during = hit.members[split.side[rows[hit.members]] == DURING]
+            yield Change(
+                kind=Kind.QUEUE,
+                service=int(scene.service[bad[0]]),
+                instance=find_only(instance[during]),
+                operation=find_dominant(scene.operation[bad]),
+                text=_describe(split, times, hit, "the wait of its messages"),
+                surprise=hit.surprise,
+                rows=bad,
+                peers=rows[hit.members],
+                excess_ns=(times.values - times.usual)[hit.bad],
+                waits=True,
+            )
+
+
+def _matters(split: Split, times: _Times, hit: Hit) -> bool:
+    if hit.level > 1:
+        return True
+    values, usual = times.values[hit.bad], times.usual[hit.bad]
+    traces = np.unique(split.scene.trace[times.rows[hit.bad]])
+    is_large = np.median(values / usual.clip(1)) >= _SMALL_FACTOR
+    return bool(
+        is_large or (values - usual).sum() >= _SMALL_SHARE * split.usual_request_ns[traces].sum()
+    )
+
+
+def _describe(split: Split, times: _Times, hit: Hit, what: str) -> str:
+    usual, now = (int(np.median(each[hit.bad])) for each in (times.usual, times.values))
+    n_spans = np.count_nonzero(split.side[times.rows[hit.members]] == DURING)
+    return (
+        f"{what} rose from {roughly(usual)} to {roughly(now)} "
+        f"in {hit.bad.size:,} of {plural(int(n_spans), 'span')}"
+    )

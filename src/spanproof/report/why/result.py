@@ -1,0 +1,69 @@
+"""The report of `why`, and its JSON."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields, is_dataclass
+from typing import Any, Final, NoReturn
+
+from spanproof.diagnosis.why.model import Diagnosis
+
+SCHEMA: Final = "spanproof.why/1"
+
+
+@dataclass(frozen=True, kw_only=True, repr=False)
+class WhyReport(Diagnosis):
+    """The result of `why`. Printing it gives the text report.
+
+    - `changed`: whether something changed for the worse.
+    - `too_few`: if not empty, why the data cannot show that. `changed` is then false.
+    - `headline`: the cause in one sentence.
+    - `suspects`: at most three places, by the harm that they explain. Each has `service`,
+      `instance`, `operation`, `kind`, `evidence`, and a `good` and a `bad` example.
+    - `operations`: the calls, errors, p50 and p99 of each operation, `before` and `during`.
+    - `notes`: what could not be compared.
+
+    It has no truth value. In a test, write `assert report.exit_status == 0, report`.
+    """
+
+    @property
+    def exit_status(self) -> int:
+        """That of the command: 0 nothing changed, 1 changed, 3 too few requests to say."""
+        return 1 if self.changed else 3 if self.too_few else 0
+
+    def text(self, *, top: int = 10) -> str:
+        """Return the report as `spanproof why` prints it, with `top` rows of operations."""
+        from spanproof.report.why.text import render
+
+        return render(self, top=top)
+
+    def json(self) -> str:
+        """Return the report as a JSON document."""
+        from spanproof.drawing.json_text import written
+
+        return written({"schema": SCHEMA, **_to_plain(self)})
+
+    def html(self) -> str:
+        """Return the HTML report. It needs no network access."""
+        from spanproof.report.why.page import render
+
+        return render(self)
+
+    def __str__(self) -> str:
+        return self.text().rstrip("\n")
+
+    def __repr__(self) -> str:
+        return f"<WhyReport {self.headline}>"
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError(
+            "the answer is changed, nothing changed or too few, not true or false; "
+            "use report.changed or report.exit_status"
+        )
+
+
+def _to_plain(value: Any) -> Any:
+    if is_dataclass(value):
+        return {each.name: _to_plain(getattr(value, each.name)) for each in fields(value)}
+    if hasattr(value, "_asdict"):
+        return {key: _to_plain(each) for key, each in value._asdict().items()}
+    return [*map(_to_plain, value)] if isinstance(value, tuple) else value

@@ -1,0 +1,194 @@
+"""`why`: inputs and a question → the two periods → a report."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import fields
+from datetime import datetime
+from typing import Any, Final, Literal, Unpack
+
+from spanproof.diagnosis.why.changes import BEFORE, Change
+from spanproof.diagnosis.why.comparison import choose_division, diagnose, find_changes, find_moment
+from spanproof.diagnosis.why.model import Diagnosis
+from spanproof.diagnosis.why.telemetry import EARLIEST, LATEST, Division, Interval, Telemetry
+from spanproof.errors import LimitError, UsageError
+from spanproof.findings.durations import moment, unread
+from spanproof.recording import Options, Recording, Source
+from spanproof.recording.files import plainly_paths
+from spanproof.report.plan import Plan
+from spanproof.report.why.checks import find_new, read_plan, run_check
+from spanproof.report.why.result import WhyReport
+from spanproof.report.why.times import parse_duration, parse_moment
+
+_SMALL_BYTES: Final = 32 * 10**6
+Names = str | Literal[False] | None
+
+
+def why(
+    source: Source | None = None,
+    *,
+    before: Source | None = None,
+    during: Source | None = None,
+    at: str | int | datetime | None = None,
+    window: str | None = None,
+    by: str | None = None,
+    names: Names = None,
+    **options: Unpack[Options],
+) -> WhyReport:
+    """Find what changed between a good period and a bad one, as `spanproof why` does.
+
+    Each input is one or more paths, or anything else that a `Recording` accepts. Give `before` and
+    `during`, or a `source` that has both periods. It is divided by one of these, or else at the
+    moment where it changes most:
+
+    - `at`: when the bad period began, such as "14:05", a `datetime` or a Unix time. A time without
+      a zone is in UTC. `window`, such as "10m", limits both periods.
+    - `by`: "KEY=VALUE" compares the requests with that attribute value against the rest. "KEY"
+      tries each value but the most frequent.
+
+    `names` is the settings file to use instead of the project's.
+
+    Raises UsageError for arguments that do not fit together or do not fit the data, TraceError for
+    unreadable input, and LimitError for input that does not fit in memory.
+    """
+    _validate(source, before, during, at, window, by)
+    plan = read_plan(names)
+    if source is None:
+        first, second = _open([before, during], names, options)
+        return _compare_inputs(plan, first, second)
+    (recording,) = _open([source], names, options)
+    telemetry = _prepare(recording)
+    if by is not None:
+        division, changes = choose_division(telemetry, [*telemetry.divide_by_attribute(by)])
+    elif at is None:
+        division, changes = find_moment(telemetry)
+    else:
+        division = telemetry.divide_by_time(*_place_moment(telemetry, at, window))
+        changes = find_changes(telemetry, division)
+    return _compare_parts(plan, recording, telemetry, division, changes)
+
+
+def compare_intervals(
+    recording: Recording, before: Interval, during: Interval, names: Names = None
+) -> WhyReport:
+    """Internal: the requests that start in two intervals, which do not overlap."""
+    telemetry = _prepare(recording)
+    division = telemetry.divide_by_time(before, during)
+    changes = find_changes(telemetry, division)
+    return _compare_parts(read_plan(names), recording, telemetry, division, changes)
+
+
+def _validate(source: Any, before: Any, during: Any, at: Any, window: Any, by: Any) -> None:
+    both = "give --before FILES --during FILES, or one recording that has both periods"
+    if source is not None and (before is not None or during is not None):
+        raise UsageError("a recording cannot be combined with --before or --during", both)
+    if source is None and (before is None or during is None):
+        missing = "--during" if before is not None else "--before" if during is not None else ""
+        raise UsageError(f"{missing} is missing" if missing else "no input", both)
+    if source is None and (at is not None or by is not None):
+        raise UsageError("--at and --by divide one recording", "remove --before and --during")
+    if at is not None and by is not None:
+        raise UsageError("--at cannot be combined with --by", "remove one of them")
+    if window is not None and at is None:
+        raise UsageError("--window needs --at", "add --at TIME")
+    if window is not None:
+        parse_duration(window)
+    if at is not None:
+        parse_moment(at, 0, 0)
+
+
+def _open(sources: list[Any], names: Names, options: Options) -> list[Recording]:
+    recordings = [
+        Recording.of(each, False if isinstance(each, Recording) else names, **options)
+        for each in sources
+    ]
+    paths = [r.source for r in recordings if plainly_paths(r.source)]
+    _refuse_large(paths, recordings[0])
+    return recordings
+
+
+def _refuse_large(inputs: list[Any], recording: Recording) -> None:
+    from spanproof.recording.files import expand
+    from spanproof.recording.sizes import estimate_table_bytes
+    from spanproof.scale.switching import explain_size
+
+    files = [path for paths in inputs for path in expand(paths)]
+    if files.count("-") > 1:
+        raise UsageError("standard input can be only one of the periods", "save one to a file")
+    # Two inputs are joined into a third table.
+    table_bytes = sum(map(estimate_table_bytes, inputs)) * (1 + len(inputs))
+    if table_bytes > _SMALL_BYTES and (reason := explain_size(files, recording.how, table_bytes)):
+        raise LimitError(
+            f"why works in memory, but {reason}",
+            hint="give it shorter periods, or a sample of whole traces",
+        )
+
+
+def _prepare(first: Recording, second: Recording | None = None) -> Telemetry:
+    n_spans = sum(len(each.spans) for each in (first, second) if each is not None)
+    first.how.progress(f"comparing {n_spans:,} spans")
+    return Telemetry(first, second)
+
+
+def _place_moment(
+    telemetry: Telemetry, at: str | int | datetime, window: str | None
+) -> tuple[Interval, Interval]:
+    starts = telemetry.start_ns[telemetry.scene.root >= 0]
+    if not starts.size:
+        return (EARLIEST, EARLIEST), (EARLIEST, LATEST)
+    first, last = int(starts.min()), int(starts.max())
+    time_ns = parse_moment(at, first, last)
+    if not first < time_ns <= last:
+        raise UsageError(
+            f"{moment(time_ns)} is not within the requests, "
+            f"which start from {moment(first)[:19]}Z to {moment(last)[:19]}Z",
+            "a time without an offset is in UTC; for local time, write for example 14:05+02:00",
+        )
+    length = LATEST if window is None else parse_duration(window)
+    return (max(time_ns - length, EARLIEST), time_ns), (time_ns, min(time_ns + length, LATEST))
+
+
+def _compare_inputs(plan: Plan, first: Recording, second: Recording) -> WhyReport:
+    with ThreadPoolExecutor(1) as pool:  # kernels and most of NumPy release the interpreter's lock
+        reading = pool.submit(lambda: first.spans)
+        _ = second.spans
+        n_first = len(reading.result())
+        new = pool.submit(_check_second, plan, first, second, n_first)
+        telemetry = _prepare(first, second)
+        division = telemetry.divide_by_input()
+        changes = find_changes(telemetry, division)
+        findings, notes = new.result()
+    return _report(
+        diagnose(telemetry, division, changes, findings, [*_list_unread(first, second), *notes])
+    )
+
+
+def _check_second(plan: Plan, first: Recording, second: Recording, n_first: int) -> Any:
+    checked = run_check(plan, second)
+    return find_new(plan, checked, lambda: first, lambda rows: rows + n_first), checked.notes
+
+
+def _compare_parts(
+    plan: Plan,
+    recording: Recording,
+    telemetry: Telemetry,
+    division: Division,
+    changes: list[Change],
+) -> WhyReport:
+    """The whole recording is checked, because a part of a run can look wrong by itself."""
+    checked = run_check(plan, recording)
+    before = division.split.side == BEFORE
+    findings = find_new(
+        plan, checked, lambda: recording.with_spans(recording.spans.keep(before)), lambda rows: rows
+    )
+    notes = [*_list_unread(recording), *checked.notes]
+    return _report(diagnose(telemetry, division, changes, findings, notes))
+
+
+def _list_unread(*recordings: Recording) -> list[str]:
+    n_parts = sum(len(each.left_out) for each in recordings)
+    return [unread(n_parts)] if n_parts else []
+
+
+def _report(diagnosis: Diagnosis) -> WhyReport:
+    return WhyReport(**{each.name: getattr(diagnosis, each.name) for each in fields(diagnosis)})

@@ -1,0 +1,56 @@
+"""Moments and durations as people type them."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from datetime import UTC, datetime
+from decimal import Decimal
+from typing import Final
+
+from spanproof.errors import TraceError, UsageError
+from spanproof.findings.durations import moment
+from spanproof.formats.timestamps import dated_ns, go_duration_ns
+
+_DAY_NS: Final = 86_400 * 10**9
+_TIME: Final = re.compile(
+    r"(?:(\d{4})[-/](\d\d)[-/](\d\d)[ T_])?(\d\d?):(\d\d)(:\d\d(?:[.,]\d{1,9})?)? ?([AP]M)? ?"
+    r"(Z|UTC|[+-]\d\d(?::?\d\d)?)?",
+    re.ASCII,
+)
+_UNIX: Final = re.compile(r"(\d{9,19})(?:\.\d{1,9})?", re.ASCII)
+_UNITS: Final = {"sec": "s", "second": "s", "min": "m", "minute": "m", "hour": "h"}
+_EXAMPLES: Final = "write 14:05, 14:05:30+02:00, 2026-03-01T14:05, a Unix time, or '10m ago'"
+
+
+def parse_duration(text: str) -> int:
+    """Nanoseconds of "90s", "10m", "1h30m" or "5 minutes". Raises UsageError."""
+    short = re.sub(r"(second|minute|hour|sec|min)s?", lambda m: _UNITS[m[1]], str(text).lower())
+    with suppress(TraceError):
+        if 0 < (length := go_duration_ns(short.replace(" ", ""), "")) < 2**62:
+            return length
+    raise UsageError(f"{text!r:.40} is not a duration", "write 90s, 10m or 1h30m")
+
+
+def parse_moment(given: str | int | datetime, first_ns: int, last_ns: int) -> int:
+    """Unix nanoseconds. A time of day is its last occurrence up to `last_ns`. Raises UsageError."""
+    if isinstance(given, datetime):
+        given = (given if given.tzinfo else given.replace(tzinfo=UTC)).isoformat()
+    text = str(given).strip().upper()
+    if text.endswith("AGO"):
+        return last_ns - parse_duration(text.removesuffix("AGO").strip().lower())
+    if number := _UNIX.fullmatch(text):  # seconds, milliseconds, microseconds or nanoseconds
+        return int(Decimal(text) * 10 ** (9 - 3 * ((len(number[1]) - 9) // 3)))
+    if found := _TIME.fullmatch(text):
+        *date, hour, minute, seconds, half, zone = found.groups("")
+        hours = int(hour) % 12 + 12 * (half == "PM") if half else int(hour)
+        day = "-".join(date) if date[0] else moment(last_ns)[:10]
+        with suppress(TraceError):
+            clock = f"{hours:02}:{minute}{seconds.replace(',', '.') or ':00'}"
+            time_ns = dated_ns(f"{day}T{clock}{zone}", "")
+            if date[0]:
+                return time_ns
+            time_ns = last_ns - (last_ns - time_ns) % _DAY_NS
+            is_nearer = time_ns + _DAY_NS - last_ns < first_ns - time_ns
+            return time_ns + _DAY_NS if is_nearer else time_ns
+    raise UsageError(f"{given!r:.40} is not a time", _EXAMPLES)
