@@ -277,6 +277,14 @@ def test_a_link_is_marked_with_its_figures_unless_nothing_changed(before, during
     assert not ranked_calls(replace(diagnosis, changed=False))[0].change
 
 
+def test_few_calls_mark_a_link_only_at_a_suspect():
+    links = tuple(Link("a", callee, FAST, SLOW._replace(calls=8)) for callee in ("pay", "b"))
+    assert [call.change for call in ranked_calls(replace(incident(), links=links))] == [
+        "slower",
+        "",
+    ]
+
+
 # -- distributions and the flame graph
 
 
@@ -300,10 +308,14 @@ def test_a_frame_has_the_width_of_its_period_and_the_colour_of_its_own_change():
     ]
     [gone] = [block for block in graph.before.blocks if block.operation == "lookup"]
     assert (gone.width, gone.style, gone.change) == (37.5, "less2 gone", "−15 ms")
+    assert graph.much_gone
+    assert [change.change for change in graph.changes] == ["+75 ms", "−15 ms"]
 
 
 def test_a_vanished_frame_is_listed_even_if_it_is_too_narrow_to_draw():
     frames = (Frame(-1, "a", "root", 1000 * MS, 1001 * MS), Frame(0, "b", "tiny", 10, 0))
     graph = flames(replace(incident(), frames=frames))
-    assert [(change.name, change.state) for change in graph.changes] == [("b · tiny", "gone")]
+    assert [(change.name, change.state) for change in graph.gone] == [("b · tiny", "gone")]
+    assert not graph.much_gone
+    assert "b · tiny" in Page(replace(incident(), frames=frames)).text
     assert (graph.before.n_left_out, graph.during.n_left_out, graph.n_gone) == (1, 0, 1)

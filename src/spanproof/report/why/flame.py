@@ -1,7 +1,7 @@
 """The differential flame graph: width is time in one period, colour is the change of own time.
 
 A frame that vanished has no width in the second period. So the graph is drawn once with the widths
-of each period, and the largest changes are listed as well.
+of each period, and the largest changes and vanished frames are listed as well.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from spanproof.report.why.figures import operation_name, place_name, signed
 from spanproof.topics.speed.critical.flame import lay_out
 from spanproof.topics.speed.critical.report import Frames
 
-_NARROWEST: Final = 0.001
+_NARROWEST: Final = 0.003
 _FRAMES_MAX: Final = 600
 _ROWS_MAX: Final = 40
 _LISTED_MAX: Final = 5  # of the frames that changed, and again of those that vanished
@@ -61,13 +61,15 @@ class Change(NamedTuple):
 
 
 class Flames(NamedTuple):
-    """Both pictures, the legend as (style, text), and the largest changes."""
+    """Both pictures, the legend as (style, text), the largest changes, and what vanished."""
 
     before: Picture
     during: Picture
     legend: list[tuple[str, str]]
     changes: list[Change]
+    gone: list[Change]
     n_gone: int
+    much_gone: bool  # enough to open the first period's picture
 
 
 class _Times(NamedTuple):
@@ -100,12 +102,15 @@ def flames(diagnosis: Diagnosis) -> Flames | None:
     changes = [*(-least for least in shades[::-1]), 0, *shades]
     legend = [(times.style(ns), signed(ns) if ns else "about the same") for ns in changes]
     gone = [i for i in range(len(frames)) if times.state(i) == "gone"]
+    coloured = [i for i, frame in enumerate(frames) if times.style(_change(frame)) != "same"]
     return Flames(
         _picture(diagnosis, before, times),
         _picture(diagnosis, during, times),
         legend,
-        _changes(frames, times, gone),
+        _largest(frames, times, coloured),
+        _largest(frames, times, gone),
         len(gone),
+        sum(before[i] for i in gone) >= shades[0],
     )
 
 
@@ -161,14 +166,9 @@ def _title(diagnosis: Diagnosis, i: int, times: _Times) -> str:
     return "\n".join([*lines, f"change of own time: {signed(_change(frame))}"])
 
 
-def _changes(frames: Sequence[Frame], times: _Times, gone: list[int]) -> list[Change]:
-    def size(i: int) -> tuple[int, int]:
-        return -abs(_change(frames[i])), i
-
-    coloured = [i for i, frame in enumerate(frames) if times.style(_change(frame)) != "same"]
-    listed = {i for group in (coloured, gone) for i in sorted(group, key=size)[:_LISTED_MAX]}
+def _largest(frames: Sequence[Frame], times: _Times, among: list[int]) -> list[Change]:
     found = []
-    for i in sorted(listed, key=size):
+    for i in sorted(among, key=lambda i: -abs(_change(frames[i])))[:_LISTED_MAX]:
         frame = frames[i]
         caller = frames[frame.caller] if frame.caller >= 0 else None
         found.append(

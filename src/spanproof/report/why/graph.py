@@ -177,5 +177,5 @@ def _left_out(n_services: int, n_links: int) -> str:
     parts = [plural(n, noun) for n, noun in ((n_services, "service"), (n_links, "link")) if n]
     if not parts:
         return ""
-    hint = " “+3” in a box counts its neighbours among those services." * bool(n_services)
+    hint = " “+N” in a box counts its neighbours that are not drawn." * bool(n_services)
     return f"Not drawn: {' and '.join(parts)}.{hint}"

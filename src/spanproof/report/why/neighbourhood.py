@@ -11,14 +11,15 @@ from spanproof.diagnosis.why.model import Diagnosis, Link
 from spanproof.findings.durations import plural, roughly
 from spanproof.report.why.figures import error_rate, percent
 
-_CALLS_MIN: Final = 5
+_CALLS_MIN: Final = 5  # on the path or at a suspect
+_FAR_CALLS_MIN: Final = 30  # elsewhere: among many links with few calls, some differ by chance
 _TAIL_CALLS_MIN: Final = 100  # with fewer, p99 is the slowest call
 _ERRORS_MIN: Final = 3
 _ADDED_MIN_NS: Final = 10**6
 _CHANGED_HOPS: Final = 1.5  # so much nearer to the suspects does a changed link count
 RULE: Final = (
     "A link is marked if its p50 grew by half or its p99 or error rate doubled, given enough "
-    "calls. These marks are not statistical tests."
+    "calls, or if only one period has calls. These marks are not statistical tests."
 )
 
 
@@ -34,14 +35,18 @@ class Call(NamedTuple):
 def ranked_calls(diagnosis: Diagnosis) -> list[Call]:
     """All links: the path, then by their distance from the suspects."""
     path = set(pairwise(path_services(diagnosis)))
+    centres = [s.service for s in diagnosis.suspects if s.service is not None]
     calls = []
     for link in diagnosis.links:
-        change, lines = _change(link) if diagnosis.changed else ("", ())
         on_path = link.caller != link.callee and (link.caller, link.callee) in path
+        close = on_path or link.caller in centres or link.callee in centres
+        calls_min = _CALLS_MIN if close else _FAR_CALLS_MIN
+        change, lines = _change(link, calls_min) if diagnosis.changed else ("", ())
         calls.append(Call(link, change, lines, on_path))
     pairs = [(link.caller, link.callee) for link in diagnosis.links]
-    centres = [s.service for s in diagnosis.suspects if s.service is not None]
-    hops = distances(centres or _anchors(diagnosis), pairs + [(b, a) for a, b in pairs])
+    pairs += [(callee, caller) for caller, callee in pairs]
+    pairs += [(centres[0], other) for other in centres[1:]]  # later suspects count as neighbours
+    hops = distances(centres[:1] or _anchors(diagnosis), pairs)
 
     def rank(call: Call) -> tuple[bool, float, int, str, str]:
         caller, callee, before, during = call.link
@@ -117,15 +122,15 @@ def _anchors(diagnosis: Diagnosis) -> list[str]:
     return list(dict.fromkeys(services + path_services(diagnosis)[::-1]))
 
 
-def _change(link: Link) -> tuple[str, tuple[str, ...]]:
+def _change(link: Link, calls_min: int) -> tuple[str, tuple[str, ...]]:
     before, during = link.before, link.during
-    if not before.calls and during.calls >= _CALLS_MIN:
+    if not before.calls and during.calls >= calls_min:
         failed = (f"{percent(error_rate(during))} failed",) if during.errors else ()
         return "new", (f"new: {plural(during.calls, 'call')}", *failed)
-    if not during.calls and before.calls >= _CALLS_MIN:
+    if not during.calls and before.calls >= calls_min:
         return "gone", (f"gone: {plural(before.calls, 'call')}",)
     n_calls = min(before.calls, during.calls)
-    slower = _growth("p50", before.p50_ns, during.p50_ns, 1.5) if n_calls >= _CALLS_MIN else ()
+    slower = _growth("p50", before.p50_ns, during.p50_ns, 1.5) if n_calls >= calls_min else ()
     if not slower and n_calls >= _TAIL_CALLS_MIN:
         slower = _growth("p99", before.p99_ns, during.p99_ns, 2)
     if during.errors >= _ERRORS_MIN and error_rate(during) >= 2 * error_rate(before):
