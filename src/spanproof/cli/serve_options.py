@@ -171,6 +171,7 @@ def read_server_options(args: argparse.Namespace, directory: Path) -> ServerOpti
         retention=retention,
         segment_bytes=args.segment_size,
         judging=None if args.command or args.no_check else judging,
+        names=args.config,
     )
 
 

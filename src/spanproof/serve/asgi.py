@@ -28,6 +28,7 @@ Headers: TypeAlias = tuple[tuple[str, str], ...]
 OVER_LIMIT: Final = "over_limit"  # in a connection's state: it is one too many
 _SIGNALS: Final = {"/v1/traces": "traces", "/v1/metrics": "metrics", "/v1/logs": "logs"}
 _PROBES: Final = ("/healthz", "/readyz")
+_PAGES: Final = ("/", "/api/why")
 _INLINE_BYTES_MAX: Final = 1 << 20  # about 2 ms; a thread would cost a small request more
 _QUERIES_MAX: Final = 64  # running or waiting
 _CLOSE: Final = ("connection", "close")
@@ -107,7 +108,8 @@ class Application:
             response = error_response(500, self._receiver.report_failure(error))
         added = [("content-length", str(len(response.body)))]
         if response.status != 200 or scope["path"] not in _SIGNALS:  # not on the hot path
-            added += _SAFETY_HEADERS
+            own = dict(response.headers)  # a browser would enforce both of two policies
+            added += [header for header in _SAFETY_HEADERS if header[0] not in own]
         if response.content_type:
             added.append(("content-type", response.content_type))
         if self._access.allowed_origins:
@@ -141,7 +143,7 @@ class Application:
             if signal is None:
                 status = error.reason.http_status
                 response = error_response(status, error.message)
-                prompt = (_PASSWORD_PROMPT,) if (status, path) == (401, "/") else ()
+                prompt = (_PASSWORD_PROMPT,) if status == 401 and path in _PAGES else ()
                 return replace(response, headers=_REFUSAL_HEADERS.get(status, ()) + prompt)
             is_probe = scope["method"] in ("GET", "HEAD")  # no telemetry was lost
             reply = error if is_probe else self._receiver.refuse(error.reason, error.message)

@@ -5,10 +5,10 @@ from __future__ import annotations
 import shutil
 from collections.abc import Callable
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from ipaddress import ip_address
 from pathlib import Path
-from typing import Self
+from typing import Literal, Self
 
 from spanproof.findings.durations import moment
 from spanproof.formats.store.reader import StoreReader
@@ -25,11 +25,13 @@ from spanproof.serve.listening import listen
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.site import Routes
 from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
+from spanproof.serve.why.route import WhyRoute
+from spanproof.serve.why.task import PATH, Task
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ServerOptions:
-    """Without `judging`, the server only stores."""
+    """Without `judging`, the server only stores. `names` is the settings file."""
 
     directory: Path
     http: Address
@@ -39,6 +41,7 @@ class ServerOptions:
     retention: Retention
     segment_bytes: int
     judging: JudgeOptions | None
+    names: str | Literal[False] | None = None
 
 
 class Server:
@@ -72,9 +75,13 @@ class Server:
             self._reader = StoreReader(directory)
             self._receiver = Receiver(self._writer.append, options.limits, self._notify)
             query = QueryApi(directory, self._reader)
-            routes = Routes(self.read_status, lambda: read_findings(directory), query.answer)
+            why = WhyRoute(self._describe_comparisons())
+            routes = Routes(
+                self.read_status, lambda: read_findings(directory), query.answer, {PATH: why.answer}
+            )
             self.http = HttpDoor(options.http, self._receiver, routes.answer, options.access)
             stack.callback(self.http.stop)
+            stack.callback(why.close)  # before the door waits for its requests
             self.grpc = GrpcDoor(options.grpc, self._receiver, options.access)
             stack.callback(self.grpc.stop)
             if self._judge:
@@ -89,6 +96,12 @@ class Server:
 
     def __exit__(self, *_error: object) -> None:
         self._stack.close()
+
+    def _describe_comparisons(self) -> Task:
+        task = Task(directory=self.options.directory.absolute(), names=self.options.names)
+        if judging := self.options.judging:
+            return replace(task, quiet=judging.quiet, rootless=judging.rootless)
+        return task
 
     def _locate(self, address: Address, port: int) -> str:
         """The URL by which a client on this machine reaches a door."""

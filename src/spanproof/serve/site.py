@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import cache
 from importlib.resources import files
 from typing import TYPE_CHECKING, Final
@@ -13,7 +13,7 @@ from spanproof.findings.durations import moment, plural
 from spanproof.serve import prometheus
 from spanproof.serve.announcing import to_json
 from spanproof.serve.status import Status
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import Request, Response, Site, error_response, json_response
 
 if TYPE_CHECKING:
     from spanproof.serve.judge.findings import StoredFinding
@@ -23,15 +23,20 @@ _TEXT: Final = "text/plain; charset=utf-8"
 
 
 class Routes:
-    """`query` answers the paths of Jaeger's API, and gives None for others."""
+    """`query` answers the paths of Jaeger's API, and gives None for others.
+
+    `others` has further paths of the server's own, which take parameters.
+    """
 
     def __init__(
         self,
         read_status: Callable[[], Status],
         read_findings: Callable[[], list[StoredFinding]],
         query: Callable[[Request], Response | None],
+        others: Mapping[str, Site] | None = None,
     ) -> None:
         self._read_status, self._read_findings, self._query = read_status, read_findings, query
+        self._others = others or {}
         self._routes: dict[str, Callable[[], Response]] = {
             "/": self._render_page,
             "/style.css": _read_style,
@@ -44,12 +49,12 @@ class Routes:
 
     def answer(self, request: Request) -> Response:
         route = self._routes.get(request.path)
-        if route is None:
+        if route is None and request.path not in self._others:
             return self._query(request) or error_response(404, "there is nothing at this path")
         if request.method not in ("GET", "HEAD"):
             refusal = error_response(405, "only GET is allowed here")
             return Response(405, refusal.content_type, refusal.body, (("Allow", "GET, HEAD"),))
-        return route()
+        return route() if route else self._others[request.path](request)
 
     def _list_findings(self) -> Response:
         status = self._read_status()  # first, so that it promises no more than the findings hold

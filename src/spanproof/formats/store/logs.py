@@ -51,6 +51,13 @@ class Log:
             chosen = [at for at, low, high in rows if max(low, since) <= min(high, until)]
             return self._read(chosen[::-1])
 
+    def read_spanless(self) -> Iterator[Record]:
+        """The records without spans, oldest first."""
+        with self._lock:
+            self._extend()
+            rows = zip(self._offsets, self._earliest, self._latest, strict=True)
+            return self._read([at for at, low, high in rows if low > high])
+
     def read_traces(self, keys: np.ndarray) -> Iterator[Record]:
         """The records that have one of the sorted keys, of which there is at least one."""
         with self._lock:

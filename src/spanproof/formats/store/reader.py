@@ -56,6 +56,19 @@ class StoreReader:
         for number in reversed(self._files.refresh().files):
             yield from self._files.read(number, lambda file: file.read_period(since, until))
 
+    def logs_and_metrics(self, arrivals: Sequence[tuple[int, int]]) -> Iterator[Record]:
+        """Their records that arrived in any of these ranges, ends included; oldest first."""
+
+        def overlaps(first: int, last: int) -> bool:
+            return any(since <= last and first <= until for since, until in arrivals)
+
+        for number in self._files.refresh().files:
+            summary, _size = self._files.summarize(number)
+            if overlaps(summary.oldest_arrival, summary.newest_arrival):
+                for record in self._files.read(number, lambda file: file.read_spanless()):
+                    if record.signal != "traces" and overlaps(record.arrival, record.arrival):
+                        yield record
+
     def find(self, trace_ids: Sequence[bytes]) -> Iterator[Record]:
         """The records that may have spans or log records of these traces, oldest first.
 

@@ -150,6 +150,11 @@ class Segment:
         high = np.minimum(table["latest"], np.uint64(until))
         return self.read_offsets(table["offset"][low <= high][::-1].tolist())
 
+    def read_spanless(self) -> Iterator[Record]:
+        """The records without spans, oldest first."""
+        table = self.read_table()
+        return self.read_offsets(table["offset"][table["earliest"] > table["latest"]].tolist())
+
     def read_traces(self, keys: np.ndarray) -> Iterator[Record]:
         """The records that have one of the sorted keys."""
         if len(keys) > len(self._fences):

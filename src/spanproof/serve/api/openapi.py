@@ -17,6 +17,7 @@ from spanproof.serve.api.schemas import (
     refer,
     wrap_older,
 )
+from spanproof.serve.why import task
 from spanproof.version import VERSION
 
 _DESCRIPTION: Final = """\
@@ -173,6 +174,7 @@ def _describe_server() -> dict[str, Schema]:
         "/api/status": _operation(
             "What was received, stored and checked", {200: _json("The state.", refer("Status"))}
         ),
+        task.PATH: _describe_why(),
         "/api/openapi.json": _operation(
             "This document", {200: _json("OpenAPI 3.1.", {"type": "object"})}
         ),
@@ -180,6 +182,37 @@ def _describe_server() -> dict[str, Schema]:
         "/healthz": _operation("Whether the server runs", {200: _text("It runs.")}),
         "/readyz": _operation("Whether the server can store", readiness),
     }
+
+
+def _describe_why() -> Schema:
+    report = _json("The report of `spanproof why`, whether or not anything changed.", refer("Why"))
+    report["content"]["text/html"] = {"schema": TEXT}
+    errors = {
+        400: "A parameter is malformed, or the periods are empty, reversed or overlapping.",
+        413: "The spans are too large to compare.",
+        500: _ERRORS[500],
+        503: f"{task.AT_ONCE} comparisons are running, or this one took {task.SECONDS_MAX} s.",
+    }
+    refusal = object_of({"error": refer("Error")})
+    time = {"type": "string", "anyOf": [TIME, {"pattern": "^[0-9]{1,19}$"}]}
+    window = f"The length of each period; by default {task.WINDOW_MINUTES}m."
+    operation = _operation(
+        "What changed between two periods, and where it began",
+        {200: report} | {status: _json(text, refusal) for status, text in errors.items()},
+        _in_query("before_start", time, "The start of the good period."),
+        _in_query("before_end", time, "Its end, which is not included."),
+        _in_query("during_start", time, "The start of the bad period, which is the later one."),
+        _in_query("during_end", time, "Its end, which is not included."),
+        _in_query("at", time, "When the bad period began; by default one window ago."),
+        _in_query("window", _DURATION, window),
+        _in_query("format", TEXT | {"enum": list(task.FORMATS)}, "By default json."),
+    )
+    description = (
+        "Give all four bounds, or `at` and `window`. A time is in RFC 3339, or in microseconds"
+        f" since 1970. Above {task.ITEMS_MAX:,} spans and log records, whole traces are sampled by"
+        " id. `notes` says so, and counts the traces that were left out as incomplete."
+    )
+    return operation | {"description": description}
 
 
 def _of_operations() -> tuple[Schema, Schema]:

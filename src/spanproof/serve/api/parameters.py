@@ -1,4 +1,4 @@
-"""The parameters of both APIs, read into queries. A bad one raises UsageError.
+"""The parameters of both APIs and of `/api/why`, read into queries. A bad one raises UsageError.
 
 Source: jaegertracing/jaeger, jaegerquery/internal/query_parser.go (the older API) and
 apiv3/query_parser.go (camel case, and snake case as deprecated aliases). As there, an empty value
@@ -20,6 +20,7 @@ from spanproof.findings.printable import printable
 from spanproof.formats.timestamps import go_duration_ns, rfc3339_ns
 from spanproof.serve.api.matching import TIME_END, Query
 from spanproof.serve.api.summary import KINDS
+from spanproof.serve.why.task import FORMATS, WINDOW_MINUTES, Periods
 from spanproof.table.schema import snake_case
 
 LIMIT_DEFAULT: Final = 100
@@ -32,6 +33,8 @@ _V3_SEARCH: Final = (
     "query.startTimeMax", "query.durationMin", "query.durationMax", "query.searchDepth",
     "query.numTraces", "query.rawTraces",
 )  # fmt: skip
+_BOUNDS: Final = ("before_start", "before_end", "during_start", "during_end")
+_MOMENT_MAX: Final = 2**63 - 1
 
 T = TypeVar("T")
 Parameters = Mapping[str, list[str]]
@@ -103,6 +106,27 @@ def read_older_times(given: Parameters, now: int) -> tuple[int, int]:
     return _check_times(start * 10**6, (end + 1) * 10**6)
 
 
+def read_comparison(given: Parameters, now: int) -> tuple[Periods, str]:
+    """The periods and the format of `/api/why`. By default the second period ends now."""
+    present = [name for name in given if read_text(given, name)]
+    for name in present:
+        if name not in (*_BOUNDS, "at", "window", "format"):
+            # With a misspelt name, the answer would be about the default periods.
+            raise UsageError(f"the parameter {_quote(name)} is not supported")
+    if not any(name in present for name in _BOUNDS):
+        window = _read(given, "window", _parse_duration, WINDOW_MINUTES * 60 * 10**9)
+        at = _read(given, "at", _parse_moment, now - window)
+        times = [at - window, at, at, at + window]
+    elif "at" in present or "window" in present:
+        raise UsageError(f"at and window cannot be combined with {', '.join(_BOUNDS)}")
+    elif missing := [name for name in _BOUNDS if name not in present]:
+        raise UsageError(f"the periods also need {', '.join(missing)}")
+    else:
+        times = [_read(given, name, _parse_moment, 0) for name in _BOUNDS]
+    a, b, c, d = (min(max(time, 0), _MOMENT_MAX) for time in times)
+    return _check_periods(Periods((a, b), (c, d))), _read(given, "format", _parse_format, "json")
+
+
 def read_service_and_kind(given: Parameters) -> tuple[str, str]:
     if not (service := read_text(given, "service")):
         raise UsageError("the parameter service is required")
@@ -139,6 +163,18 @@ def _check_times(since: int, until: int) -> tuple[int, int]:
     return min(max(since, 0), TIME_END), min(max(until, 0), TIME_END)
 
 
+def _check_periods(periods: Periods) -> Periods:
+    for name, (start, end) in periods._asdict().items():
+        if start >= end:
+            fault = "is empty" if start == end else "ends before it starts"
+            raise UsageError(f"the period '{name}' {fault}")
+    if periods.during[1] <= periods.before[0]:
+        raise UsageError("the periods are reversed: 'before' must be the earlier one")
+    if periods.during[0] < periods.before[1]:
+        raise UsageError("the periods overlap: before_end is later than during_start")
+    return periods
+
+
 def _parse_count(text: str) -> int:
     if not re.fullmatch(r"[0-9]{1,19}", text) or int(text) >= 2**63:
         raise ValueError("expected a whole number that is not negative")
@@ -150,6 +186,17 @@ def _parse_time(text: str) -> int:
         return min(rfc3339_ns(text, ""), TIME_END)
     except TraceError:
         raise ValueError("expected a time such as 2026-01-31T12:00:00Z") from None
+
+
+def _parse_moment(text: str) -> int:
+    """As in API v3, or in microseconds as in the older API."""
+    return _parse_count(text) * 1000 if text.isdecimal() else _parse_time(text)
+
+
+def _parse_format(text: str) -> str:
+    if text not in FORMATS:
+        raise ValueError(f"expected {' or '.join(FORMATS)}")
+    return text
 
 
 def _parse_duration(text: str) -> int:

@@ -64,10 +64,26 @@ def describe_components() -> dict[str, Schema]:
         "Operation": object_of({"name": TEXT, "spanKind": KIND}),
         "Dependency": object_of({"parent": TEXT, "child": TEXT, "callCount": _DIGITS}),
         "JaegerDependency": object_of({"parent": TEXT, "child": TEXT, "callCount": INTEGER}),
+        "Why": _describe_why(),
         **_describe_otlp(),
         **_describe_jaeger(),
         **_describe_server(),
     }
+
+
+def _describe_why() -> Schema:
+    """Only the verdict; the report has further fields for its evidence."""
+    place = dict.fromkeys(("service", "instance", "operation"), TEXT | {"type": ["string", "null"]})
+    more = {"additionalProperties": True}
+    verdict = {
+        "schema": TEXT,
+        "changed": {"type": "boolean"},
+        "too_few": TEXT,
+        "headline": TEXT,
+        "suspects": list_of(object_of({**place, "kind": TEXT}) | more),
+        "notes": list_of(TEXT),
+    }
+    return object_of(verdict) | more
 
 
 def _describe_otlp() -> dict[str, Schema]:

@@ -1,0 +1,1 @@
+"""`/api/why`: two periods of the store, compared in a process of their own."""

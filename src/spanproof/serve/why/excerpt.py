@@ -1,0 +1,208 @@
+"""The part of a store that two periods need, within the limits of a task.
+
+Three passes decode nothing: the index of times gives the traces that touch the periods; the index
+of ids gives their sizes, roots and arrivals; then the chosen ones are cut out of their records.
+Logs and metrics have no index of times, so they are looked for among what arrived with the spans.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterator
+from itertools import groupby
+from operator import attrgetter
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from spanproof.arrays import Int64, Mask
+from spanproof.errors import LimitError
+from spanproof.findings.durations import moment, plural
+from spanproof.formats.otlp.outline import Outline, read_outline, select_items
+from spanproof.formats.store.reader import StoreReader
+from spanproof.formats.store.records import Record
+from spanproof.serve.judge.pending import split_ids
+from spanproof.serve.why.samples import Ids, RecordSample, TraceSample, hash_ids
+from spanproof.serve.why.task import Periods, Task
+
+_EXPORT_DELAY_NS: Final = 120 * 10**9  # SDKs export metrics every 60 s, and may retry
+_TRACES_MIN: Final = 4  # that fit the limits; a larger trace would crowd out the others
+_NEVER: Final = 2**63 - 1
+
+
+class _Traces:
+    """By sorted id: what the store has of each trace. Items are spans and log records."""
+
+    def __init__(self, ids: Ids) -> None:
+        self.ids, n = ids, ids.size
+        self.items, self.bytes = np.zeros(n, np.int64), np.zeros(n, np.int64)
+        self.first_arrival, self.last_arrival = np.full(n, _NEVER), np.zeros(n, np.int64)
+        self.has_spans, self.has_root, self.starts_within = np.zeros((3, n), np.bool_)
+
+    def add(self, record: Record, outline: Outline, within: Mask) -> None:
+        rows, is_own = _look_up(self.ids, outline.trace_ids)
+        own = rows[is_own]
+        np.add.at(self.items, own, 1)
+        np.add.at(self.bytes, own, len(record.data) // max(outline.count, 1))
+        self.first_arrival[own] = np.minimum(self.first_arrival[own], record.arrival)
+        self.last_arrival[own] = np.maximum(self.last_arrival[own], record.arrival)
+        self.has_spans[own] |= record.signal == "traces"
+        self.has_root[rows[is_own & outline.is_root]] = True
+        self.starts_within[rows[is_own & outline.is_root & within]] = True
+
+
+class Excerpt:
+    """Sees the store as it was when it was made. `read_messages` fills in the two attributes.
+
+    - `notes`: what belongs to the periods but was left out.
+    - `is_partial`: whether the run has other spans too.
+    """
+
+    def __init__(self, reader: StoreReader, task: Task, periods: Periods, now: int) -> None:
+        self._reader, self._task, self._periods, self._now = reader, task, periods, now
+        self._end = reader.usage().end
+        self._arrivals: list[tuple[int, int]] = []
+        self._sample = TraceSample(task.items_max)
+        self._untraced = {s: RecordSample(task.untraced_bytes_max) for s in ("logs", "metrics")}
+        self.notes: list[str] = []
+        self.is_partial = False
+
+    def read_messages(self) -> list[tuple[str, bytes]]:
+        """The signal and the protobuf of each, oldest first. Raises TraceError, LimitError."""
+        self._survey_spans()
+        self._survey_logs_and_metrics()
+        traces = _Traces(self._sample.settle())
+        for record in self._reader.find(split_ids(traces.ids)):
+            if record.position < self._end:
+                outline = read_outline(record.signal, record.data)
+                traces.add(record, outline, self._is_within(outline.starts))
+        chosen = self._choose(traces)
+        messages = self._drop_evicted(self._fetch(traces.ids[chosen]), traces, chosen)
+        self.is_partial |= not chosen[traces.has_spans].all() or self._has_other_spans()
+        return messages
+
+    def _survey_spans(self) -> None:
+        for start, end in self._periods:
+            first, last = _NEVER, 0
+            for record in self._reader.newest_spans(start, end - 1):
+                outline = read_outline(record.signal, record.data)
+                if (
+                    record.position < self._end
+                    and (within := self._is_within(outline.starts)).any()
+                ):
+                    self._sample.add(outline.trace_ids[within])
+                    first, last = min(first, record.arrival), max(last, record.arrival)
+            # A replayed recording arrives long after its times, and an outage has no spans.
+            for low, high in [(start, end), (first, last)] if last else [(start, end)]:
+                self._arrivals.append((low - _EXPORT_DELAY_NS, high + _EXPORT_DELAY_NS))
+
+    def _survey_logs_and_metrics(self) -> None:
+        for record in self._reader.logs_and_metrics(self._arrivals):
+            if record.position >= self._end:
+                break
+            outline = read_outline(record.signal, record.data)
+            if record.signal == "logs":
+                self._sample.add(outline.trace_ids[self._is_within(outline.starts)])
+            if (wanted := self._mark_untraced(record.signal, outline)).any():
+                sample = self._untraced[record.signal]
+                sample.add(record.position, record.data, outline.count, float(wanted.mean()))
+        for signal, sample in self._untraced.items():
+            if sample.one_in > 1:
+                what = "log records without a trace" if signal == "logs" else "metric points"
+                self.notes.append(
+                    f"there are too many {what}, so 1 in {sample.one_in:,} batches was compared"
+                )
+
+    def _choose(self, traces: _Traces) -> Mask:
+        task = self._task
+        chosen: Mask = traces.starts_within | ~traces.has_root
+        patience = np.where(traces.has_root, task.quiet, task.rootless) * 1e9
+        is_arriving = self._now - traces.last_arrival < patience
+        self._leave_out(traces, chosen, is_arriving, "whose spans may still be arriving")
+        load = np.stack([traces.items / task.items_max, traces.bytes / task.bytes_max])
+        is_large = load.max(axis=0) > 1 / _TRACES_MIN
+        self._leave_out(traces, chosen, is_large, "too large to compare here")
+        hashes, one_in = hash_ids(traces.ids), self._sample.one_in
+        while load[:, chosen].sum(axis=1).max() > 1:
+            one_in *= 2
+            chosen &= hashes % one_in == 0
+        if one_in > 1:
+            self.is_partial = True
+            self.notes.append(
+                f"the periods have over {task.items_max:,} spans and log records or"
+                f" {task.bytes_max >> 20} MiB, so 1 in {one_in:,} traces was compared, chosen by"
+                " id; counts are those of this sample"
+            )
+        return chosen
+
+    def _leave_out(self, traces: _Traces, chosen: Mask, unfit: Mask, reason: str) -> None:
+        if n := int(np.count_nonzero(chosen & unfit & traces.has_spans)):
+            self.notes.append(f"left out {plural(n, 'trace')} {reason}")
+        chosen &= ~unfit
+
+    def _fetch(self, ids: Ids) -> list[tuple[str, bytes]]:
+        # The sizes of traces are estimates, from the mean size of each record's items.
+        room = 2 * (self._task.bytes_max + 2 * self._task.untraced_bytes_max)
+        messages = []
+        for record in self._find_records(ids):
+            outline = read_outline(record.signal, record.data)
+            keep = _look_up(ids, outline.trace_ids)[1]
+            if record.position in self._untraced.get(record.signal, ()):
+                keep |= self._mark_untraced(record.signal, outline)
+            if keep.any():
+                data = record.data if keep.all() else select_items(record.data, outline, keep)
+                if (room := room - len(data)) < 0:
+                    raise LimitError("the spans of these periods are too large to compare")
+                messages.append((record.signal, data))
+        return messages
+
+    def _find_records(self, ids: Ids) -> Iterator[Record]:
+        by_position = attrgetter("position")
+        both = self._reader.find(split_ids(ids)), self._reader.logs_and_metrics(self._arrivals)
+        for position, same in groupby(heapq.merge(*both, key=by_position), by_position):
+            if position >= self._end:
+                return
+            yield next(same)
+
+    def _drop_evicted(
+        self, messages: list[tuple[str, bytes]], traces: _Traces, chosen: Mask
+    ) -> list[tuple[str, bytes]]:
+        """Eviction is looked up last, since it may have gone on during the reading."""
+        usage = self._reader.usage()
+        if usage.evicted_until is None or not usage.evicted_spans:
+            return messages
+        self.is_partial = True
+        if self._periods.before[0] <= usage.evicted_until:
+            self.notes.append(f"what arrived until {moment(usage.evicted_until)[:19]}Z was evicted")
+        is_cut = traces.first_arrival <= usage.evicted_until + int(self._task.rootless * 1e9)
+        is_cut |= traces.items == 0
+        cut = traces.ids[chosen & is_cut]
+        self._leave_out(traces, chosen, is_cut, "of which spans may have been evicted")
+        for at, (signal, data) in enumerate(messages if cut.size else ()):
+            outline = read_outline(signal, data)
+            if (is_own := _look_up(cut, outline.trace_ids)[1]).any():
+                messages[at] = signal, select_items(data, outline, ~is_own)
+        return [(signal, data) for signal, data in messages if data]
+
+    def _has_other_spans(self) -> bool:
+        before, during = self._periods
+        outside = (0, before[0]), (before[1], during[0]), (during[1], _NEVER)
+        return any(next(self._reader.newest_spans(low, high - 1), None) for low, high in outside)
+
+    def _mark_untraced(self, signal: str, outline: Outline) -> Mask:
+        """An outline has no times of metrics; the comparison passes over other points."""
+        untraced: Mask = outline.trace_ids == b""
+        return untraced if signal == "metrics" else untraced & self._is_within(outline.starts)
+
+    def _is_within(self, times: npt.NDArray[np.uint64]) -> Mask:
+        before, during = ((times >= start) & (times < end) for start, end in self._periods)
+        return before | during
+
+
+def _look_up(known: Ids, ids: Ids) -> tuple[Int64, Mask]:
+    """For each id, its row among the sorted ones, and whether it is there at all."""
+    if not known.size:
+        return np.zeros(ids.size, np.int64), np.zeros(ids.size, np.bool_)
+    rows = np.minimum(np.searchsorted(known, ids), known.size - 1)
+    return rows, known[rows] == ids
