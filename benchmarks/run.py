@@ -3,21 +3,22 @@
     python benchmarks/run.py [--spans 200000] [--repeats 5] [--keep] [NAME …]
 
 Names: protobuf, json, clickhouse, memory, start, first_run, large, kernel_call,
-order, causes, graphs, pairs, critical_path, requests, shop_start, shop, deadlocks, races,
+order, causes, graphs, pairs, critical_path, requests, why, why_recorded, shop_start, shop,
+deadlocks, races,
 actors, channels, locks, recording, encoding, fastotel, history_logs, history_appends, isolation,
 levels, linear_logs, linear_together, linear_register, linear_rules, linear_specification,
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
 metric_histograms, signals, minimisation, weak_minimisation, explanations, refinement, cspm, pi,
 conformance, collector, consensus, simulation, exploration, guided, store, flp.
 Only when named, since they take long: engines, hundred_million, serve, serve_latency,
-serve_large, installing, ci.
+serve_large, why_simulated, installing, ci.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
 stand beside it, since machines are noisy.
 
-history_logs, linear_logs, cspm and one row each of versions and consensus read others' files in
-../shared/data. Without it they are left out, and --keep leaves all figures of these as they are.
+history_logs, linear_logs, cspm, why_recorded and one row each of versions and consensus read
+others' files in ../shared/data. Without it they are left out, and --keep leaves their figures.
 """
 
 from __future__ import annotations
@@ -165,6 +166,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import cspm
     import deadlocks
     import engines
+    import incidents
     import installing
     import isolation
     import levels
@@ -200,6 +202,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         parallel,
         critical_path,
         services,
+        incidents,
         shop,
         deadlocks,
         formats,
@@ -233,7 +236,16 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
 
 
 PARTS = _parts()
-LONG = ("engines", "hundred_million", "serve", "serve_latency", "serve_large", "installing", "ci")
+LONG = (
+    "engines",
+    "hundred_million",
+    "serve",
+    "serve_latency",
+    "serve_large",
+    "why_simulated",
+    "installing",
+    "ci",
+)
 DEFAULT = [name for name in PARTS if name not in LONG]
 
 

@@ -16,7 +16,7 @@ from spanproof.diagnosis.why.scene import Scene
 from spanproof.diagnosis.why.statistics import fisher_surprise
 from spanproof.table import Table, views
 
-_SAMPLE_MAX: Final = 400  # traces of each group
+_SAMPLE_MAX: Final = 200  # traces of each group
 _DEPTH_MAX: Final = 30
 _BAD_SHARE_MIN: Final = 0.8
 _GOOD_SHARE_MAX: Final = 0.3

@@ -31,7 +31,10 @@ from spanproof.findings.durations import plural
 from spanproof.order.requests import subtree_maxima
 from spanproof.table.grouping import Groups, mask_of, rows_where
 
-_WEIGHTS: Final = {Sort.ERROR_LOG: 1.0, Sort.CALL: 0.5, Sort.MANY_CALLS: 0.2, Sort.LOG: 0.3}
+_ERROR_WEIGHT: Final = 1.0  # as a failed request
+_STOP_WEIGHTS: Final = {Sort.CALL: 0.5, Sort.LOG: 0.3}  # work that is no longer done
+_ADDITION_WEIGHTS: Final = {Sort.CALL: 0.2, Sort.MANY_CALLS: 0.2, Sort.LOG: 0.05}
+_AFTER_SHARE_MIN: Final = 0.25  # of the spans that stop, in which one callee answered last
 _FIRST_SHARE_MIN: Final = 0.25  # of a deviation's traces, in which none came before it
 _NEW_MESSAGE_RATIO: Final = 4
 
@@ -140,7 +143,7 @@ def _describe(split: Split, messages: Messages, deviation: Deviation, rows: Int3
         rows=rows,
         peers=deviation.peers,
         excess_ns=excess,
-        weight=_WEIGHTS[sort],
+        weight=(_ADDITION_WEIGHTS if deviation.appears else _STOP_WEIGHTS).get(sort, _ERROR_WEIGHT),
         target=target if deviation.appears else -1,
         stops=not deviation.appears,
     )
@@ -155,10 +158,9 @@ def _measure_added_time(split: Split, deviation: Deviation, rows: Int32) -> Int6
 
 
 def find_bad_answers(split: Split, changes: list[Change]) -> Iterator[Change]:
-    """A callee that looks well, but after whose answer several different callers stop."""
+    """A callee that looks well, but after whose answer callers in several services stop."""
     scene = split.scene
-    stopping = [change for change in changes if change.stops]
-    if len({change.operation for change in stopping}) < 2:
+    if not (stopping := [change for change in changes if change.stops]):
         return
     # For each span, the last answer from another service that it or its local children received.
     answers = rows_where(scene.is_answer & ~scene.is_message & (split.side == DURING))
@@ -169,26 +171,26 @@ def find_bad_answers(split: Split, changes: list[Change]) -> Iterator[Change]:
     witnesses: dict[int, list[Change]] = {}
     for change in stopping:
         rows = last[change.rows]
-        service = find_dominant(np.where(rows >= 0, scene.service[rows], -1))
-        witnesses.setdefault(service, []).append(change)
+        counts = np.bincount(scene.service[rows[rows >= 0]])
+        for service in np.flatnonzero(counts >= _AFTER_SHARE_MIN * rows.size).tolist():
+            witnesses.setdefault(service, []).append(change)
     for service, callers in witnesses.items():
-        if service < 0 or len({change.service for change in callers}) < 2:
-            continue
         rows = last[np.concatenate([change.rows for change in callers])]
         rows = np.unique(rows[(rows >= 0) & (scene.service[rows] == service)]).astype(np.int32)
-        names = ", ".join(sorted({scene.places.services[change.service] for change in callers}))
-        yield Change(
-            kind=Kind.CALLS,
-            service=service,
-            instance=find_only(scene.instance[rows]),
-            operation=find_dominant(scene.operation[rows]),
-            text=f"its callers {names} stop after its answer, which may be wrong",
-            surprise=min(change.surprise or 0 for change in callers),
-            rows=rows,
-            peers=rows_where(split.is_compared & scene.is_answer & (scene.service == service)),
-            weight=_WEIGHTS[Sort.CALL],
-            explains=tuple(callers),
-        )
+        names = sorted({scene.places.services[change.service] for change in callers})
+        if len(names) > 1:
+            yield Change(
+                kind=Kind.CALLS,
+                service=service,
+                instance=find_only(scene.instance[rows]),
+                operation=find_dominant(scene.operation[rows]),
+                text=f"its callers {', '.join(names)} stop after its answer, which may be wrong",
+                surprise=min(change.surprise or 0 for change in callers),
+                rows=rows,
+                peers=rows_where(split.is_compared & scene.is_answer & (scene.service == service)),
+                weight=_STOP_WEIGHTS[Sort.CALL],
+                explains=tuple(callers),
+            )
 
 
 def find_new_messages(split: Split, messages: Messages, side: Sides) -> Iterator[Change]:
@@ -217,6 +219,6 @@ def find_new_messages(split: Split, messages: Messages, side: Sides) -> Iterator
                 surprise=surprise - needed + SURPRISE_MIN,
                 rows=nothing,
                 peers=nothing,
-                weight=_WEIGHTS[Sort.LOG],
+                weight=_STOP_WEIGHTS[Sort.LOG],
                 n_requests=k1,
             )

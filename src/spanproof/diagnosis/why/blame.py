@@ -25,6 +25,7 @@ _CHANGES_MAX: Final = 60  # that are compared in pairs
 _DEPTH_MAX: Final = 200
 _BELOW_SHARE: Final = 0.5  # of failed calls, that have the cause's spans below them
 _LOAD_SHARE: Final = 0.3  # of a service's usual busy time, that the cause must add
+_NOTICEABLE_SHARE: Final = 0.03  # of its requests' time; a cause that adds less has no share of it
 _OFF_PATH_WEIGHT: Final = 0.1  # of time that no request waited for
 
 
@@ -37,7 +38,17 @@ class Cause:
     harm: float = 0.0
     time_share: float = 0.0
     failure_share: float = 0.0
-    traces: Mask = field(default_factory=lambda: np.zeros(0, np.bool_))
+    by_trace: Float64 = field(default_factory=lambda: np.zeros(0))  # its harm
+
+    @property
+    def main(self) -> Change:
+        """The change whose spans show the harm."""
+        return next((c for c in self.changes if c.kind is not Kind.RESOURCE), self.changes[0])
+
+    @property
+    def lead(self) -> Change:
+        """The change that is named as the cause."""
+        return next((c for c in self.changes if c.is_reason), self.changes[0])
 
 
 class _Harm(NamedTuple):
@@ -82,9 +93,11 @@ def rank_causes(split: Split, changes: list[Change]) -> list[Cause]:
         own = cause.changes + cause.consequences
         harm = _add_up([harms[change] for change in own])
         cause.harm = weigh(own)
-        cause.time_share = float(harm.added_ns.sum()) / max(added_ns, explained_ns)
         cause.failure_share = int(harm.failed.sum()) / max(n_failed, int(total.failed.sum()), 1)
-        cause.traces = (harm.added_ns > 0) | harm.failed | (harm.other > 0)
+        slowing = harm.added_ns / (harm.added_ns + split.usual_request_ns)
+        cause.by_trace = np.where(harm.failed, 1, slowing + harm.other / 10)
+        if slowing.sum() >= _NOTICEABLE_SHARE * np.count_nonzero(cause.by_trace):
+            cause.time_share = float(harm.added_ns.sum()) / max(added_ns, explained_ns)
     return sorted(causes.values(), key=lambda cause: -cause.harm)
 
 
@@ -179,11 +192,18 @@ def _measure_fit(
 ) -> float:
     """1 or more if the cause is enough to explain the effect."""
     scene = split.scene
-    if cause.kind is Kind.RESOURCE:  # a process without CPU is late at both ends of its calls
+    if effect.kind is Kind.OWN_TIME:  # the pause between two attempts
+        return float(cause.fails * reach.is_above[effect.rows].mean() / _BELOW_SHARE)
+    if (
+        cause.kind is Kind.RESOURCE and cause.weight
+    ):  # a process without CPU is late at both ends of its calls
         ends = (scene.instance[effect.rows], scene.instance[scene.answer[effect.rows]])
         touches = (ends[0] == cause.instance) | (ends[1] == cause.instance)
         return np.inf if touches.mean() > _BELOW_SHARE else 0.0
     if not cause.excess_ns.size:
+        return 0.0
+    is_outward = effect.kind is Kind.GAP and (scene.service[effect.rows] == effect.service).any()
+    if is_outward and cause.service == effect.service:  # being busy delays no call once it is made
         return 0.0
     if cause.target >= 0 and scene.service_of_operation[cause.target] == effect.service:
         return np.inf

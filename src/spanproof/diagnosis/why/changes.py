@@ -17,6 +17,7 @@ from spanproof.diagnosis.why.statistics import find_quantiles
 BEFORE, DURING, NEITHER = 0, 1, -1
 Sides = npt.NDArray[np.int8]
 SURPRISE_MIN: Final = 2.0  # after the correction for the number of tests
+MOST: Final = 0.5
 _DOMINANT_SHARE: Final = 0.6
 
 
@@ -70,6 +71,7 @@ class Change:
     stops      its spans leave out something that they used to do
     explains   the changes that are known to follow from it
     n_requests the requests that it stands for, if it has no spans
+    is_reason  it accounts for the other changes of its service, as a full CPU or a deadlock does
     """
 
     kind: Kind
@@ -88,6 +90,7 @@ class Change:
     stops: bool = False
     explains: tuple[Change, ...] = ()
     n_requests: int = 0
+    is_reason: bool = False
     advice: str = ""
 
 

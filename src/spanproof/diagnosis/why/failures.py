@@ -8,7 +8,15 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
-from spanproof.diagnosis.why.changes import BEFORE, DURING, Change, Split, find_dominant, find_only
+from spanproof.diagnosis.why.changes import (
+    BEFORE,
+    DURING,
+    MOST,
+    Change,
+    Split,
+    find_dominant,
+    find_only,
+)
 from spanproof.diagnosis.why.model import Kind
 from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan
 from spanproof.diagnosis.why.scene import Scene
@@ -17,7 +25,7 @@ from spanproof.findings.durations import plural
 from spanproof.order.requests import subtree_maxima
 from spanproof.table.grouping import mask_of, rows_where
 
-_FAILING: Final = Level(0.001, prior=0.3, baseline_min=0)
+_FAILING: Final = Level(0.001, prior=0.3, baseline_min=0, traces_min=3)
 _MISSING: Final = Level(0.2, baseline_min=3)  # spans get lost, and the newest have not arrived
 _ABSORBED_WEIGHT: Final = 0.3  # of a request that succeeds in spite of a failure
 _MISSING_WEIGHT: Final = 0.05
@@ -103,12 +111,14 @@ def _find_silence(split: Split, rows: Int32) -> Iterator[Change]:
     for hit in scan(split, cells, level, [_MISSING, _FAILING], families):
         bad, peers = rows[hit.bad], rows[hit.members]
         service = int(scene.service_of_operation[scene.callee[bad[0]]])
-        fails = bool(scene.failed[bad].mean() > 0.5)
+        fails = bool(scene.failed[bad].mean() > MOST)
         instance = _find_silent_instance(split, service)
         if fails:
-            text = f"calls to it fail without a span of its own: {_compare(split, peers, unanswered & scene.failed)}"
+            text = "calls to it fail, and it has no span for them: "
+            text += _compare(split, peers, unanswered & scene.failed)
         else:
-            text = f"it has no span for calls or messages that did not fail: {_compare(split, peers, unanswered)}"
+            text = "it has no span for calls or messages that did not fail: "
+            text += _compare(split, peers, unanswered)
         yield Change(
             kind=Kind.SILENT,
             service=service,

@@ -19,7 +19,7 @@ _FRAMES_MAX: Final = 400
 _BUCKETS: Final = 30
 _RATIO_MIN: Final = 1.2
 _DIFFERENCE_MIN_NS: Final = 100_000
-_LISTED_FIRST: Final = ("slower", "more errors")
+WORSE: Final = ("slower", "more errors")
 
 
 class _Tally:
@@ -67,7 +67,7 @@ def tabulate_operations(split: Split) -> tuple[list[OperationRow], int]:
                 scene.service_name(number), scene.operations[number], before, during, change
             )
         )
-    table.sort(key=lambda row: row.change not in _LISTED_FIRST)
+    table.sort(key=lambda row: row.change not in WORSE)
     return table[:_ROWS_MAX], used.size
 
 

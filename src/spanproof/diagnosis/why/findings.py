@@ -37,6 +37,8 @@ def place_findings(
     split: Split, findings: Iterable[NewFinding], measured: list[Change]
 ) -> Iterator[Change]:
     scene = split.scene
+    if not (split.side == BEFORE).any():
+        return
     changed = {change.service for change in measured}
     for finding in findings:
         rows = finding.rows[split.side[finding.rows] == DURING]
@@ -47,10 +49,14 @@ def place_findings(
         peers = rows_where(split.is_compared & (scene.operation == operation))
         during = peers[split.side[peers] == DURING]
         is_new = during.size == peers.size and _is_new(split, during)
+        has_failed = bool(scene.request_failed[scene.trace[rows]].any())
         if finding.severity is Severity.ERROR:
             stands_alone = True
         elif finding.code in _AT_CALLEE:
-            stands_alone = not scene.failed[split.side == BEFORE].any()
+            is_repeated = rows.size > 2
+            stands_alone = (
+                has_failed and is_repeated and not scene.failed[split.side == BEFORE].any()
+            )
         else:
             stands_alone = is_new
         if not stands_alone and service not in changed:
@@ -67,8 +73,9 @@ def place_findings(
             rows=rows.astype(np.int32),
             peers=peers,
             excess_ns=np.full(rows.size if is_timed else 0, finding.cost_ns // rows.size),
-            fails=stands_alone and bool(scene.request_failed[scene.trace[rows]].any()),
+            fails=stands_alone and has_failed,
             weight=(1.0 if finding.severity is Severity.ERROR else 0.2) * stands_alone,
+            is_reason=finding.code == "deadlock.actual",
             advice=finding.advice,
         )
 
@@ -81,6 +88,8 @@ def _is_new(split: Split, during: Int32) -> bool:
 def _find_callee(split: Split, rows: Int32) -> int:
     """Where the failure of these calls began, or else their answer."""
     scene = split.scene
+    if rows.size > 1 and scene.answer[rows[0]] == rows[1]:
+        return int(rows[1])
     own = rows_where(scene.trace == scene.trace[rows[0]])
     failed = own[scene.failed[own]]
     if not failed.size:

@@ -6,75 +6,83 @@ from typing import Final
 
 from spanproof.diagnosis.why.model import Kind, Period, Suspect, Symptom
 from spanproof.findings.durations import moment, plural, roughly
+from spanproof.table.label_words import shorten
 
 _SLOWER_MIN: Final = 1.2
+_TAIL_SLOWER_MIN: Final = 1.5
+_PERCENTILE_CALLS_MIN: Final = 100
 _SHARE_MIN: Final = 0.1
 _WHERE: Final = {
-    Kind.OWN_TIME: "is time inside {}",
+    Kind.OWN_TIME: "is spent inside {}",
     Kind.GAP: "is the gap between call and answer at {}",
     Kind.QUEUE: "is spent in a queue at {}",
     Kind.SILENT: "is spent waiting for {}, which does not answer",
-    Kind.RESOURCE: "is time inside {}",
+    Kind.RESOURCE: "is spent at {}",
 }
 
 
 def state_cause(symptom: Symptom | None, suspect: Suspect, place: str, when: str) -> str:
     """`place` names the suspect's instance or service. `when` is empty or begins with a space."""
-    text = suspect.evidence[0].text
-    if suspect.kind is Kind.MIX:
-        slower = describe_latency(symptom) if symptom else ""
-        return f"{text}{when}" + (f"; {slower}" if slower else "")
-    where = f"{place} · {suspect.operation}" if suspect.operation else place
-    tail = f", whose {text.removeprefix('its ').partition(':')[0]}" * (
-        suspect.kind is Kind.RESOURCE
-    )
-    failing = describe_failures(symptom) if symptom else ""
+    text, kind = suspect.evidence[0].text, suspect.kind
+    where = f"{place} · {shorten(suspect.operation)}" if suspect.operation else place
+    if kind is Kind.RESOURCE:
+        where += f", whose {text.removeprefix('its ').partition(':')[0]}"
+    failing = _describe_failures(symptom) if symptom else ""
     if failing and suspect.failure_share >= _SHARE_MIN:
         share = f"{write_share(suspect.failure_share)} of the added failures"
-        if suspect.kind is Kind.SILENT:
+        if kind is Kind.SILENT:
             return f"{failing}{when}; {share} are calls to {place}, which does not answer"
-        if suspect.kind is Kind.ERRORS:
+        if kind in (Kind.ERRORS, Kind.RESOURCE):
             return f"{failing}{when}; {share} begin in {where}"
-        return f"{failing}{when}; {share} come from {place}, where {text}"
-    slower = describe_latency(symptom) if symptom else ""
+        return f"{failing}{when}; {share} come from {place}: {text}"
+    slower = _describe_latency(symptom) if symptom else ""
     if slower and suspect.time_share >= _SHARE_MIN:
         share = f"{write_share(suspect.time_share)} of the added time"
-        if suspect.kind in _WHERE:
-            return f"{slower}{when}; {share} {_WHERE[suspect.kind].format(where)}{tail}"
-        return f"{slower}{when}; {share} comes from {place}, where {text}"
+        if kind in _WHERE:
+            return f"{slower}{when}; {share} {_WHERE[kind].format(where)}"
+        return f"{slower}{when}; {share} comes from {place}: {text}"
     return f"{place} changed{when}: {text}"
 
 
-def describe_latency(symptom: Symptom) -> str:
+def state_symptom(symptom: Symptom, when: str) -> str:
+    what = _describe_failures(symptom) or _describe_latency(symptom)
+    return f"{what or f'{symptom.operation} got worse'}{when}; no single place explains it"
+
+
+def _describe_latency(symptom: Symptom) -> str:
     """Empty unless the median or the tail rose clearly."""
-    before, during = symptom.before, symptom.during
-    for name, was, now in (
-        (symptom.operation, before.p50_ns, during.p50_ns),
-        (f"the p99 of {symptom.operation}", before.p99_ns, during.p99_ns),
+    before, during, name = symptom.before, symptom.during, shorten(symptom.operation)
+    if before.p50_ns is None and during.p50_ns is not None:
+        return f"{name} is new and takes {roughly(during.p50_ns)}"
+    tail = "the p99 of" if during.calls >= _PERCENTILE_CALLS_MIN else "the slowest"
+    for subject, was, now, factor in (
+        (name, before.p50_ns, during.p50_ns, _SLOWER_MIN),
+        (f"{tail} {name}", before.p99_ns, during.p99_ns, _TAIL_SLOWER_MIN),
     ):
-        if was is not None and now is not None and now >= _SLOWER_MIN * was:
-            return f"{name} went from {roughly(was)} to {roughly(now)}"
+        if was is not None and now is not None and now >= factor * was:
+            return f"{subject} went from {roughly(was)} to {roughly(now)}"
     return ""
 
 
-def describe_failures(symptom: Symptom) -> str:
+def _describe_failures(symptom: Symptom) -> str:
     before, during = symptom.before, symptom.during
     if not during.errors or during.errors * before.calls < 2 * before.errors * during.calls:
         return ""
-    earlier = f"{before.errors:,} of {before.calls:,}" if before.calls else "none"
+    earlier = "no failures"
+    if before.errors:
+        earlier = f"{plural(before.errors, 'failure')} in {before.calls:,}"
     return (
-        f"failures of {symptom.operation} went from {earlier} "
-        f"to {during.errors:,} of {plural(during.calls, 'request')}"
+        f"{shorten(symptom.operation)} went from {earlier} "
+        f"to {during.errors:,} in {plural(during.calls, 'request')}"
     )
 
 
-def state_no_change(before: Period, during: Period) -> str:
-    sizes = (
-        f"{plural(during.requests, 'request')} {during.name} and {before.requests:,} {before.name}"
+def state_no_change(before: Period, during: Period, *, by_attribute: bool) -> str:
+    which, others = (f" with {during.name}", "others") if by_attribute else ("", "before")
+    return (
+        f"nothing changed for the worse in {plural(during.requests, 'request')}{which}, "
+        f"compared with {before.requests:,} {others}"
     )
-    if before.name != "before":
-        sizes = f"{plural(during.requests, 'request')} with {during.name} and {before.requests:,} others"
-    return f"nothing changed for the worse: {sizes} are alike"
 
 
 def write_share(share: float) -> str:

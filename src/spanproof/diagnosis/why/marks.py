@@ -21,6 +21,7 @@ from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
 _RATIO_MIN: Final = 4.0
 _DIFFERENCE_MIN: Final = 0.08  # of the operation's spans; lost spans stay below it
 _ERROR_DIFFERENCE_MIN: Final = 0.002
+_WEIGHT_MAX: Final = 0.7  # in surprise: a factor of five
 _TESTS_MAX: Final = 20_000
 
 
@@ -74,7 +75,7 @@ def find_many(split: Split, calls: Marks) -> Marks:
 def find_deviations(split: Split, sort: Sort, marks: Marks, eligible: Mask) -> Iterator[Deviation]:
     """Among the eligible spans. Of an operation and its instances, the more surprising is kept."""
     scene = split.scene
-    marks = marks.take(eligible[marks.row])
+    every, marks = marks, marks.take(eligible[marks.row])
     if not marks.row.size:
         return
     rows = rows_where(eligible)
@@ -88,10 +89,25 @@ def find_deviations(split: Split, sort: Sort, marks: Marks, eligible: Mask) -> I
     needed = split.surprise_min(_count_tests(possible))
     with np.errstate(divide="ignore", invalid="ignore"):
         differs = np.abs(k1 / n1 - k0 / n0) >= _ERROR_DIFFERENCE_MIN
-    for number in np.flatnonzero((possible >= needed) & differs)[:_TESTS_MAX].tolist():
+    for number in np.flatnonzero((possible + _WEIGHT_MAX >= needed) & differs)[
+        :_TESTS_MAX
+    ].tolist():
         marked, peers = marks.take(by_mark.members(number)), spans.members(operation[number])
-        if deviation := _test_mark(split, sort, marked, peers, needed):
+        deviation = _test_mark(split, sort, marked, peers, needed)
+        if deviation and (deviation.appears or not _has_moved(split, deviation, every, eligible)):
             yield deviation
+
+
+def _has_moved(split: Split, deviation: Deviation, every: Marks, eligible: Mask) -> bool:
+    """Whether a mark only seems to vanish, because the spans that have it now fail."""
+    scene = split.scene
+    rows = every.row[every.mark == deviation.marked.mark[0]]
+    rows = rows[(scene.operation[rows] == deviation.operation) & (split.side[rows] == DURING)]
+    if deviation.instance >= 0:
+        rows = rows[scene.instance[rows] == deviation.instance]
+    n_hidden, (k0, n0, k1, n1) = int(np.count_nonzero(~eligible[rows])), deviation.counts
+    before, during = k0 / n0, (k1 + n_hidden) / (n1 + n_hidden)
+    return during >= before or not _is_large(deviation.sort, before, during)
 
 
 def _bound_surprises(n_marked: Int64, n0: Int64, n1: Int64) -> np.ndarray:
@@ -138,12 +154,22 @@ def _test_mark(
         if nth and (before & chosen).any():  # an instance may always have been different
             own = has_mark[before & chosen].mean()
             surprise *= _is_large(sort, float(own), k1 / n1)
+        surprise += _weigh_test(sort, k0, n0, k1, n1)
         surprise += SURPRISE_MIN - needed - (np.log10(len(instances)) if nth else 0)
         if surprise >= SURPRISE_MIN and (best is None or surprise > best.surprise):
             rows, operation = peers[deviates & during & chosen], int(scene.operation[peers[0]])
             counts = (k0, n0, k1, n1)
             best = Deviation(sort, appears, operation, one, surprise, marked, rows, peers, counts)
     return best
+
+
+def _weigh_test(sort: Sort, k0: int, n0: int, k1: int, n1: int) -> float:
+    """Tests are weighted by how rarely their outcome is harmless (Genovese et al. 2006)."""
+    if sort is Sort.ERROR_LOG:
+        return 0.0
+    if k0 == n0 and not k1:  # a step that was always taken, and now never is
+        return _WEIGHT_MAX
+    return -2 * _WEIGHT_MAX if 0 < k0 < n0 and 0 < k1 < n1 else 0.0  # it depends on the input
 
 
 def _is_large(sort: Sort, before: float, during: float) -> bool:

@@ -1,9 +1,8 @@
 """When did it begin? The interval in which some place differs most from the time before it.
 
-Every operation gives three series: the logarithm of its own time, whether it failed, and whether
-a request called it. Requests are put into bins by their start. The best intervals by a two-sample
-z statistic (the CUSUM test for an epidemic change; Levin and Kline 1985) are only proposals: the
-full comparison decides, and pays for the number of intervals that it could have been given.
+Every operation gives four series: its own time, its failures, its error logs, and its number of
+calls and log records. Requests are put into bins by their start. The best intervals by a two-sample
+z statistic are only proposals: the full comparison decides, and pays for the number of bins.
 """
 
 from __future__ import annotations
@@ -22,21 +21,26 @@ N_BINS: Final = 40
 _BASELINE_MIN: Final = 8  # requests
 _SERIES_MAX: Final = 4000  # of one sort, the busiest
 _JITTER_NS: Final = 1e6
+_PAUSE_FACTOR: Final = 5  # times the usual length of a bin
 _VARIANCE_MIN: Final = 0.01
 
 
 def propose_intervals(telemetry: Telemetry) -> list[Interval]:
-    """The best interval of each sort of series. There is none without enough requests."""
+    """The best interval of each sort of series, and the time after the last long pause."""
     scene = telemetry.scene
     starts = np.sort(telemetry.start_ns[scene.root >= 0])
     if starts.size < 2 * _BASELINE_MIN:
         return []
     edges = np.unique(starts[np.arange(N_BINS) * starts.size // N_BINS])
+    if edges.size == 1:
+        return []
     bin_of = (np.searchsorted(edges, telemetry.start_ns, "right") - 1).clip(0)
     first = max(int(np.searchsorted(edges, starts[_BASELINE_MIN])), edges.size // 10, 1)
     bounds = [*edges.tolist(), LATEST]
     found = (_find_interval(*sums, first) for sums in _sum_series(telemetry, bin_of, edges.size))
-    return list(dict.fromkeys((bounds[low], bounds[high]) for low, high in filter(None, found)))
+    intervals = [(bounds[low], bounds[high]) for low, high in filter(None, found)]
+    pauses = np.flatnonzero(np.diff(starts) > _PAUSE_FACTOR * np.median(np.diff(edges))) + 1
+    return [*intervals, *((int(starts[i]), LATEST) for i in pauses[pauses >= _BASELINE_MIN][-1:])]
 
 
 def _sum_series(
@@ -65,10 +69,11 @@ def _sum_series(
     yield add_up(number_keys(operation, far_end), np.log(scene.own_ns[rows] + _JITTER_NS))
     if scene.failed.any():
         yield add_up(operation, scene.failed[rows].astype(np.float64))
-    calls = scene.n_children[rows] * (scene.answer[rows] < 0)
+    messages = telemetry.messages
+    n_records = np.bincount(messages.row + 1, minlength=len(scene) + 1)[1:]
+    calls = (scene.n_children[rows] + n_records[rows]) * (scene.answer[rows] < 0)
     n, total, squares = add_up(number_keys(operation, scene.instance[rows]), np.log1p(calls))
     yield np.concatenate([n, n]), np.concatenate([total, -total]), np.concatenate([squares] * 2)
-    messages = telemetry.messages
     if (errors := messages.row[messages.is_error & (messages.row >= 0)]).size:
         yield add_up(operation, mask_of(errors, len(scene))[rows].astype(np.float64))
 

@@ -1,6 +1,7 @@
 """Instances whose CPU, memory, disk or pool is near its limit, and was not before.
 
 Only the share of a limit counts: an idle service can use ten times its usual CPU for no reason.
+A busy CPU delays every request of its instance. Anything else does harm only if requests show it.
 Source: OpenTelemetry semantic conventions, "Instrument naming": `*.utilization` is a fraction of
 a limit, and `*.usage` or `*.used` goes with a `*.limit`.
 """
@@ -33,6 +34,7 @@ _UNUSED: Final = frozenset({"idle", "free", "cached", "buffers", "buffered", "re
 _HIGH: Final = 0.5
 _FULL: Final = 0.85
 _RISE_MIN: Final = 0.3
+_ONSET_NS: Final = 150 * 10**9
 
 
 class Usage(NamedTuple):
@@ -91,10 +93,10 @@ def find_saturation(split: Split, usage: Usage, side: Sides) -> Iterator[Change]
     service = scene.places.service_of(usage.instance)
     points = rows_where(side >= 0)
     groups = Groups.by(points, usage.series[points]).sort(*[usage.time_ns] * 3)
-    best: dict[int, tuple[float, str]] = {}
+    best: dict[tuple[int, str], tuple[float, str]] = {}
     for number in np.flatnonzero(groups.max(usage.share[groups.rows]) > _HIGH).tolist():
         own = groups.members(number)
-        before, during = (usage.share[own[side[own] == each]] for each in (BEFORE, DURING))
+        before, during = _separate(usage, own, side[own])
         if not before.size:
             same = (service == service[own[0]]) & (usage.names.codes == usage.names.codes[own[0]])
             before = usage.share[same & (side == BEFORE)]
@@ -102,14 +104,14 @@ def find_saturation(split: Split, usage: Usage, side: Sides) -> Iterator[Change]
             continue
         # What had risen when the first period ended is not new.
         usual, level = max(np.quantile(before, 0.75), before[-1]), float(np.median(during))
-        instance, rise = int(usage.instance[own[0]]), level - usual
-        if level > _HIGH and rise > _RISE_MIN and rise > best.get(instance, (0.0, ""))[0]:
-            name = usage.names.at(int(own[0]))
-            what = next((w for w in ("CPU", "memory", "disk") if w.lower() in name), "usage")
+        name = usage.names.at(int(own[0]))
+        what = next((word for word in ("CPU", "memory", "disk") if word.lower() in name), "usage")
+        key = int(usage.instance[own[0]]), what
+        if level > max(_HIGH, usual + _RISE_MIN, best.get(key, (0.0, ""))[0]):
             state = "is at its limit" if level >= _FULL else "is nearing its limit"
             figures = f"{name} rose from {100 * np.median(before):.0f} % to {100 * level:.0f} %"
-            best[instance] = level, f"its {what} {state}: {figures}"
-    for instance, (level, text) in best.items():
+            best[key] = level, f"its {what} {state}: {figures}"
+    for (instance, what), (level, text) in best.items():
         peers = rows_where(split.is_compared & scene.is_entry & (scene.instance == instance))
         yield Change(
             kind=Kind.RESOURCE,
@@ -119,5 +121,18 @@ def find_saturation(split: Split, usage: Usage, side: Sides) -> Iterator[Change]
             surprise=None,
             rows=peers[split.side[peers] == DURING],
             peers=peers,
-            weight=min(level, 1.0) / 2,
+            weight=min(level, 1.0) / 2 if what == "CPU" else 0.0,
+            is_reason=True,
         )
+
+
+def _separate(usage: Usage, points: Int32, side: Sides) -> tuple[Float64, Float64]:
+    """The shares of a series in both periods, without those just before the second one.
+
+    A resource fills up before requests suffer, and people give the moment roughly.
+    """
+    before, during = points[side == BEFORE], points[side == DURING]
+    if during.size:
+        is_near = np.abs(usage.time_ns[during[0]] - usage.time_ns[before]) <= _ONSET_NS
+        before = before[: max(before.size - int(is_near.sum()), (before.size + 1) // 2)]
+    return usage.share[before], usage.share[during]

@@ -33,6 +33,7 @@ class Level(NamedTuple):
     floor: float  # the least rate that is expected
     prior: float = 1.0  # bad spans that the expected rate is worth; less where places differ more
     baseline_min: int = 1  # spans that a place needs in the first period
+    traces_min: int = 2  # that must be bad
 
 
 class Hit(NamedTuple):
@@ -83,7 +84,7 @@ def scan(
     k = at_least[:, 1, 1:] * (rates < 1)
     cell, hypothesis, names = _list_hypotheses(families)
     n_tests = np.count_nonzero(np.bincount(cells.place, n[:, -1]))
-    needed = split.surprise_min(n_tests * len(levels))
+    needed = split.surprise_min(n_tests)
     flagged = np.flatnonzero((level > 0) & (side == DURING)).astype(np.int32)
     for _ in range(_HITS_MAX):
         sums = [_sum_by(hypothesis, each[cell], len(names)) for each in (k, n, n * rates)]
@@ -102,7 +103,7 @@ def scan(
             baseline = n_baseline[np.unique(cells.place[chosen])].sum() * scale
             strength = baseline + levels[nth].prior / rate
             surprise = beta_binomial_surprise(n_traces, round(total * scale), rate, strength)
-            if surprise >= needed and n_traces > 1:
+            if surprise >= needed and n_traces >= levels[nth].traces_min:
                 members = np.flatnonzero(chosen[cells.number]).astype(np.int32)
                 yield Hit(*names[best], nth + 1, surprise - needed + SURPRISE_MIN, bad, members)
                 k[chosen] = n[chosen] = 0

@@ -102,13 +102,15 @@ class Scene:
         url = attributes.url.take(rows).templates(Style.PATH).codes
         within = np.where(parent >= 0, self.operation[parent], -1)
         is_database = attributes.statement.take(rows).present
-        callee = self.callee[rows]
+        callee = known = self.callee[rows]
         for keys, usable in (
             ((caller, name, peer, url, within), ~is_database),
             ((caller, name, peer, url), ~is_database & (peer >= 0)),
         ):
             similar = number_keys(*keys)
-            usual = _find_usual(similar, self.callee[rows], self.service_of_operation)[similar]
+            usual = _find_usual(similar, known, self.failed[rows], self.service_of_operation)[
+                similar
+            ]
             callee = np.where((callee < 0) & usable, usual, callee)
         self.callee[rows] = callee
 
@@ -224,7 +226,7 @@ def sum_over_ancestors(parent: Int32, values: Int64) -> Int64:
     return sums
 
 
-def _find_usual(group: Int32, callee: Int32, service_of: Int32) -> Int32:
+def _find_usual(group: Int32, callee: Int32, failed: Mask, service_of: Int32) -> Int32:
     """By group: its most frequent callee, if nearly all of its answers come from that service."""
     n_groups = int(group.max(initial=-1)) + 1
     known = rows_where(callee >= 0)
@@ -235,5 +237,5 @@ def _find_usual(group: Int32, callee: Int32, service_of: Int32) -> Int32:
     agrees = service_of[callee[known]] == service_of[usual[group[known]]]
     n_known = np.bincount(group[known], minlength=n_groups)
     is_clear = np.bincount(group[known], agrees, n_groups) >= 0.9 * n_known
-    is_usual = n_known >= 0.1 * np.bincount(group, minlength=n_groups)
+    is_usual = n_known >= 0.1 * np.bincount(group[~failed], minlength=n_groups)
     return np.where(is_clear & is_usual, usual, np.int32(-1))

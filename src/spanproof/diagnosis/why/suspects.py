@@ -19,7 +19,7 @@ _EVIDENCE_MAX: Final = 4
 _PATH_MAX: Final = 30
 _UUID: Final = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
 _ADVICE: Final = {
-    Kind.OWN_TIME: "look for a deployment, a slow dependency without spans, a lock or a lack of CPU",
+    Kind.OWN_TIME: "look for a deployment, a slow dependency, a lock or a lack of CPU",
     Kind.GAP: "check its network, its proxy, and whether it has the CPU to accept calls",
     Kind.QUEUE: "check the size of its pool of workers or consumers, and the load on it",
     Kind.ERRORS: "read the status and the logs of the bad example's span",
@@ -34,25 +34,16 @@ _ADVICE: Final = {
 def find_symptom(split: Split, cause: Cause) -> int:
     """The kind of request that the cause harmed most, or −1."""
     scene = split.scene
-    traces = np.flatnonzero(cause.traces & (scene.root >= 0))
-    if not traces.size:
-        return -1
-    added = (scene.request_ns[traces] - split.usual_request_ns[traces]).clip(0)
-    harm = scene.request_failed[traces] + added / max(added.mean(), 1) + 0.01
-    return int(np.bincount(scene.request[traces], harm).argmax())
+    traces = np.flatnonzero((cause.by_trace > 0) & (scene.root >= 0))
+    harm = np.bincount(scene.request[traces], cause.by_trace[traces])
+    return int(harm.argmax()) if traces.size else -1
 
 
 def describe_cause(split: Split, cause: Cause) -> Suspect:
     scene, places = split.scene, split.scene.places
-    saturated = [change for change in cause.changes if change.kind is Kind.RESOURCE]
-    measured = [change for change in cause.changes if change.kind is not Kind.RESOURCE]
-    main = (measured or saturated)[0]
-    lead = (saturated or [main])[0]
-    kind = lead.kind
-    if kind is Kind.OWN_TIME and any(
-        change.kind is Kind.QUEUE and change.operation == main.operation for change in measured
-    ):
-        kind = Kind.QUEUE
+    main, lead = cause.main, cause.lead
+    queueing = {change.operation for change in cause.changes if change.kind is Kind.QUEUE}
+    kind = Kind.QUEUE if lead.kind is Kind.OWN_TIME and lead.operation in queueing else lead.kind
     good, bad = _choose_examples(split, main, find_symptom(split, cause))
     operation = main.operation
     if operation >= 0 and scene.service_of_operation[operation] != lead.service:
@@ -66,7 +57,7 @@ def describe_cause(split: Split, cause: Cause) -> Suspect:
         summary=f"{name_place(split, lead)}: {lead.text}",
         time_share=round(cause.time_share, 3),
         failure_share=round(cause.failure_share, 3),
-        requests=max(int(cause.traces.sum()), lead.n_requests),
+        requests=max(int(np.count_nonzero(cause.by_trace)), lead.n_requests),
         evidence=tuple(_state_evidence(scene, change) for change in changes[:_EVIDENCE_MAX]),
         consequences=tuple(
             f"{name_place(split, change)}: {change.text}"
@@ -81,7 +72,7 @@ def describe_cause(split: Split, cause: Cause) -> Suspect:
 
 
 def name_place(split: Split, change: Change) -> str:
-    """The instance where its name says which service it is, or there are several; else the service."""
+    """The service, or the instance if its name includes that or the service has several."""
     scene, places = split.scene, split.scene.places
     service = places.services[change.service]
     instance = places.instances[change.instance].name if change.instance >= 0 else None

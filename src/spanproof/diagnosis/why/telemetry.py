@@ -1,4 +1,4 @@
-"""All signals of both periods, and the ways to divide them: by input, by time or by an attribute."""
+"""All signals of both periods, and their division by input, by time or by an attribute."""
 
 from __future__ import annotations
 
@@ -20,7 +20,8 @@ from spanproof.errors import UsageError, suggestion
 from spanproof.recording import Recording
 from spanproof.table import Table
 from spanproof.table.grouping import mask_of, rows_where
-from spanproof.table.identity import Identity
+from spanproof.table.hashes import id_words
+from spanproof.table.identity import MISSING, Identity
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 
@@ -74,6 +75,24 @@ class Telemetry:
         n_first = None if second is None else (len(first.spans), self._first.logs)
         self.messages = read_messages(self.scene, logs, n_first)
         self.usage = read_usage(self.scene.places, self.metrics)
+        recordings = [first] if second is None else [first, second]
+        self.n_unread = sum(len(each.left_out) for each in recordings)
+        self.is_unsettled = self._find_unsettled(recordings)
+
+    def _find_unsettled(self, recordings: list[Recording]) -> Mask:
+        """By trace: it lacks spans, which a server may have evicted or may still receive."""
+        scene, stores = self.scene, [store for each in recordings for store in each.unsettled]
+        ids = [ids for store in stores for ids in (store.cut, store.arriving, store.recent)]
+        rows = np.zeros(0, np.int32)
+        if ids:
+            is_unanswered = (scene.callee >= 0) & (scene.answer < 0) & ~scene.failed
+            rows = rows_where(is_unanswered | (scene.identity.parent == MISSING))
+            low_halves = id_words(scene.table, "spans", "trace_id")[rows, 1]
+            rows = rows[np.isin(low_halves, np.concatenate(ids)) & (scene.trace[rows] >= 0)]
+        return mask_of(scene.trace[rows], scene.root.size)
+
+    def _split(self, sides: Sides, n_tried: int = 1) -> Split:
+        return Split(self.scene, np.where(self.is_unsettled, np.int8(NEITHER), sides), n_tried)
 
     @cached_property
     def start_ns(self) -> Int64:
@@ -90,14 +109,14 @@ class Telemetry:
             (np.arange(n) >= first).astype(np.int8)
             for n, first in zip(sizes, self._first, strict=True)
         )
-        return Division(Split(self.scene, traces), logs, points)
+        return Division(self._split(traces), logs, points)
 
     def divide_by_time(self, before: Interval, during: Interval, n_tried: int = 1) -> Division:
         def assign(times: Int64) -> Sides:
             within = [(times >= low) & (times < high) for low, high in (during, before)]
             return np.select(within, [DURING, BEFORE], NEITHER).astype(np.int8)
 
-        split = Split(self.scene, assign(self.start_ns), n_tried)
+        split = self._split(assign(self.start_ns), n_tried)
         logs = self._follow_spans(split, assign(self.messages.time_ns))
         points = assign(self.metrics.numbers("number_points", "time_unix_nano"))
         return Division(split, logs, points, moment_ns=during[0])
@@ -130,9 +149,7 @@ class Telemetry:
         candidates, n_candidates = self._choose_values(
             rows, value, texts, wanted if has_value else None
         )
-        notes = (
-            f"only the {_VALUES_MAX} most frequent of {n_candidates:,} other values of {key} were compared",
-        )
+        notes = (f"compared the {_VALUES_MAX} most frequent of {n_candidates:,} values of {key}",)
         for service, code in candidates:
             own = rows if service < 0 else rows[scene.service[rows] == service]
             if service < 0:  # the services that have this value
@@ -140,7 +157,7 @@ class Telemetry:
             sides = np.full(scene.root.size, NEITHER, np.int8)
             sides[scene.trace[own]] = BEFORE
             sides[scene.trace[own[value[own] == code]]] = DURING
-            split = Split(scene, sides, len(candidates))
+            split = self._split(sides, len(candidates))
             chosen = mask_of(scene.instance[own[value[own] == code]], len(scene.places.instances))
             others = mask_of(scene.instance[own[value[own] != code]], len(scene.places.instances))
             yield Division(

@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers
-from spanproof.diagnosis.why.changes import BEFORE, DURING, Change, Split, find_dominant, find_only
+from spanproof.diagnosis.why.changes import (
+    BEFORE,
+    DURING,
+    MOST,
+    Change,
+    Split,
+    find_dominant,
+    find_only,
+)
 from spanproof.diagnosis.why.model import Kind
 from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan
 from spanproof.diagnosis.why.scene import Scene
@@ -25,11 +34,16 @@ _LEVELS: Final = (
     Level(0.008),
     Level(0.002),
 )
+_BACKLOG_LEVELS: Final = [level._replace(traces_min=5) for level in _LEVELS]  # waits come in bursts
 _SHIFT_MIN: Final = 1.2  # times the median, at the first level
+_SPREAD_MAX: Final = 3
+_SPREAD_MIN: Final = 0.1
 _JITTER_NS: Final = 1_000_000  # what scheduling adds to any span
 _JITTER_SHARE: Final = 0.05  # the same for fast systems, of the median request
-_SMALL_SHARE: Final = 0.1  # of its requests' time: a shift that adds less must be a large one
-_SMALL_FACTOR: Final = 2.0
+_WAITING: Final = re.compile(r"acquire|get.?connection|\bpool\b|semaphore", re.IGNORECASE)
+_SMALL_SHARE: Final = 0.1  # of a request's time
+_COMMON_FACTOR: Final = 2.0
+_LARGE_FACTOR: Final = 6.0
 
 
 class _Times(NamedTuple):
@@ -58,7 +72,9 @@ def _grade(split: Split, rows: Int32, place: Int32, values: Int64) -> _Times:
     _sizes, (median, high) = find_quantiles(place[before], values[before], n_places, (0.5, 0.9))
     requests = split.usual_request_ns[split.requests(BEFORE)]
     jitter = min(_JITTER_NS, _JITTER_SHARE * np.median(requests) if requests.size else 0)
-    lowest = np.maximum(high, _SHIFT_MIN * median) + jitter
+    # One pause in a small baseline would hide a shift of all spans. It counts in the rates instead.
+    high = np.maximum(np.minimum(high, _SPREAD_MAX * median), high / 10)
+    lowest = np.maximum(high, _SHIFT_MIN * median) + jitter / 2
     level = (values > lowest[place]).astype(np.int8)
     slow = np.flatnonzero(level)
     ratio = values[slow] / (high + jitter).clip(1)[place[slow]]
@@ -84,8 +100,11 @@ def _find_slow_work(split: Split, rows: Int32) -> Iterator[Change]:
             during = hit.members[split.side[rows[hit.members]] == DURING]
             named = find_dominant(scene.operation[bad], excess)
             what = f"own time of {scene.operations[named]}" if named >= 0 else "own time"
+            is_queue = named >= 0 and bool(_WAITING.search(scene.operations[named]))
+            is_queue &= not scene.is_entry[bad].any()
+            is_retrying = bool(np.isin(bad, scene.parent[scene.failed]).mean() > MOST)
             yield Change(
-                kind=Kind.OWN_TIME,
+                kind=Kind.QUEUE if is_queue else Kind.OWN_TIME,
                 service=int(scene.service[bad[0]]),
                 instance=find_only(instance[during]),
                 operation=named,
@@ -94,6 +113,7 @@ def _find_slow_work(split: Split, rows: Int32) -> Iterator[Change]:
                 rows=bad,
                 peers=rows[hit.members],
                 excess_ns=excess,
+                waits=is_queue or is_retrying,
             )
 
 
@@ -180,8 +200,8 @@ def _find_backlogs(split: Split, rows: Int32) -> Iterator[Change]:
     cells = Cells(rows, scene.operation[rows], instance)
     first = rows[cells.example]
     families = [[scene.operation[first]], [scene.instance[first]], [scene.service[first]]]
-    for hit in scan(split, cells, times.level, _LEVELS, families):
-        if hit.level > 1:
+    for hit in scan(split, cells, times.level, _BACKLOG_LEVELS, families):
+        if hit.level > 1 and _varies(waits[hit.bad], link[hit.bad]):
             bad = rows[hit.bad]
             during = hit.members[split.side[rows[hit.members]] == DURING]
             yield Change(
@@ -198,15 +218,21 @@ def _find_backlogs(split: Split, rows: Int32) -> Iterator[Change]:
             )
 
 
+def _varies(waits: Int64, link: Int32) -> bool:
+    """A clock that was set makes all later waits of a link equally long. A queue does not."""
+    low, middle, high = np.quantile(waits[link == np.bincount(link).argmax()], (0.25, 0.5, 0.75))
+    return bool(high - low > _SPREAD_MIN * middle)
+
+
 def _matters(split: Split, times: _Times, hit: Hit) -> bool:
-    if hit.level > 1:
-        return True
+    """A change that costs its requests little must be large for the spans, or common among them."""
     values, usual = times.values[hit.bad], times.usual[hit.bad]
     traces = np.unique(split.scene.trace[times.rows[hit.bad]])
-    is_large = np.median(values / usual.clip(1)) >= _SMALL_FACTOR
-    return bool(
-        is_large or (values - usual).sum() >= _SMALL_SHARE * split.usual_request_ns[traces].sum()
-    )
+    if (values - usual).sum() >= _SMALL_SHARE * split.usual_request_ns[traces].sum():
+        return True
+    during = hit.members[split.side[times.rows[hit.members]] == DURING]
+    is_common = np.median(times.values[during] / times.usual[during].clip(1)) >= _COMMON_FACTOR
+    return bool(is_common or np.median(values / usual.clip(1)) >= _LARGE_FACTOR)
 
 
 def _describe(split: Split, times: _Times, hit: Hit, what: str) -> str:

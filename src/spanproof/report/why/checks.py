@@ -5,12 +5,11 @@ Checks of the telemetry itself are not run: a clock that is off, or a lost span,
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
-from typing import Final, NamedTuple
+from collections.abc import Callable, Iterable
+from typing import Final, Literal
 
 import numpy as np
 
-from spanproof.arrays import Int32
 from spanproof.diagnosis.why.findings import NewFinding
 from spanproof.findings import FINDINGS_MAX, Finding, Judgement
 from spanproof.recording import Recording
@@ -20,81 +19,66 @@ from spanproof.report.judging import run_checks
 from spanproof.report.plan import Plan, make_plan
 from spanproof.topics.registry import CHECKS, CODES
 
-_LEFT_OUT: Final = ("causality", "structure", "skew", "convention", "status")
-_SAME_CAUSE: Final = ("deadlock.", "race.")  # families whose codes are views of one fault
+_OF_TELEMETRY: Final = ("causality", "structure", "skew", "convention", "status")
+_OF_SINGLE_REQUESTS: Final = ("pattern",)  # the others can take a missing trace for a fault
+_ONE_FAULT: Final = ("deadlock.", "race.")  # families whose codes are views of the same fault
 
 
-class Checked(NamedTuple):
-    """The first finding of each code in each service, and the checks that gave no answer."""
-
-    findings: dict[tuple[str, object], Finding]
-    notes: list[str]
-
-
-def read_plan(names: str | bool | None) -> Plan:
+def read_plan(names: str | Literal[False] | None) -> Plan:
     """The project's settings for `check`. Raises UsageError."""
     return make_plan(
-        names if isinstance(names, str) else False if names is False else None,
-        only=(), ignore=(), baseline=False, trust=(), distrust=(), same_clock=(),
+        names, only=(), ignore=(), baseline=False, trust=(), distrust=(), same_clock=(),
         model="constant", threads=NOTHING_KNOWN, fail_on=None, limit=FINDINGS_MAX,
     )  # fmt: skip
 
 
-def run_check(plan: Plan, recording: Recording, names: Iterable[str] = ()) -> Checked:
-    recording = recording.with_thresholds(plan.thresholds)
+def find_new(
+    plan: Plan, during: Recording, open_before: Callable[[], Recording], offset: int = 0
+) -> tuple[list[NewFinding], list[str]]:
+    """(the new findings, with `offset` added to their rows; notes on checks without an answer)."""
+    names: Iterable[str] = _OF_SINGLE_REQUESTS if during.how.missing else CHECKS
+    judgements = _run_checks(plan, during, names)
+    stopped = (each for each in judgements if each.lacking.startswith(("stopped", "out of memory")))
+    notes = [f"the check {each.check} has no answer: {each.lacking}" for each in stopped]
+    if not (findings := _index_findings(plan, during, judgements)):
+        return [], notes
+    before, names = open_before(), [each.check for each in judgements if each.findings]
+    known = _index_findings(plan, before, _run_checks(plan, before, names))
+    new = [_convert(finding, offset) for key, finding in findings.items() if key not in known]
+    return new, notes
+
+
+def _run_checks(plan: Plan, recording: Recording, names: Iterable[str]) -> list[Judgement]:
+    recording, wanted = recording.with_thresholds(plan.thresholds), set(names) - set(_OF_TELEMETRY)
     chosen = [
         name
-        for name in names or CHECKS
-        if name not in _LEFT_OUT
-        and CHECKS[name].signal == "traces"
-        and len(recording.spans)
-        and concerns(CHECKS[name], recording)
-    ]
-    judgements = recording.run(run_checks(recording, chosen, plan.limit))
-    findings: dict[tuple[str, object], Finding] = {}
-    for finding in _list_findings(judgements):
-        service = recording.identity.service_names[recording.identity.service[finding.rows[0]]]
-        is_ignored = finding.code in plan.known.codes or service in plan.known.of.get(
-            finding.code, ()
-        )
-        if not is_ignored:
-            family = next(filter(finding.code.startswith, _SAME_CAUSE), finding.code)
-            findings.setdefault((family, service), finding)
-    stopped = [each for each in judgements if each.lacking.startswith(("stopped", "out of memory"))]
-    return Checked(
-        findings, [f"the check {each.check} has no answer: {each.lacking}" for each in stopped]
-    )
-
-
-def _list_findings(judgements: Iterable[Judgement]) -> Iterator[Finding]:
-    return (f for each in judgements for f in each.findings if f.rows and not f.explained_by)
-
-
-def find_new(
-    plan: Plan,
-    during: Checked,
-    open_before: Callable[[], Recording],
-    rows: Callable[[Int32], Int32],
-) -> list[NewFinding]:
-    """`rows` turns those of the findings into rows of the scene."""
-    if not during.findings:
-        return []
-    names = {
-        name
         for name, check in CHECKS.items()
-        for f in during.findings.values()
-        if f.code in check.codes
-    }
-    before = run_check(plan, open_before(), [name for name in CHECKS if name in names])
-    return [
-        NewFinding(
-            finding.code,
-            finding.severity,
-            finding.message,
-            f"run spanproof explain {finding.code}. {finding.advice or CODES[finding.code].todo}",
-            rows(np.array(finding.rows, np.int32)),
-            int(finding.evidence.get("cost_ns", 0)),
-        )
-        for key, finding in during.findings.items()
-        if key not in before.findings
+        if name in wanted and check.signal == "traces"
+        if len(recording.spans) and concerns(check, recording)
     ]
+    return recording.run(run_checks(recording, chosen, plan.limit))
+
+
+def _index_findings(
+    plan: Plan, recording: Recording, judgements: list[Judgement]
+) -> dict[tuple[str, object], Finding]:
+    """The first finding of each code in each service, but for those that the project ignores."""
+    identity, findings = recording.identity, dict[tuple[str, object], Finding]()
+    for finding in (f for each in judgements for f in each.findings if f.rows):
+        code, service = finding.code, identity.service_names[identity.service[finding.rows[0]]]
+        is_ignored = code in plan.known.codes or service in plan.known.of.get(code, ())
+        if not is_ignored and not finding.explained_by:
+            findings.setdefault((next(filter(code.startswith, _ONE_FAULT), code), service), finding)
+    return findings
+
+
+def _convert(finding: Finding, offset: int) -> NewFinding:
+    advice = finding.advice or CODES[finding.code].todo
+    return NewFinding(
+        finding.code,
+        finding.severity,
+        finding.message,
+        f"{advice} More: spanproof explain {finding.code}",
+        np.array(finding.rows, np.int32) + offset,
+        int(finding.evidence.get("cost_ns", 0)),
+    )

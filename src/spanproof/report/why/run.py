@@ -8,15 +8,16 @@ from datetime import datetime
 from typing import Any, Final, Literal, Unpack
 
 from spanproof.diagnosis.why.changes import BEFORE, Change
-from spanproof.diagnosis.why.comparison import choose_division, diagnose, find_changes, find_moment
+from spanproof.diagnosis.why.comparison import choose_division, find_changes, find_moment
 from spanproof.diagnosis.why.model import Diagnosis
+from spanproof.diagnosis.why.summary import diagnose
 from spanproof.diagnosis.why.telemetry import EARLIEST, LATEST, Division, Interval, Telemetry
 from spanproof.errors import LimitError, UsageError
-from spanproof.findings.durations import moment, unread
+from spanproof.findings.durations import moment
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import plainly_paths
 from spanproof.report.plan import Plan
-from spanproof.report.why.checks import find_new, read_plan, run_check
+from spanproof.report.why.checks import find_new, read_plan
 from spanproof.report.why.result import WhyReport
 from spanproof.report.why.times import parse_duration, parse_moment
 
@@ -149,23 +150,18 @@ def _place_moment(
 
 
 def _compare_inputs(plan: Plan, first: Recording, second: Recording) -> WhyReport:
-    with ThreadPoolExecutor(1) as pool:  # kernels and most of NumPy release the interpreter's lock
+    pool = ThreadPoolExecutor(1)  # kernels and most of NumPy release the interpreter's lock
+    try:
         reading = pool.submit(lambda: first.spans)
         _ = second.spans
-        n_first = len(reading.result())
-        new = pool.submit(_check_second, plan, first, second, n_first)
+        offset = len(reading.result())
+        checking = pool.submit(find_new, plan, second, lambda: first, offset)
         telemetry = _prepare(first, second)
         division = telemetry.divide_by_input()
         changes = find_changes(telemetry, division)
-        findings, notes = new.result()
-    return _report(
-        diagnose(telemetry, division, changes, findings, [*_list_unread(first, second), *notes])
-    )
-
-
-def _check_second(plan: Plan, first: Recording, second: Recording, n_first: int) -> Any:
-    checked = run_check(plan, second)
-    return find_new(plan, checked, lambda: first, lambda rows: rows + n_first), checked.notes
+        return _report(diagnose(telemetry, division, changes, *checking.result()))
+    finally:
+        pool.shutdown(wait=False)
 
 
 def _compare_parts(
@@ -176,18 +172,11 @@ def _compare_parts(
     changes: list[Change],
 ) -> WhyReport:
     """The whole recording is checked, because a part of a run can look wrong by itself."""
-    checked = run_check(plan, recording)
-    before = division.split.side == BEFORE
-    findings = find_new(
-        plan, checked, lambda: recording.with_spans(recording.spans.keep(before)), lambda rows: rows
-    )
-    notes = [*_list_unread(recording), *checked.notes]
-    return _report(diagnose(telemetry, division, changes, findings, notes))
 
+    def open_before() -> Recording:
+        return recording.with_spans(recording.spans.keep(division.split.side == BEFORE))
 
-def _list_unread(*recordings: Recording) -> list[str]:
-    n_parts = sum(len(each.left_out) for each in recordings)
-    return [unread(n_parts)] if n_parts else []
+    return _report(diagnose(telemetry, division, changes, *find_new(plan, recording, open_before)))
 
 
 def _report(diagnosis: Diagnosis) -> WhyReport:

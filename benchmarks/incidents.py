@@ -1,0 +1,99 @@
+"""How often `why` names the right place, and what it costs.
+
+`why` was developed on the simulator's seeds below 1,000. The figures come from other seeds.
+"""
+
+from __future__ import annotations
+
+import csv
+import tempfile
+from collections import Counter
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
+
+import services
+from benchmarks.incident_scores import Score, blames_in_quiet, score_incident
+from measuring import PYTHON, SHARED, Ratio, missing, row, wall
+
+import spanproof
+
+SEEDS = range(1_000_000, 1_001_000)
+
+
+def measure_simulated(_n_spans: int, _repeats: int) -> None:
+    with ProcessPoolExecutor() as pool:
+        scores = list(pool.map(score_incident, SEEDS, chunksize=10))
+        n_blamed = sum(pool.map(blames_in_quiet, SEEDS, chunksize=10))
+
+    def share(field: str, chosen: list[Score] = scores) -> str:
+        return f"{100 * sum(getattr(each, field) for each in chosen) / len(chosen):.1f} %"
+
+    row(
+        f"`why` on {len(SEEDS):,} simulated incidents",
+        f"service first in {share('service')}; with instance and operation {share('place')}",
+        f"most added errors {share('by_errors')}; largest rise in latency {share('by_latency')}",
+        "≥ 85 %; ≥ 75 %",
+    )
+    row(
+        f"`why` on {len(SEEDS):,} simulated quiet pairs",
+        f"a service is blamed in {n_blamed}",
+        "",
+        "≤ 10",
+    )
+    for kind in sorted({each.kind for each in scores}):
+        own = [each for each in scores if each.kind == kind]
+        row(
+            f"`why` on {len(own)} of them: {kind}",
+            f"{share('service', own)}; {share('place', own)}",
+            "",
+            "",
+        )
+
+
+def measure_recorded(_n_spans: int, _repeats: int) -> None:
+    if missing(folder := SHARED / "incidents"):
+        return
+    cases = list(csv.DictReader((folder / "cases.csv").read_text().splitlines()))
+    for signals, files, goal in (("all signals", "*", 42), ("traces alone", "traces.*", 33)):
+        counts: Counter[str] = Counter()
+        for case in cases:
+            before, during = (
+                str(folder / case["case"] / each / files) for each in ("before", "during")
+            )
+            answer = spanproof.why(before=before, during=during, names=False)
+            named = [suspect.service for suspect in answer.suspects]
+            if case["fault"] == "none":
+                counts.update(quiet=1, alarms=answer.changed)
+            else:
+                counts.update(
+                    faults=1, first=named[:1] == [case["service"]], three=case["service"] in named
+                )
+        row(
+            f"`why` on {counts['faults']} faults of Nezha's data, {signals}",
+            f"first in {counts['first']}; among three in {counts['three']}; "
+            f"{counts['alarms']} false alarms in {counts['quiet']}",
+            "",
+            f"≥ {goal}",
+        )
+
+
+def measure_speed(n_spans: int, repeats: int) -> None:
+    n, command = max(n_spans, services.SPANS), [PYTHON, "-m", "spanproof"]
+    with tempfile.TemporaryDirectory() as folder:
+        before, during = (str(Path(folder, name)) for name in ("before.otlp", "during.otlp"))
+        services.write(Path(before), n, faults=False)
+        services.write(Path(during), n, faults=True)
+        r = Ratio(
+            lambda: wall([*command, "why", "--before", before, "--during", during]),
+            lambda: sum(wall([*command, "check", path]) for path in (before, during)),
+            repeats,
+        )
+    row(
+        f"`why` of {n:,} spans against {n:,} with faults",
+        f"{r.piece:.2f} s; baseline {r.baseline:.2f} s",
+        f"{r.of(lambda a, b: a / b)} × the time of `check` on both",
+        "≤ 1.5",
+    )
+
+
+PARTS = {"why": measure_speed, "why_recorded": measure_recorded, "why_simulated": measure_simulated}
