@@ -23,7 +23,7 @@ HAVE = {
     "--json": ALL - NO_ANSWER - {"record", "convert", "show", "draw", "lts draw", "lts convert"},
     "--quiet": ALL - {"node"},
     "--color": {"check", "show", "draw", "consistency", "workload", "explain", "serve"},
-    "--config": {"check", "draw", "consistency", "history", "serve"},
+    "--config": {"check", "draw", "consistency", "history", "serve", "why"},
     "--trace": {
         "check", "info", "show", "draw", "order", "critical-path", "scaling", "diff", "skew",
         "convert", "conform",

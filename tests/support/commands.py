@@ -25,6 +25,7 @@ RUNS: Final[dict[str, str | None]] = {  # None: it needs a server or is one
     "consistency": _STORE,
     "scaling": "examples/parallel/importing.jsonl.gz",
     "metrics": "examples/metrics/shop.jsonl",
+    "why": "examples/shop/recorded/crash.jsonl.gz",
     "diff": f"{TRACE} {TRACE}",
     "convert": f"{TRACE} converted.json",
     "explore": "paxos --mutant own-value --save /dev/null",

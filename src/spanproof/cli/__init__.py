@@ -77,7 +77,6 @@ more commands:
   spanproof help commands|formats  list all commands, or the input formats
   spanproof completion SHELL       set up completion for bash, zsh or fish
   spanproof --version [--verbose]  show versions, for a bug report
-
 exit status: 0 passed, 1 failed, 2 usage or unreadable input, 3 unknown
 """
 
