@@ -58,7 +58,7 @@ def parser() -> argparse.ArgumentParser:
         "--by",
         metavar="KEY[=VALUE]",
         help="compare requests with this attribute value against the rest; without a value, try "
-        "each but the most frequent",
+        "each one except the oldest version",
     )
     options.add_output(parser, FORMATS).add_argument(
         "--top",

@@ -26,7 +26,7 @@ _TRIVIAL: Final = re.compile(
     r"status|^error|^exception\.|^otel\.|^thread\.|^code\.|^db\.|^rpc\.|^url\.|^spanproof\.|"
     r"^http\.(?!request\.header)|resend|retry|^service\.name$|^telemetry\.|port$|^process\.(?!runtime)"
 )
-_RELEASE: Final = re.compile(r"version|revision|release|image\.tag")
+RELEASE: Final = re.compile(r"version|revision|release|image\.tag")
 
 
 def spell(value: Any) -> str:
@@ -52,7 +52,7 @@ def find_attribute(split: Split, change: Change) -> Attribute | None:
             for (service, key, value), n in bad.items()
             if n >= _BAD_SHARE_MIN * n_bad
             and good[service, key, value] <= _GOOD_SHARE_MAX * others.size
-            and (period == DURING or (service == change.service and _RELEASE.search(key)))
+            and (period == DURING or (service == change.service and RELEASE.search(key)))
             and fisher_surprise(good[service, key, value], others.size, n, n_bad) >= needed
         ]
         if candidates:
@@ -60,7 +60,7 @@ def find_attribute(split: Split, change: Change) -> Attribute | None:
                 candidates,
                 key=lambda c: (
                     round(good[c] / others.size - bad[c] / n_bad, 1),
-                    not _RELEASE.search(c[1]),
+                    not RELEASE.search(c[1]),
                     c[1] != "service.instance.id",
                     c,
                 ),

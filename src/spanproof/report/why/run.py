@@ -9,6 +9,7 @@ from typing import Any, Final, Literal, Unpack
 
 from spanproof.diagnosis.why.changes import BEFORE, Change
 from spanproof.diagnosis.why.comparison import choose_division, find_changes, find_moment
+from spanproof.diagnosis.why.groups import divide_by_attribute
 from spanproof.diagnosis.why.model import Diagnosis
 from spanproof.diagnosis.why.summary import diagnose
 from spanproof.diagnosis.why.telemetry import EARLIEST, LATEST, Division, Interval, Telemetry
@@ -45,7 +46,7 @@ def why(
     - `at`: when the bad period began, such as "14:05", a `datetime` or a Unix time. A time without
       a zone is in UTC. `window`, such as "10m", limits both periods.
     - `by`: "KEY=VALUE" compares the requests with that attribute value against the rest. "KEY"
-      tries each value but the most frequent.
+      tries each value, except the oldest of numbered versions, and reports the worst.
 
     `names` is the settings file to use instead of the project's.
 
@@ -60,7 +61,7 @@ def why(
     (recording,) = _open([source], names, options)
     telemetry = _prepare(recording)
     if by is not None:
-        division, changes = choose_division(telemetry, [*telemetry.divide_by_attribute(by)])
+        division, changes = choose_division(telemetry, [*divide_by_attribute(telemetry, by)])
     elif at is None:
         division, changes = find_moment(telemetry)
     else:
