@@ -1,4 +1,4 @@
-"""Makes the README's picture: the HTML report of the shop's demo recording, as Chromium shows it.
+"""Makes the manual's pictures of HTML reports, as Chromium shows them.
 
 It is separate from generate.py because the pixels depend on the browser and its fonts.
 """
@@ -17,26 +17,33 @@ from typing import Final
 import spanproof
 
 ROOT: Final = Path(__file__).resolve().parents[1]
-RECORDING: Final = "examples/shop/recorded/demo.jsonl.gz"
-WINDOW: Final = "1280,746"  # the heading and the first two findings
+RECORDED: Final = "examples/shop/recorded/{}.jsonl.gz"
+PICTURES: Final = {  # name: the size of the window, and the report
+    "report": ("1280,746", lambda: spanproof.check(RECORDED.format("demo"))),
+    "why": (
+        "1280,1060",
+        lambda: spanproof.why(before=RECORDED.format("healthy"), during=RECORDED.format("slow")),
+    ),
+}
 BROWSERS: Final = ("chromium", "chromium-browser", "google-chrome")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("output", nargs="?", type=Path, default=ROOT / "docs/images/report.png")
-    output = parser.parse_args().output.resolve()
+    parser.add_argument("name", nargs="?", choices=PICTURES, default="report")
+    name = parser.parse_args().name
+    output, (window, make_report) = ROOT / f"docs/images/{name}.png", PICTURES[name]
     browser = next(filter(None, map(shutil.which, BROWSERS)), None)
     if browser is None:
         sys.exit(f"screenshot.py needs one of these on the PATH: {', '.join(BROWSERS)}")
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(ROOT):
         report, picture = Path(folder, "report.html"), Path(folder, "report.png")
-        report.write_text(spanproof.check(RECORDING).html(), "utf-8")
+        report.write_text(make_report().html(), "utf-8")
         options = (
             *("--headless", "--hide-scrollbars", "--disable-background-networking"),
             "--no-sandbox",  # which fails in containers; the page is our own
             f"--user-data-dir={folder}/profile",
-            f"--window-size={WINDOW}",
+            f"--window-size={window}",
             f"--screenshot={picture}",
         )
         command = [browser, *options, report.as_uri()]

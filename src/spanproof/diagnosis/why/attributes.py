@@ -87,7 +87,7 @@ def _count_values(scene: Scene, rows: Int32) -> Counter[tuple[int, str, str]]:
         levels.append(parent[parent >= 0])
         owners.append(owners[-1][parent >= 0])
     spans, owner = np.concatenate(levels), np.concatenate(owners).tolist()
-    services, found = scene.service[spans].tolist(), set()
+    services, found = scene.service[spans].tolist(), set[tuple[int, int, str, str]]()
     for batch, parents in (
         ("span_attributes", spans),
         ("resource_attributes", scene.identity.resource[spans]),

@@ -126,7 +126,7 @@ def _describe(split: Split, messages: Messages, deviation: Deviation, rows: Int3
         if scene.service_of_operation[target] == scene.service_of_operation[deviation.operation]:
             callee = scene.operations[target]
         if sort is Sort.MANY_CALLS:
-            what = f"calls {callee} {int(np.median(shown.count)):,} times"
+            what = f"calls {callee} {int(np.median(shown.n_times)):,} times"
         else:
             what = f"now calls {callee}" if deviation.appears else f"no longer calls {callee}"
         if deviation.appears:

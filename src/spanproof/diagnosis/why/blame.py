@@ -38,6 +38,7 @@ class Cause:
     harm: float = 0.0
     time_share: float = 0.0
     failure_share: float = 0.0
+    is_direct: bool = False  # nearly all of its added time is in the spans of `main`
     by_trace: Float64 = field(default_factory=lambda: np.zeros(0))  # its harm
 
     @property
@@ -94,6 +95,7 @@ def rank_causes(split: Split, changes: list[Change]) -> list[Cause]:
         harm = _add_up([harms[change] for change in own])
         cause.harm = weigh(own)
         cause.failure_share = int(harm.failed.sum()) / max(n_failed, int(total.failed.sum()), 1)
+        cause.is_direct = bool(harms[cause.main].added_ns.sum() >= 0.9 * harm.added_ns.sum())
         slowing = harm.added_ns / (harm.added_ns + split.usual_request_ns)
         cause.by_trace = np.where(harm.failed, 1, slowing + harm.other / 10)
         if slowing.sum() >= _NOTICEABLE_SHARE * np.count_nonzero(cause.by_trace):
@@ -112,7 +114,7 @@ def _measure_harm(split: Split, change: Change) -> _Harm:
     scene, n = split.scene, split.scene.root.size
     trace = scene.trace[change.rows]
     touched = mask_of(trace, n)
-    added_ns, other = np.zeros(n), touched * change.weight
+    added_ns, other = np.zeros(n), touched.astype(np.float64) * change.weight
     if change.excess_ns.size:
         excess = change.excess_ns
         if change.kind is Kind.CALLS or change.surprise is None:  # the time is in their children
@@ -146,8 +148,8 @@ def _trace_back(split: Split, changes: list[Change]) -> dict[Change, Change]:
         scene = split.scene
         entries = rows_where(split.is_compared & scene.is_entry & (split.side == BEFORE))
         n_services = len(scene.places.services)
-        busy_ns = np.bincount(scene.service[entries], scene.duration[entries], n_services)
-        busy_ns *= split.requests(DURING).size / max(split.requests(BEFORE).size, 1)
+        before_ns = np.bincount(scene.service[entries], scene.duration[entries], n_services)
+        busy_ns = before_ns * split.requests(DURING).size / max(split.requests(BEFORE).size, 1)
         reaches = {change: _find_reach(split, change) for change in changes}
         for change in waiting:
             fits = {

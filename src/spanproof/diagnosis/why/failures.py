@@ -18,7 +18,7 @@ from spanproof.diagnosis.why.changes import (
     find_only,
 )
 from spanproof.diagnosis.why.model import Kind
-from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan
+from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan, scan_operations
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.diagnosis.why.statistics import find_quantiles, fisher_surprise
 from spanproof.findings.durations import plural
@@ -49,15 +49,7 @@ def find_failures(split: Split) -> Iterator[Change]:
 
 def _find_errors(split: Split, rows: Int32, begins: Mask) -> Iterator[Change]:
     scene = split.scene
-    cells = Cells(rows, scene.operation[rows], scene.instance[rows])
-    first = rows[cells.example]
-    families = [
-        [scene.operation[first]],
-        [np.arange(len(cells))],
-        [scene.instance[first]],
-        [scene.service[first]],
-    ]
-    for hit in scan(split, cells, begins[rows].view(np.int8), [_FAILING], families):
+    for hit in scan_operations(split, rows, begins[rows].view(np.int8), [_FAILING]):
         bad, peers = rows[hit.bad], rows[hit.members]
         operation = find_dominant(scene.operation[bad])
         where = f" in {scene.operations[operation]}" if operation >= 0 else " here"

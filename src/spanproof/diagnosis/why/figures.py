@@ -75,18 +75,19 @@ def _judge_change(before: Figures, during: Figures, slow: list[int], needed: flo
     """Fisher's test of the errors, and of the calls above the middle (Mood's median test)."""
     if before.p50_ns is None or during.p50_ns is None:
         return "new" if during.calls else "gone"
-    if min(before.calls, during.calls) < CALLS_MIN:
-        return "too few"
+    unchanged = "too few" if min(before.calls, during.calls) < CALLS_MIN else ""
     errors = before.errors, before.calls, during.errors, during.calls
     if errors[2] * errors[1] > 2 * errors[0] * errors[3] and fisher_surprise(*errors) >= needed:
         return "more errors"
     low, high = sorted((before.p50_ns, during.p50_ns))
     if high < max(_RATIO_MIN * low, low + _DIFFERENCE_MIN_NS):
-        return ""
+        return unchanged
     counts = [(slow[0], before.calls), (slow[1], during.calls)]
     is_slower = during.p50_ns > before.p50_ns
     less, more = counts if is_slower else counts[::-1]
-    return "" if fisher_surprise(*less, *more) < needed else "slower" if is_slower else "faster"
+    return (
+        unchanged if fisher_surprise(*less, *more) < needed else "slower" if is_slower else "faster"
+    )
 
 
 def list_links(split: Split) -> list[Link]:
@@ -133,8 +134,8 @@ def list_frames(split: Split) -> list[Frame]:
     scene = split.scene
     rows: Int32 = rows_where((scene.path_ns > 0) & (split.side >= 0))
     context, caller, operation = number_contexts(rows, scene.parent, scene.operation)
-    own = np.bincount(context[rows] * 2 + split.side[rows], scene.path_ns[rows], 2 * caller.size)
-    own = own.reshape(-1, 2) / [max(split.requests(side).size, 1) for side in (BEFORE, DURING)]
+    sums = np.bincount(context[rows] * 2 + split.side[rows], scene.path_ns[rows], 2 * caller.size)
+    own = sums.reshape(-1, 2) / [max(split.requests(side).size, 1) for side in (BEFORE, DURING)]
     total, callers = own.copy(), caller.tolist()
     for number in range(caller.size - 1, -1, -1):  # a caller comes before its callees
         if callers[number] >= 0:

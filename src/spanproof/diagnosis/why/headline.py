@@ -21,7 +21,9 @@ _WHERE: Final = {
 }
 
 
-def state_cause(symptom: Symptom | None, suspect: Suspect, place: str, when: str) -> str:
+def state_cause(
+    symptom: Symptom | None, suspect: Suspect, place: str, when: str, *, is_direct: bool
+) -> str:
     """`place` names the suspect's instance or service. `when` is empty or begins with a space."""
     text, kind = suspect.evidence[0].text, suspect.kind
     where = f"{place} · {shorten(suspect.operation)}" if suspect.operation else place
@@ -38,8 +40,10 @@ def state_cause(symptom: Symptom | None, suspect: Suspect, place: str, when: str
     slower = _describe_latency(symptom) if symptom else ""
     if slower and suspect.time_share >= _SHARE_MIN:
         share = f"{write_share(suspect.time_share)} of the added time"
-        if kind in _WHERE:
+        if kind in _WHERE and is_direct:
             return f"{slower}{when}; {share} {_WHERE[kind].format(where)}"
+        if kind in (Kind.OWN_TIME, Kind.RESOURCE):
+            return f"{slower}{when}; {share} comes from {where}"
         return f"{slower}{when}; {share} comes from {place}: {text}"
     return f"{place} changed{when}: {text}"
 

@@ -38,7 +38,7 @@ class Marks(NamedTuple):
     row: Int32
     mark: Int32
     example: Int32
-    count: Int32
+    n_times: Int32
 
     @staticmethod
     def of(rows: Int32, marks: Int32, examples: Int32) -> Marks:
@@ -67,7 +67,7 @@ def find_many(split: Split, calls: Marks) -> Marks:
     """The spans that make a call more than twice as often as nearly all spans did before."""
     place = number_keys(split.scene.operation[calls.row], calls.mark)
     before = split.side[calls.row] == BEFORE
-    counts, n_places = calls.count.astype(np.int64), int(place.max(initial=-1)) + 1
+    counts, n_places = calls.n_times.astype(np.int64), int(place.max(initial=-1)) + 1
     sizes, (high,) = find_quantiles(place[before], counts[before], n_places, (0.9,))
     return calls.take((counts > 2 * high[place]) & (sizes[place] > 0))
 

@@ -29,7 +29,7 @@ def find_mix_change(split: Split) -> Suspect | None:
     was, would_be = sums[0].sum() / before.size, (mean * k1).sum() / during.size
     growth = k1 / during.size - k0 / before.size
     request = int(np.argmax(growth.clip(0) * (mean - was)))
-    needed = split.surprise_min(np.count_nonzero(k0 + k1))
+    needed = split.surprise_min(int(np.count_nonzero(k0 + k1)))
     surprise = fisher_surprise(int(k0[request]), before.size, int(k1[request]), during.size)
     if would_be < _SLOWER_MIN * was or surprise < needed:
         return None

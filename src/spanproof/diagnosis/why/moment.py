@@ -116,7 +116,7 @@ def sharpen_start(telemetry: Telemetry, change: Change, interval: Interval) -> i
         is_bad |= scene.failed[peers]
     starts = telemetry.start_ns[scene.trace[peers]]
     order = np.argsort(starts, kind="stable")
-    k1 = np.cumsum(is_bad[order][::-1])[::-1]
+    k1 = np.cumsum(is_bad[order][::-1].astype(np.int64))[::-1]
     n1 = np.arange(peers.size, 0, -1)
     fit = _log_likelihood(k1, n1) + _log_likelihood(k1[0] - k1, n1[0] - n1)
     fit[~is_bad[order] | (k1 * n1[0] <= k1[0] * n1)] = -np.inf

@@ -11,7 +11,12 @@ from spanproof.table.batches import Batches
 from spanproof.table.resources import same_resource
 from spanproof.vocabulary.attributes import SERVICE_INSTANCE_ID, SERVICE_NAME
 
-INSTANCE_KEYS: Final = (SERVICE_INSTANCE_ID, "k8s.pod.name", "container.id", "host.name")
+INSTANCE_KEYS: Final[tuple[str, ...]] = (
+    SERVICE_INSTANCE_ID,
+    "k8s.pod.name",
+    "container.id",
+    "host.name",
+)
 # What names the service of a resource without `service.name`, as of the Collector's pod metrics.
 _WORKLOAD_KEYS: Final = ("k8s.deployment.name", "k8s.statefulset.name", "k8s.daemonset.name")
 UNNAMED: Final = "unknown_service"

@@ -60,6 +60,17 @@ class Cells:
         return self.example.size
 
 
+def scan_operations(
+    split: Split, rows: Int32, level: Integers, levels: Sequence[Level]
+) -> Iterator[Hit]:
+    """The hypotheses are an operation, that in one instance, an instance, and a service."""
+    scene = split.scene
+    cells = Cells(rows, scene.operation[rows], scene.instance[rows])
+    first, each = rows[cells.example], np.arange(len(cells), dtype=np.int32)
+    keys = (scene.operation[first], each, scene.instance[first], scene.service[first])
+    return scan(split, cells, level, levels, [[family] for family in keys])
+
+
 def scan(
     split: Split,
     cells: Cells,
@@ -84,7 +95,7 @@ def scan(
     k = at_least[:, 1, 1:] * (rates < 1)
     cell, hypothesis, names = _list_hypotheses(families)
     n_tests = np.count_nonzero(np.bincount(cells.place, n[:, -1]))
-    needed = split.surprise_min(n_tests)
+    needed = split.surprise_min(int(n_tests))
     flagged = np.flatnonzero((level > 0) & (side == DURING)).astype(np.int32)
     for _ in range(_HITS_MAX):
         sums = [_sum_by(hypothesis, each[cell], len(names)) for each in (k, n, n * rates)]
@@ -105,7 +116,8 @@ def scan(
             surprise = beta_binomial_surprise(n_traces, round(total * scale), rate, strength)
             if surprise >= needed and n_traces >= levels[nth].traces_min:
                 members = np.flatnonzero(chosen[cells.number]).astype(np.int32)
-                yield Hit(*names[best], nth + 1, surprise - needed + SURPRISE_MIN, bad, members)
+                family, key = names[best]
+                yield Hit(family, key, nth + 1, surprise - needed + SURPRISE_MIN, bad, members)
                 k[chosen] = n[chosen] = 0
                 break
         else:

@@ -48,7 +48,8 @@ def diagnose(
     changed = bool(suspects) or worse >= 0
     too_few = "" if changed else explain_too_few(telemetry, division)
     if causes:
-        first = headline.state_cause(symptom, suspects[0], name_place(split, causes[0].lead), when)
+        place, is_direct = name_place(split, causes[0].lead), causes[0].is_direct
+        first = headline.state_cause(symptom, suspects[0], place, when, is_direct=is_direct)
     elif symptom and worse >= 0:
         first = headline.state_symptom(symptom, when)
     elif suspects:

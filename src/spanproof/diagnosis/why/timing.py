@@ -19,7 +19,7 @@ from spanproof.diagnosis.why.changes import (
     find_only,
 )
 from spanproof.diagnosis.why.model import Kind
-from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan
+from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan, scan_operations
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.diagnosis.why.statistics import find_quantiles
 from spanproof.findings.durations import plural, roughly
@@ -86,15 +86,7 @@ def _find_slow_work(split: Split, rows: Int32) -> Iterator[Change]:
     scene = split.scene
     operation, instance = scene.operation[rows], scene.instance[rows]
     times = _grade(split, rows, operation, scene.own_ns[rows])
-    cells = Cells(rows, operation, instance)
-    first = rows[cells.example]
-    families = [
-        [scene.operation[first]],
-        [np.arange(len(cells))],
-        [scene.instance[first]],
-        [scene.service[first]],
-    ]
-    for hit in scan(split, cells, times.level, _LEVELS, families):
+    for hit in scan_operations(split, rows, times.level, _LEVELS):
         if _matters(split, times, hit):
             bad, excess = rows[hit.bad], (times.values - times.usual)[hit.bad]
             during = hit.members[split.side[rows[hit.members]] == DURING]
@@ -197,10 +189,7 @@ def _find_backlogs(split: Split, rows: Int32) -> Iterator[Change]:
     waits -= least[link]
     _sizes, (low,) = find_quantiles(link, waits, least.size, (0.1,))
     times = _grade(split, rows, scene.operation[rows], (waits - low[link]).clip(0))
-    cells = Cells(rows, scene.operation[rows], instance)
-    first = rows[cells.example]
-    families = [[scene.operation[first]], [scene.instance[first]], [scene.service[first]]]
-    for hit in scan(split, cells, times.level, _BACKLOG_LEVELS, families):
+    for hit in scan_operations(split, rows, times.level, _BACKLOG_LEVELS):
         if hit.level > 1 and _varies(waits[hit.bad], link[hit.bad]):
             bad = rows[hit.bad]
             during = hit.members[split.side[rows[hit.members]] == DURING]
