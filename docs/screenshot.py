@@ -30,9 +30,11 @@ BROWSERS: Final = ("chromium", "chromium-browser", "google-chrome")
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("name", nargs="?", choices=PICTURES, default="report")
-    name = parser.parse_args().name
-    output, (window, make_report) = ROOT / f"docs/images/{name}.png", PICTURES[name]
+    parser.add_argument("output", nargs="?", type=Path, help="default: in docs/images")
+    parser.add_argument("--of", choices=PICTURES, default="report")
+    args = parser.parse_args()
+    output = (args.output or ROOT / f"docs/images/{args.of}.png").resolve()
+    window, make_report = PICTURES[args.of]
     browser = next(filter(None, map(shutil.which, BROWSERS)), None)
     if browser is None:
         sys.exit(f"screenshot.py needs one of these on the PATH: {', '.join(BROWSERS)}")

@@ -71,7 +71,7 @@ def test_timeouts_of_callers_count_for_the_slow_callee():
 
 def test_a_rare_long_delay_outranks_a_frequent_short_one():
     good, bad = Period(1), Period(2, slow={"web-1": 4 * MS})
-    for span in [span for span in bad.spans if span.name == "GET /cart/items"][:4]:
+    for span in [span for span in bad.spans if span.name == "GET /cart/items"][::30]:
         for later in (each for each in bad.spans if each.trace == span.trace):
             later.start += 2 * S * (later.start > span.start)
             later.end += 2 * S * (later.end > span.start)

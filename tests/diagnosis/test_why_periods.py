@@ -84,7 +84,7 @@ def test_equal_ids_in_two_inputs_stay_apart():
 @pytest.mark.parametrize(
     ("question", "message"),
     [
-        ({"at": "1999-01-01 10:00"}, "is not within the requests"),
+        ({"at": "1999-01-01 10:00"}, "does not divide the requests"),
         ({"at": "soon"}, "is not a time"),
         ({"at": "25:00"}, "is not a time"),
         ({"at": "14:05", "window": "0s"}, "is not a duration"),

@@ -58,4 +58,4 @@ def test_recorded_incidents():
         n_alarms += case["fault"] == "none" and report.changed
         n_named += [each.service for each in report.suspects[:1]] == [case["service"]]
     assert n_named >= 42
-    assert n_alarms <= 1
+    assert n_alarms == 0

@@ -132,7 +132,7 @@ def overlap(a, b) -> bool:
 def test_a_card_shows_everything_about_its_suspect():
     text = Page(incident()).text
     for part in (
-        *("pay · charge on pay-7f9", "charge takes longer", "94 % of the added time"),
+        *("pay · charge on pay-7f9", "94 % of the added time"),
         *("25 % of the added failures", "the CPU is at its limit", "170 requests, p ≤ 1e-12"),
         *("shop times out", "shop · order", "region = eu in 97 % of the bad requests and 2 %"),
         *("Bad example: 900 ms failed", "a" * 32, "c" * 32, "help: profile pay"),

@@ -16,9 +16,8 @@ from spanproof.arrays import Int32, Int64
 from spanproof.diagnosis.why.changes import (
     BEFORE,
     DURING,
-    SURPRISE_MIN,
+    MOST,
     Change,
-    Sides,
     Split,
     find_dominant,
     find_only,
@@ -26,20 +25,18 @@ from spanproof.diagnosis.why.changes import (
 from spanproof.diagnosis.why.marks import Deviation, Marks, Sort, find_deviations, find_many
 from spanproof.diagnosis.why.messages import Messages
 from spanproof.diagnosis.why.model import Kind
-from spanproof.diagnosis.why.statistics import fisher_surprise
 from spanproof.findings.durations import plural
 from spanproof.order.requests import subtree_maxima
-from spanproof.table.grouping import Groups, mask_of, rows_where
+from spanproof.table.grouping import mask_of, rows_where
 
 _ERROR_WEIGHT: Final = 1.0  # as a failed request
 _STOP_WEIGHTS: Final = {Sort.CALL: 0.5, Sort.LOG: 0.3}  # work that is no longer done
 _ADDITION_WEIGHTS: Final = {Sort.CALL: 0.2, Sort.MANY_CALLS: 0.2, Sort.LOG: 0.05}
 _AFTER_SHARE_MIN: Final = 0.25  # of the spans that stop, in which one callee answered last
 _FIRST_SHARE_MIN: Final = 0.25  # of a deviation's traces, in which none came before it
-_NEW_MESSAGE_RATIO: Final = 4
 
 
-def find_deviating(split: Split, messages: Messages) -> Iterator[Change]:
+def find_deviating(split: Split, messages: Messages, *, with_logs: bool) -> Iterator[Change]:
     scene = split.scene
     intact = split.is_compared
     if scene.failed.any():
@@ -57,16 +54,24 @@ def find_deviating(split: Split, messages: Messages) -> Iterator[Change]:
         *find_deviations(split, Sort.CALL, calls, working),
         *find_deviations(split, Sort.MANY_CALLS, find_many(split, calls), working),
     ]
-    if len(np.unique(split.side[logged.row])) > 1:
+    if with_logs and records.size:
         logging = _find_logging(split, logged.row)
-        errors = logged.take(is_error)
         deviations += find_deviations(split, Sort.LOG, logged.take(~is_error), intact & logging)
-        deviations += find_deviations(split, Sort.ERROR_LOG, errors, split.is_compared)
+        deviations += _find_error_logs(split, logged.take(is_error))
     deviations = [
         each for each in deviations if not _is_recovery(split, each, logged.row[is_error])
     ]
     for deviation, rows in _blame_first(split, deviations):
         yield _describe(split, messages, deviation, rows)
+
+
+def _find_error_logs(split: Split, errors: Marks) -> list[Deviation]:
+    """By message; or else all of an operation's together, since a message may never repeat."""
+    by_message = [*find_deviations(split, Sort.ERROR_LOG, errors, split.is_compared)]
+    named = {each.operation for each in by_message}
+    every = Marks.of(errors.row, np.zeros_like(errors.row), errors.example)
+    together = find_deviations(split, Sort.ERROR_LOG, every, split.is_compared)
+    return by_message + [each for each in together if each.operation not in named]
 
 
 def _find_targets(split: Split, rows: Int32) -> Int32:
@@ -88,7 +93,7 @@ def _is_recovery(split: Split, deviation: Deviation, with_errors: Int32) -> bool
     if deviation.appears:
         return False
     rows = deviation.marked.row[split.side[deviation.marked.row] == BEFORE]
-    return bool(np.isin(rows, with_errors).mean() > 0.5)
+    return bool(np.isin(rows, with_errors).mean() > MOST)
 
 
 def _blame_first(split: Split, deviations: list[Deviation]) -> Iterator[tuple[Deviation, Int32]]:
@@ -115,10 +120,11 @@ def _describe(split: Split, messages: Messages, deviation: Deviation, rows: Int3
     name = scene.operations[deviation.operation]
     side = DURING if deviation.appears else BEFORE
     shown = marked.take(split.side[marked.row] == side)
+    seldom = "less often" if k1 else "no longer"
     excess, target = np.zeros(0, np.int64), -1
     if sort in (Sort.LOG, Sort.ERROR_LOG):
-        verb = "logs" if deviation.appears else "no longer logs"
-        noun = " the error" if sort is Sort.ERROR_LOG else ""
+        verb = "logs" if deviation.appears else f"{seldom} logs"
+        noun = " errors like" if sort is Sort.ERROR_LOG else ""
         what = f"{verb}{noun} {messages.quote(int(shown.example[0]))}"
     else:
         target = int(_find_targets(split, shown.example[:1])[0])
@@ -128,17 +134,15 @@ def _describe(split: Split, messages: Messages, deviation: Deviation, rows: Int3
         if sort is Sort.MANY_CALLS:
             what = f"calls {callee} {int(np.median(shown.n_times)):,} times"
         else:
-            what = f"now calls {callee}" if deviation.appears else f"no longer calls {callee}"
+            what = f"now calls {callee}" if deviation.appears else f"{seldom} calls {callee}"
         if deviation.appears:
             excess = _measure_added_time(split, deviation, rows)
-    if not deviation.appears:
-        k0, k1 = n0 - k0, n1 - k1
     return Change(
         kind=Kind.LOG if target < 0 else Kind.CALLS,
         service=int(scene.service_of_operation[deviation.operation]),
         instance=deviation.instance,
         operation=deviation.operation,
-        text=f"{name} {what} in {k1:,} of {plural(n1, 'span')}, against {k0:,} of {n0:,}",
+        text=f"{name} {what}: {k1:,} of {plural(n1, 'span')} do, against {k0:,} of {n0:,}",
         surprise=float(deviation.surprise),
         rows=rows,
         peers=deviation.peers,
@@ -190,35 +194,4 @@ def find_bad_answers(split: Split, changes: list[Change]) -> Iterator[Change]:
                 peers=rows_where(split.is_compared & scene.is_answer & (scene.service == service)),
                 weight=_STOP_WEIGHTS[Sort.CALL],
                 explains=tuple(callers),
-            )
-
-
-def find_new_messages(split: Split, messages: Messages, side: Sides) -> Iterator[Change]:
-    """Error messages without a span, by their rate per request. `side` is by record."""
-    scene = split.scene
-    records = rows_where(messages.is_error & (messages.row < 0) & (side >= 0))
-    if not records.size or not (side == BEFORE).any():
-        return
-    service = scene.places.service_of(messages.instance[records])
-    groups = Groups.by(records, service, messages.template[records])
-    n0, n1 = (split.requests(each).size for each in (BEFORE, DURING))
-    needed = split.surprise_min(len(groups))
-    for number in np.flatnonzero(groups.sizes > 1)[:10_000].tolist():
-        own = groups.members(number)
-        during = own[side[own] == DURING]
-        k0, k1 = min(own.size - during.size, n0), min(during.size, n1)
-        surprise = fisher_surprise(k0, n0, k1, n1)
-        if surprise >= needed and k1 * n0 > _NEW_MESSAGE_RATIO * k0 * n1:
-            nothing = np.zeros(0, np.int32)
-            yield Change(
-                kind=Kind.LOG,
-                service=scene.places.instances[messages.instance[own[0]]].service,
-                instance=find_only(messages.instance[during]),
-                text=f"it logs the error {messages.quote(int(during[0]))} "
-                f"{plural(during.size, 'time')}, against {own.size - during.size:,}",
-                surprise=surprise - needed + SURPRISE_MIN,
-                rows=nothing,
-                peers=nothing,
-                weight=_STOP_WEIGHTS[Sort.LOG],
-                n_requests=k1,
             )

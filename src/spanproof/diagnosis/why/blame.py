@@ -72,7 +72,7 @@ class _Reach(NamedTuple):
 
 
 def rank_causes(split: Split, changes: list[Change]) -> list[Cause]:
-    if not changes:
+    if not (changes := [change for change in changes if not change.is_note]):
         return []
     harms = {change: _measure_harm(split, change) for change in changes}
     total = _add_up(list(harms.values()))
@@ -98,7 +98,11 @@ def rank_causes(split: Split, changes: list[Change]) -> list[Cause]:
         cause.is_direct = bool(harms[cause.main].added_ns.sum() >= 0.9 * harm.added_ns.sum())
         slowing = harm.added_ns / (harm.added_ns + split.usual_request_ns)
         cause.by_trace = np.where(harm.failed, 1, slowing + harm.other / 10)
-        if slowing.sum() >= _NOTICEABLE_SHARE * np.count_nonzero(cause.by_trace):
+        actual, usual = (
+            each[cause.by_trace > 0].sum()
+            for each in (split.scene.request_ns, split.usual_request_ns)
+        )
+        if min(actual - usual, harm.added_ns.sum()) >= _NOTICEABLE_SHARE * usual:
             cause.time_share = float(harm.added_ns.sum()) / max(added_ns, explained_ns)
     return sorted(causes.values(), key=lambda cause: -cause.harm)
 
@@ -117,9 +121,9 @@ def _measure_harm(split: Split, change: Change) -> _Harm:
     added_ns, other = np.zeros(n), touched.astype(np.float64) * change.weight
     if change.excess_ns.size:
         excess = change.excess_ns
-        if change.kind is Kind.CALLS or change.surprise is None:  # the time is in their children
+        if change.target >= 0 or change.surprise is None:  # the time is in their children
             on_path = np.where(scene.path_ns[change.rows] > 0, excess, 0)
-        elif change.kind is Kind.QUEUE and scene.is_message[change.rows[0]]:
+        elif change.is_off_path:
             on_path = np.zeros_like(excess)
         else:
             on_path = np.minimum(excess, scene.path_ns[change.rows])
@@ -176,7 +180,7 @@ def _find_reach(split: Split, change: Change) -> _Reach:
     added_ns = np.zeros(len(scene.places.services))
     rows: Int32 = change.rows
     excess = change.excess_ns if change.excess_ns.size else np.zeros(rows.size)
-    if change.kind is Kind.QUEUE and rows.size and scene.is_message[rows[0]]:
+    if change.is_off_path:
         return _Reach(is_above, added_ns)  # nobody is busy while a message waits
     for _ in range(_DEPTH_MAX):
         is_above[rows] = True
@@ -199,8 +203,9 @@ def _measure_fit(
     if (
         cause.kind is Kind.RESOURCE and cause.weight
     ):  # a process without CPU is late at both ends of its calls
-        ends = (scene.instance[effect.rows], scene.instance[scene.answer[effect.rows]])
-        touches = (ends[0] == cause.instance) | (ends[1] == cause.instance)
+        answer = scene.answer[effect.rows]
+        ends = scene.instance[np.stack([effect.rows, np.where(answer >= 0, answer, effect.rows)])]
+        touches = np.isin(ends, scene.instance[cause.rows]).any(axis=0)
         return np.inf if touches.mean() > _BELOW_SHARE else 0.0
     if not cause.excess_ns.size:
         return 0.0

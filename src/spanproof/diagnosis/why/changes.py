@@ -44,6 +44,10 @@ class Split:
         return np.flatnonzero((self.of_trace == side) & (self.scene.root >= 0))
 
     @cached_property
+    def n_requests(self) -> tuple[int, int]:
+        return self.requests(BEFORE).size, self.requests(DURING).size
+
+    @cached_property
     def usual_request_ns(self) -> Int64:
         """By trace: the median duration of its kind of request before, or else of all requests."""
         scene, before = self.scene, self.requests(BEFORE)
@@ -61,17 +65,20 @@ class Split:
 class Change:
     """A significant change in what one place does itself. Places are numbers of the scene, or −1.
 
-    rows       the spans that show it, in the second period
-    peers      all spans of the place in both periods, those included
-    excess_ns  by `rows`: the time that the change added to each
-    fails      its spans are where failures begin
-    weight     the part of a request that counts as harmed, apart from time and failures
-    waits      it may be the mere result of a slow callee, as a queue or a timeout is
-    target     the operation that it calls more often
-    stops      its spans leave out something that they used to do
-    explains   the changes that are known to follow from it
-    n_requests the requests that it stands for, if it has no spans
-    is_reason  it accounts for the other changes of its service, as a full CPU or a deadlock does
+    rows         the spans that show it, in the second period
+    peers        all spans of the place in both periods, those included
+    excess_ns    by `rows`: the time that the change added to each
+    fails        its spans are where failures begin
+    weight       the part of a request that counts as harmed, apart from time and failures
+    waits        it may be the mere result of a slow callee, as a queue or a timeout is
+    target       the operation that it calls more often
+    stops        its spans leave out something that they used to do
+    explains     the changes that are known to follow from it
+    n_requests   if it has no spans: the requests that it stands for
+    since_ns     if it has no spans: when it first showed
+    is_reason    it accounts for the other changes of its service, as a full CPU or a deadlock does
+    is_off_path  its time lies between spans, where no request waits for it
+    is_note      it may be harmless, so it is mentioned and not blamed
     """
 
     kind: Kind
@@ -79,9 +86,9 @@ class Change:
     instance: int = -1
     operation: int = -1
     text: str
-    surprise: float | None
-    rows: Int32
-    peers: Int32
+    surprise: float | None = None
+    rows: Int32 = field(default_factory=lambda: np.zeros(0, np.int32))
+    peers: Int32 = field(default_factory=lambda: np.zeros(0, np.int32))
     excess_ns: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
     fails: bool = False
     weight: float = 0.0
@@ -90,7 +97,10 @@ class Change:
     stops: bool = False
     explains: tuple[Change, ...] = ()
     n_requests: int = 0
+    since_ns: int | None = None
     is_reason: bool = False
+    is_off_path: bool = False
+    is_note: bool = False
     advice: str = ""
 
 

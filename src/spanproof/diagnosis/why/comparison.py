@@ -8,12 +8,15 @@ from dataclasses import replace
 import numpy as np
 
 from spanproof.diagnosis.why import behaviour
+from spanproof.diagnosis.why.backlogs import find_backlogs
 from spanproof.diagnosis.why.blame import rank_causes
 from spanproof.diagnosis.why.changes import BEFORE, DURING, Change
+from spanproof.diagnosis.why.error_logs import find_new_errors, has_baseline
 from spanproof.diagnosis.why.failures import find_failures
 from spanproof.diagnosis.why.headline import write_time_of_day
 from spanproof.diagnosis.why.moment import N_BINS, propose_intervals, sharpen_start
 from spanproof.diagnosis.why.resources import find_saturation
+from spanproof.diagnosis.why.shifts import find_worse_request, locate_shift
 from spanproof.diagnosis.why.telemetry import EARLIEST, LATEST, Division, Interval, Telemetry
 from spanproof.diagnosis.why.timing import find_time_changes
 
@@ -22,10 +25,13 @@ def find_changes(telemetry: Telemetry, division: Division) -> list[Change]:
     split, messages, usage = division.split, telemetry.messages, telemetry.usage
     changes = [*find_saturation(split, usage, division.of_point[usage.point])]
     if split.requests(BEFORE).size and split.requests(DURING).size:
-        deviations = [*behaviour.find_deviating(split, messages)]
-        changes += [*find_time_changes(split), *find_failures(split), *deviations]
-        changes += behaviour.find_bad_answers(split, deviations)
-        changes += behaviour.find_new_messages(split, messages, division.of_message)
+        with_logs = has_baseline(messages, division.of_message)
+        deviations = [*behaviour.find_deviating(split, messages, with_logs=with_logs)]
+        changes += [*find_time_changes(split), *find_backlogs(split), *find_failures(split)]
+        changes += [*deviations, *behaviour.find_bad_answers(split, deviations)]
+        changes += find_new_errors(split, messages, division.of_message) if with_logs else ()
+        if all(each.is_note for each in changes) and (request := find_worse_request(split)) >= 0:
+            changes += filter(None, [locate_shift(split, request)])
     return changes
 
 
@@ -53,12 +59,13 @@ def find_moment(telemetry: Telemetry) -> tuple[Division, list[Change]]:
 
     starts = np.sort(telemetry.start_ns[telemetry.scene.root >= 0])
     second_half = int(starts[starts.size // 2]) if starts.size else EARLIEST, LATEST
-    intervals = list(dict.fromkeys([second_half, *propose_intervals(telemetry)]))
+    intervals = list(dict.fromkeys([*propose_intervals(telemetry), second_half]))
     divisions = [*map(divide, intervals)]
     division, changes = choose_division(telemetry, divisions)
     if not _score_division(division, changes):
-        note = "no moment stands out, so the two halves of the recording are shown"
-        return replace(division, moment_ns=None, notes=(note,)), changes
+        note = "no moment stands out, so the two halves of the recording are compared"
+        halves = divide(second_half)
+        return replace(halves, moment_ns=None, notes=(note,)), find_changes(telemetry, halves)
     start, end = next(i for i, each in zip(intervals, divisions, strict=True) if each is division)
     first = rank_causes(division.split, changes)[0].main
     sharper = divide((sharpen_start(telemetry, first, (start, end)), end))
@@ -66,6 +73,6 @@ def find_moment(telemetry: Telemetry) -> tuple[Division, list[Change]]:
     if _score_division(sharper, found):
         division, changes = sharper, found
     if end < LATEST:
-        note = f"it seems to end at {write_time_of_day(end)}, so later requests are left out"
+        note = f"it seems to end around {write_time_of_day(end)}, so later requests are left out"
         division = replace(division, notes=(note,))
-    return division, changes
+    return replace(division, is_estimate=True), changes

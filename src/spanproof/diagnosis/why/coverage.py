@@ -9,6 +9,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.diagnosis.why.changes import BEFORE, DURING
+from spanproof.diagnosis.why.error_logs import has_baseline
 from spanproof.diagnosis.why.figures import CALLS_MIN
 from spanproof.diagnosis.why.model import OperationRow, Period
 from spanproof.diagnosis.why.telemetry import Division, Telemetry
@@ -54,7 +55,11 @@ def explain_too_few(telemetry: Telemetry, division: Division) -> str:
 
 
 def list_omissions(
-    telemetry: Telemetry, before: Period, during: Period, operations: list[OperationRow]
+    telemetry: Telemetry,
+    division: Division,
+    before: Period,
+    during: Period,
+    operations: list[OperationRow],
 ) -> Iterator[str]:
     if telemetry.n_unread:
         yield unread(telemetry.n_unread)
@@ -64,7 +69,9 @@ def list_omissions(
         yield f"skipped {plural(n_untimed, 'span')} without a trace id, a start or an end"
     if not before.requests or not during.requests:
         return
-    if bool(before.logs) != bool(during.logs):
+    if (before.logs and not during.logs) or not has_baseline(
+        telemetry.messages, division.of_message
+    ):
         yield "only one side has logs, so they were not compared"
     if bool(before.metric_points) != bool(during.metric_points):
         yield "only one side has metrics, so they were not compared"

@@ -105,12 +105,15 @@ def _find_silence(split: Split, rows: Int32) -> Iterator[Change]:
         service = int(scene.service_of_operation[scene.callee[bad[0]]])
         fails = bool(scene.failed[bad].mean() > MOST)
         instance = _find_silent_instance(split, service)
-        if fails:
-            text = "calls to it fail, and it has no span for them: "
-            text += _compare(split, peers, unanswered & scene.failed)
-        else:
-            text = "it has no span for calls or messages that did not fail: "
-            text += _compare(split, peers, unanswered)
+        counts = _compare(split, peers, unanswered & scene.failed if fails else unanswered)
+        text, advice = f"calls to it fail, and it has no span for them: {counts}", ""
+        if not fails and _begins_traces(split, bad):
+            text = f"its spans begin new traces, so calls to it lose their trace context: {counts}"
+            advice = "check that its callers send the traceparent header, and that it reads it"
+        elif not fails:
+            text = (
+                f"calls or messages are sent without error, but it has no span for them: {counts}"
+            )
         yield Change(
             kind=Kind.SILENT,
             service=service,
@@ -124,7 +127,16 @@ def _find_silence(split: Split, rows: Int32) -> Iterator[Change]:
             fails=fails,
             weight=_ABSORBED_WEIGHT if fails else _MISSING_WEIGHT,
             waits=instance < 0,
+            advice=advice,
         )
+
+
+def _begins_traces(split: Split, calls: Int32) -> bool:
+    """Whether the callees of these calls have about as many more roots than before."""
+    scene = split.scene
+    roots = rows_where(split.is_compared & (scene.parent < 0))
+    sides = split.side[roots[np.isin(scene.operation[roots], scene.callee[calls])]]
+    return bool((sides == DURING).sum() - (sides == BEFORE).sum() > MOST * calls.size)
 
 
 def _find_silent_instance(split: Split, service: int) -> int:

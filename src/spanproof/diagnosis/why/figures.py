@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import Final
 
 import numpy as np
@@ -18,11 +19,12 @@ _ROWS_MAX: Final = 1000
 _FRAMES_MAX: Final = 400
 _BUCKETS: Final = 30
 _RATIO_MIN: Final = 1.2
+_ODDS_MIN: Final = 1.5
 _DIFFERENCE_MIN_NS: Final = 100_000
 WORSE: Final = ("slower", "more errors")
 
 
-class _Tally:
+class Tally:
     """Durations and errors by group and period."""
 
     def __init__(self, group: Integers, side: Integers, durations: Int64, failed: Mask) -> None:
@@ -41,27 +43,47 @@ class _Tally:
         )
         return before, during
 
-    def count_slow(self) -> Int64:
+    @cached_property
+    def _n_slow(self) -> Int64:
         """By key: the calls above the geometric mean of the two medians."""
         middle = np.sqrt(self.quantiles[0].reshape(-1, 2).prod(axis=1, dtype=np.float64))
         is_slow = self._durations > np.repeat(middle, 2)[self._key]
         return np.bincount(self._key[is_slow], minlength=self.calls.size)
+
+    def judge(self, group: int, needed: float) -> str:
+        """By Fisher's test of the errors, and of the calls above the middle (Mood's test)."""
+        before, during = self.figures(group)
+        if before.p50_ns is None or during.p50_ns is None:
+            return "new" if during.calls else "gone"
+        k0, n0, k1, n1 = before.errors, before.calls, during.errors, during.calls
+        if (
+            k1 * (n0 - k0) > _ODDS_MIN * k0 * (n1 - k1)
+            and fisher_surprise(k0, n0, k1, n1) >= needed
+        ):
+            return "more errors"
+        unchanged = "too few" if min(n0, n1) < CALLS_MIN else ""
+        low, high = sorted((before.p50_ns, during.p50_ns))
+        if high < max(_RATIO_MIN * low, low + _DIFFERENCE_MIN_NS):
+            return unchanged
+        k0, k1 = self._n_slow[2 * group : 2 * group + 2].tolist()
+        if during.p50_ns > before.p50_ns:
+            return "slower" if fisher_surprise(k0, n0, k1, n1) >= needed else unchanged
+        return "faster" if fisher_surprise(k1, n1, k0, n0) >= needed else unchanged
 
 
 def tabulate_operations(split: Split) -> tuple[list[OperationRow], int]:
     """(the rows, changed ones first and then by time; the number of operations)."""
     scene, rows = split.scene, rows_where(split.is_compared)
     operation = scene.operation[rows]
-    tally = _Tally(operation, split.side[rows], scene.duration[rows], scene.failed[rows])
+    tally = Tally(operation, split.side[rows], scene.duration[rows], scene.failed[rows])
     calls, medians = tally.calls.reshape(-1, 2), tally.quantiles[0].reshape(-1, 2)
-    slow = tally.count_slow().reshape(-1, 2).tolist()
     used = np.flatnonzero(calls.sum(axis=1))
     total = (calls * medians.astype(np.float64)).max(axis=1, initial=0)
     needed = split.surprise_min(used.size)
     table = []
     for number in used[np.argsort(-total[used], kind="stable")][: 10 * _ROWS_MAX].tolist():
         before, during = tally.figures(number)
-        change = _judge_change(before, during, slow[number], needed)
+        change = tally.judge(number, needed)
         table.append(
             OperationRow(
                 scene.service_name(number), scene.operations[number], before, during, change
@@ -69,25 +91,6 @@ def tabulate_operations(split: Split) -> tuple[list[OperationRow], int]:
         )
     table.sort(key=lambda row: row.change not in WORSE)
     return table[:_ROWS_MAX], used.size
-
-
-def _judge_change(before: Figures, during: Figures, slow: list[int], needed: float) -> str:
-    """Fisher's test of the errors, and of the calls above the middle (Mood's median test)."""
-    if before.p50_ns is None or during.p50_ns is None:
-        return "new" if during.calls else "gone"
-    unchanged = "too few" if min(before.calls, during.calls) < CALLS_MIN else ""
-    errors = before.errors, before.calls, during.errors, during.calls
-    if errors[2] * errors[1] > 2 * errors[0] * errors[3] and fisher_surprise(*errors) >= needed:
-        return "more errors"
-    low, high = sorted((before.p50_ns, during.p50_ns))
-    if high < max(_RATIO_MIN * low, low + _DIFFERENCE_MIN_NS):
-        return unchanged
-    counts = [(slow[0], before.calls), (slow[1], during.calls)]
-    is_slower = during.p50_ns > before.p50_ns
-    less, more = counts if is_slower else counts[::-1]
-    return (
-        unchanged if fisher_surprise(*less, *more) < needed else "slower" if is_slower else "faster"
-    )
 
 
 def list_links(split: Split) -> list[Link]:
@@ -101,7 +104,7 @@ def list_links(split: Split) -> list[Link]:
         [scene.service_of_operation[scene.callee[calls]], scene.service[direct]]
     )
     link = number_keys(caller, callee)
-    tally = _Tally(link, split.side[rows], scene.duration[rows], scene.failed[rows])
+    tally = Tally(link, split.side[rows], scene.duration[rows], scene.failed[rows])
     example = np.zeros(tally.n_groups, np.int64)
     example[link] = np.arange(link.size)
     names = scene.places.services
@@ -116,7 +119,7 @@ def describe_requests(split: Split, request: int) -> Symptom:
     scene = split.scene
     traces = np.flatnonzero((scene.request == request) & (split.of_trace >= 0))
     side, durations = split.of_trace[traces], scene.request_ns[traces]
-    tally = _Tally(np.zeros(traces.size, np.int32), side, durations, scene.request_failed[traces])
+    tally = Tally(np.zeros(traces.size, np.int32), side, durations, scene.request_failed[traces])
     low, high = max(int(durations.min()), 1), int(durations.max()) + 1
     bounds = np.unique(np.geomspace(low, max(high, 2 * low), _BUCKETS + 1).round()).astype(np.int64)
     bucket = (np.searchsorted(bounds, durations, "right") - 1).clip(0, bounds.size - 2)

@@ -29,55 +29,57 @@ def state_cause(
     where = f"{place} · {shorten(suspect.operation)}" if suspect.operation else place
     if kind is Kind.RESOURCE:
         where += f", whose {text.removeprefix('its ').partition(':')[0]}"
-    failing = _describe_failures(symptom) if symptom else ""
+    failing = _describe_failures(symptom, when) if symptom else ""
     if failing and suspect.failure_share >= _SHARE_MIN:
         share = f"{write_share(suspect.failure_share)} of the added failures"
         if kind is Kind.SILENT:
-            return f"{failing}{when}; {share} are calls to {place}, which does not answer"
+            return f"{failing}; {share} are calls to {place}, which does not answer"
         if kind in (Kind.ERRORS, Kind.RESOURCE):
-            return f"{failing}{when}; {share} begin in {where}"
-        return f"{failing}{when}; {share} come from {place}: {text}"
-    slower = _describe_latency(symptom) if symptom else ""
+            return f"{failing}; {share} begin in {where}"
+        return f"{failing}; {share} come from {place}: {text}"
+    slower = _describe_latency(symptom, when) if symptom else ""
     if slower and suspect.time_share >= _SHARE_MIN:
         share = f"{write_share(suspect.time_share)} of the added time"
         if kind in _WHERE and is_direct:
-            return f"{slower}{when}; {share} {_WHERE[kind].format(where)}"
+            return f"{slower}; {share} {_WHERE[kind].format(where)}"
         if kind in (Kind.OWN_TIME, Kind.RESOURCE):
-            return f"{slower}{when}; {share} comes from {where}"
-        return f"{slower}{when}; {share} comes from {place}: {text}"
+            return f"{slower}; {share} comes from {where}"
+        return f"{slower}; {share} comes from {place}: {text}"
     return f"{place} changed{when}: {text}"
 
 
 def state_symptom(symptom: Symptom, when: str) -> str:
-    what = _describe_failures(symptom) or _describe_latency(symptom)
-    return f"{what or f'{symptom.operation} got worse'}{when}; no single place explains it"
+    what = _describe_failures(symptom, when) or _describe_latency(symptom, when)
+    return f"{what or f'{symptom.operation} got worse{when}'}; no single place explains it"
 
 
-def _describe_latency(symptom: Symptom) -> str:
+def _describe_latency(symptom: Symptom, when: str) -> str:
     """Empty unless the median or the tail rose clearly."""
     before, during, name = symptom.before, symptom.during, shorten(symptom.operation)
     if before.p50_ns is None and during.p50_ns is not None:
-        return f"{name} is new and takes {roughly(during.p50_ns)}"
+        return f"{name} is new and takes {roughly(during.p50_ns)}{when}"
     tail = "the p99 of" if during.calls >= _PERCENTILE_CALLS_MIN else "the slowest"
     for subject, was, now, factor in (
         (name, before.p50_ns, during.p50_ns, _SLOWER_MIN),
         (f"{tail} {name}", before.p99_ns, during.p99_ns, _TAIL_SLOWER_MIN),
     ):
         if was is not None and now is not None and now >= factor * was:
-            return f"{subject} went from {roughly(was)} to {roughly(now)}"
+            return f"{subject} went from {roughly(was)} to {roughly(now)}{when}"
     return ""
 
 
-def _describe_failures(symptom: Symptom) -> str:
+def _describe_failures(symptom: Symptom, when: str) -> str:
     before, during = symptom.before, symptom.during
-    if not during.errors or during.errors * before.calls < 2 * before.errors * during.calls:
+    if (
+        not during.errors
+        or during.errors * before.calls < _SLOWER_MIN * before.errors * during.calls
+    ):
         return ""
-    earlier = "no failures"
-    if before.errors:
-        earlier = f"{plural(before.errors, 'failure')} in {before.calls:,}"
+    verb = "began to fail more often" if before.errors else "began to fail"
+    earlier = f", against {before.errors:,} of {before.calls:,}" if before.errors else ""
     return (
-        f"{shorten(symptom.operation)} went from {earlier} "
-        f"to {during.errors:,} in {plural(during.calls, 'request')}"
+        f"{shorten(symptom.operation)} {verb}{when}, "
+        f"in {during.errors:,} of {plural(during.calls, 'request')}{earlier}"
     )
 
 

@@ -22,6 +22,7 @@ _RATIO_MIN: Final = 4.0
 _DIFFERENCE_MIN: Final = 0.08  # of the operation's spans; lost spans stay below it
 _ERROR_DIFFERENCE_MIN: Final = 0.002
 _WEIGHT_MAX: Final = 0.7  # in surprise: a factor of five
+_INSTANCES_MAX: Final = 2  # that are tested for one mark
 _TESTS_MAX: Final = 20_000
 
 
@@ -142,7 +143,10 @@ def _test_mark(
     hits = np.bincount(instance[during], has_mark[during]).astype(np.int64)
     instances = np.flatnonzero(sizes).tolist()
     options = [(instances[0] if len(instances) == 1 else -1, int(hits.sum()), int(sizes.sum()))]
-    options += [(i, int(hits[i]), int(sizes[i])) for i in instances if len(instances) > 1]
+    if len(instances) > 1:
+        distance = np.abs(hits - sizes * k0 / n0)[instances] / np.sqrt(sizes[instances])
+        furthest = [instances[i] for i in np.argsort(-distance, kind="stable")[:_INSTANCES_MAX]]
+        options += [(i, int(hits[i]), int(sizes[i])) for i in furthest]
     best = None
     for nth, (one, k1, n1) in enumerate(options):
         appears = k1 * n0 > k0 * n1

@@ -25,6 +25,7 @@ _JSON_MESSAGE: Final = re.compile(r'^\s*\{.*?"(?:message|msg|event)"\s*:\s*"((?:
 _HEAD: Final = re.compile(
     r"^(?:[\s\[\]|:-]+|[^\s\]]*[\d\x1a][^\s\]]*|(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR|FATAL)\b)+"
 )
+_LOGGER: Final = re.compile(r"^(\w+(?:\.\w+)+|\w+(?:Error|Exception)):(?= )")  # no value follows it
 _VARIABLE: Final = re.compile(r"[\d\x1a@]")
 
 
@@ -40,6 +41,8 @@ class Messages(NamedTuple):
 
     def quote(self, record: int) -> str:
         line = self.texts.at(record).strip().partition("\n")[0]
+        if not line:
+            return "(a record without text)"
         return f'"{line if len(line) <= 160 else line[:159] + "…"}"'
 
 
@@ -74,7 +77,8 @@ def make_template(text: str) -> str:
         text = found[1]
     text = text[:_CHARACTERS_MAX]
     head = _HEAD.match(text)
-    words = _VALUES.sub(" ", text[head.end() if head else 0 :]).split()[:_WORDS_MAX]
+    text = _LOGGER.sub(r"\1", text[head.end() if head else 0 :])
+    words = _VALUES.sub(" ", text).split()[:_WORDS_MAX]
     return " ".join("*" if _VARIABLE.search(word) else word for word in words)
 
 

@@ -12,44 +12,53 @@ from spanproof.diagnosis.why.statistics import fisher_surprise
 from spanproof.findings.durations import roughly
 
 _SLOWER_MIN: Final = 1.25
-_ADVICE: Final = "find out who sends these requests; no service is to blame for this part"
+_COMMON_SHARE: Final = 0.1
+_COLLAPSE_FACTOR: Final = 20
+_COLLAPSE_ADVICE: Final = "check whatever sends or routes these requests; it has no spans here"
+_SLOW_ADVICE: Final = "find out who sends these requests; no service is to blame for this part"
 
 
 def find_mix_change(split: Split) -> Suspect | None:
-    """If the new mix would have been slower in the first period too, the request that did most."""
-    scene, n = split.scene, len(split.scene.operations)
-    before, during = split.requests(BEFORE), split.requests(DURING)
-    if not before.size or not during.size:
+    """A common kind of request that stopped, or else a slow kind that makes the mean slower."""
+    scene, n, (n0, n1) = split.scene, len(split.scene.operations), split.n_requests
+    if not n0 or not n1:
         return None
-    k0, k1 = (np.bincount(scene.request[each], minlength=n) for each in (before, during))
-    sums = [
-        np.bincount(scene.request[each], scene.request_ns[each], n) for each in (before, during)
-    ]
-    mean = np.where(k0 > 0, sums[0] / k0.clip(1), sums[1] / k1.clip(1))
-    was, would_be = sums[0].sum() / before.size, (mean * k1).sum() / during.size
-    growth = k1 / during.size - k0 / before.size
-    request = int(np.argmax(growth.clip(0) * (mean - was)))
+    periods = split.requests(BEFORE), split.requests(DURING)
+    k0, k1 = (np.bincount(scene.request[each], minlength=n) for each in periods)
     needed = split.surprise_min(int(np.count_nonzero(k0 + k1)))
-    surprise = fisher_surprise(int(k0[request]), before.size, int(k1[request]), during.size)
-    if would_be < _SLOWER_MIN * was or surprise < needed:
+
+    def describe(request: int, tail: str, time_share: float, advice: str) -> Suspect | None:
+        counts = sorted(((int(k0[request]), n0), (int(k1[request]), n1)), key=lambda c: c[0] / c[1])
+        surprise = fisher_surprise(*counts[0], *counts[1]) - needed + SURPRISE_MIN
+        text = (
+            f"the mix of traffic changed: {scene.title(request)} went from "
+            f"{100 * k0[request] / n0:.0f} % to {100 * k1[request] / n1:.0f} % of requests{tail}"
+        )
+        n_requests = int(max(k0[request], k1[request]))
+        suspect = Suspect(
+            service=None,
+            instance=None,
+            operation=scene.operations[request],
+            kind=Kind.MIX,
+            summary=text,
+            time_share=round(time_share, 3),
+            failure_share=0.0,
+            requests=n_requests,
+            evidence=(Evidence(Kind.MIX, text, n_requests, round(surprise, 1)),),
+            advice=advice,
+        )
+        return suspect if surprise >= SURPRISE_MIN else None
+
+    has_stopped = (k0 >= _COMMON_SHARE * n0) & (_COLLAPSE_FACTOR * k1 * n0 < k0 * n1)
+    if has_stopped.any() and k1[k0 > 0].sum() > n1 / 2:  # else the periods are not comparable
+        request = int((k0 * has_stopped).argmax())
+        if stopped := describe(request, ", so it has stopped", 0.0, _COLLAPSE_ADVICE):
+            return stopped
+    sums = [np.bincount(scene.request[each], scene.request_ns[each], n) for each in periods]
+    mean = np.where(k0 > 0, sums[0] / k0.clip(1), sums[1] / k1.clip(1))
+    was, would_be = sums[0].sum() / n0, (mean * k1).sum() / n1
+    if would_be <= _SLOWER_MIN * was:
         return None
-    text = (
-        f"the mix of traffic changed: {scene.title(request)} went from "
-        f"{100 * k0[request] / before.size:.0f} % to {100 * k1[request] / during.size:.0f} % "
-        f"of the requests, and takes {roughly(int(mean[request]))}"
-    )
-    added = max(sums[1].sum() / during.size, would_be) - was
-    return Suspect(
-        service=None,
-        instance=None,
-        operation=scene.operations[request],
-        kind=Kind.MIX,
-        summary=text,
-        time_share=round(float((would_be - was) / added), 3),
-        failure_share=0.0,
-        requests=int(k1[request]),
-        evidence=(
-            Evidence(Kind.MIX, text, int(k1[request]), round(surprise - needed + SURPRISE_MIN, 1)),
-        ),
-        advice=_ADVICE,
-    )
+    request = int(np.argmax((k1 / n1 - k0 / n0).clip(0) * (mean - was)))
+    share = float((would_be - was) / (max(sums[1].sum() / n1, would_be) - was))
+    return describe(request, f", and takes {roughly(int(mean[request]))}", share, _SLOW_ADVICE)

@@ -39,6 +39,16 @@ def propose_intervals(telemetry: Telemetry) -> list[Interval]:
     bounds = [*edges.tolist(), LATEST]
     found = (_find_interval(*sums, first) for sums in _sum_series(telemetry, bin_of, edges.size))
     intervals = [(bounds[low], bounds[high]) for low, high in filter(None, found)]
+    messages = telemetry.messages
+    if (loose := messages.time_ns[messages.is_error & (messages.row < 0)]).size:
+        counts = np.bincount((np.searchsorted(edges, loose, "right") - 1).clip(0), None, edges.size)
+        sizes = np.bincount(bin_of[scene.root >= 0], None, edges.size)
+        sums = [
+            each[None].astype(np.float64)
+            for each in (sizes, counts, counts + counts**2 / sizes.clip(1))
+        ]
+        if bins := _find_interval(sums[0], sums[1], sums[2], first):
+            intervals.append((bounds[bins[0]], bounds[bins[1]]))
     pauses = np.flatnonzero(np.diff(starts) > _PAUSE_FACTOR * np.median(np.diff(edges))) + 1
     return [*intervals, *((int(starts[i]), LATEST) for i in pauses[pauses >= _BASELINE_MIN][-1:])]
 
@@ -105,12 +115,12 @@ def sharpen_start(telemetry: Telemetry, change: Change, interval: Interval) -> i
     """The start of the request from which on the change's spans are most often bad."""
     scene = telemetry.scene
     if not change.rows.size:
-        return interval[0]
+        return interval[0] if change.since_ns is None else change.since_ns
     peers: Int32 = change.peers[telemetry.start_ns[scene.trace[change.peers]] < interval[1]]
     is_bad = np.isin(peers, change.rows)
     if change.excess_ns.size and change.surprise is not None:  # those before it were not graded
         values = scene.duration if change.target >= 0 or change.fails else scene.own_ns
-        if not scene.is_message[change.rows[0]] and not change.fails:
+        if not change.is_off_path and not change.fails:
             is_bad |= values[peers] >= np.quantile(values[change.rows], 0.1)
     if change.fails:
         is_bad |= scene.failed[peers]

@@ -5,27 +5,27 @@ A span has a *level* of badness, and belongs to a *cell*, such as one operation 
 the greatest likelihood ratio is taken if it is significant, its cells are removed, and the rest is
 scanned again.
 
-The expected rate of a cell is twice that of its baseline or of all baselines together, and never
-below the level's floor. So a rare operation borrows the tail of the others, and a large sample
-makes no small effect significant. The test is beta-binomial, and counts traces, not spans.
+A cell is expected to have twice the odds of its baseline or of all baselines together, and a rate
+of at least the level's floor. So a rare operation borrows the tail of the others, and a large
+sample makes no small effect significant. The test is beta-binomial, and counts traces, not spans.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Float64, Int32, Integers
-from spanproof.diagnosis.why.changes import DURING, SURPRISE_MIN, Split
+from spanproof.arrays import Float64, Int32, Integers, Mask
+from spanproof.diagnosis.why.changes import BEFORE, DURING, SURPRISE_MIN, Split
 from spanproof.diagnosis.why.statistics import beta_binomial_surprise, likelihood_ratio
-from spanproof.table.grouping import number_keys
+from spanproof.table.grouping import mask_of, number_keys, rows_where
 
 _HITS_MAX: Final = 12
 _CANDIDATES_MAX: Final = 40  # that are tested exactly in one round
-_MARGIN: Final = 2.0  # how far a rate may rise by itself
-_RATE_MAX: Final = 0.9
+_ROUNDS_MAX: Final = 100
+_MARGIN: Final = 2.0  # how far the odds may rise by themselves
 _CELL_STRENGTH: Final = 10  # spans at its place's rate that are added to a cell's baseline
 
 
@@ -34,6 +34,7 @@ class Level(NamedTuple):
     prior: float = 1.0  # bad spans that the expected rate is worth; less where places differ more
     baseline_min: int = 1  # spans that a place needs in the first period
     traces_min: int = 2  # that must be bad
+    per_request: bool = False  # the floor is shared by all spans of a place in one request
 
 
 class Hit(NamedTuple):
@@ -44,7 +45,10 @@ class Hit(NamedTuple):
     level: int
     surprise: float
     bad: Int32  # indexes into the scanned rows: those of the second period at that level or above
-    members: Int32  # the same: all of both periods
+    members: Int32  # the same: all of the second period, and the baseline of their places
+
+
+Accept = Callable[[Hit], bool]
 
 
 class Cells:
@@ -61,14 +65,18 @@ class Cells:
 
 
 def scan_operations(
-    split: Split, rows: Int32, level: Integers, levels: Sequence[Level]
+    split: Split,
+    rows: Int32,
+    level: Integers,
+    levels: Sequence[Level],
+    accept: Accept | None = None,
 ) -> Iterator[Hit]:
     """The hypotheses are an operation, that in one instance, an instance, and a service."""
     scene = split.scene
     cells = Cells(rows, scene.operation[rows], scene.instance[rows])
     first, each = rows[cells.example], np.arange(len(cells), dtype=np.int32)
     keys = (scene.operation[first], each, scene.instance[first], scene.service[first])
-    return scan(split, cells, level, levels, [[family] for family in keys])
+    return scan(split, cells, level, levels, [[family] for family in keys], accept)
 
 
 def scan(
@@ -77,55 +85,89 @@ def scan(
     level: Integers,
     levels: Sequence[Level],
     families: Sequence[Sequence[Integers]],
+    accept: Accept | None = None,
 ) -> Iterator[Hit]:
-    """The significant hypotheses, the best first; of equal ones, that of the earlier family.
+    """The significant hypotheses that are accepted, the best first; of equal ones, the earlier.
 
     A family has one or more arrays of keys by cell. A cell belongs to the hypothesis of each key.
     """
-    if not len(cells):
+    if not len(cells) or not level.any():
         return
-    side = split.side[cells.rows]
-    shape = (len(cells), 2, len(levels) + 1)
-    counts = np.bincount(
-        (cells.number * 2 + side) * np.int64(shape[2]) + level, minlength=int(np.prod(shape))
-    )
-    at_least = counts.reshape(shape)[:, :, ::-1].cumsum(axis=2)[:, :, ::-1].astype(np.float64)
-    rates, n_baseline = _expect_rates(cells, at_least[:, 0], levels)
-    n = at_least[:, 1, :1] * (rates < 1)
-    k = at_least[:, 1, 1:] * (rates < 1)
-    cell, hypothesis, names = _list_hypotheses(families)
-    n_tests = np.count_nonzero(np.bincount(cells.place, n[:, -1]))
-    needed = split.surprise_min(int(n_tests))
-    flagged = np.flatnonzero((level > 0) & (side == DURING)).astype(np.int32)
-    for _ in range(_HITS_MAX):
-        sums = [_sum_by(hypothesis, each[cell], len(names)) for each in (k, n, n * rates)]
-        ratios = likelihood_ratio(*sums).round(9)
-        for flat in np.argsort(-ratios, axis=None, kind="stable")[:_CANDIDATES_MAX].tolist():
-            best, nth = divmod(flat, len(levels))
-            if ratios[best, nth] < needed:
-                return
-            chosen = np.zeros(len(cells), np.bool_)
-            chosen[cell[hypothesis == best]] = True
-            chosen &= n[:, nth] > 0
-            bad = flagged[chosen[cells.number[flagged]] & (level[flagged] > nth)]
-            n_traces = split.scene.count_traces(cells.rows[bad])
-            total, expected = sums[1][best, nth], sums[2][best, nth]
-            rate, scale = expected / total, n_traces / bad.size
-            baseline = n_baseline[np.unique(cells.place[chosen])].sum() * scale
-            strength = baseline + levels[nth].prior / rate
-            surprise = beta_binomial_surprise(n_traces, round(total * scale), rate, strength)
-            if surprise >= needed and n_traces >= levels[nth].traces_min:
-                members = np.flatnonzero(chosen[cells.number]).astype(np.int32)
-                family, key = names[best]
-                yield Hit(family, key, nth + 1, surprise - needed + SURPRISE_MIN, bad, members)
-                k[chosen] = n[chosen] = 0
-                break
-        else:
+    search, n_hits = _Search(split, cells, level, levels, families), 0
+    for _ in range(_ROUNDS_MAX):
+        if n_hits == _HITS_MAX or (found := search.find_best()) is None:
             return
+        hit, chosen = found
+        is_accepted = accept is None or accept(hit)
+        search.remove(chosen, len(levels) if is_accepted else hit.level)
+        if is_accepted:
+            n_hits += 1
+            yield hit
+
+
+class _Search:
+    """By cell and level: `k` bad spans of `n` in the second period, and the expected `rates`."""
+
+    def __init__(
+        self,
+        split: Split,
+        cells: Cells,
+        level: Integers,
+        levels: Sequence[Level],
+        families: Sequence[Sequence[Integers]],
+    ) -> None:
+        self.split, self.cells, self.level, self.levels = split, cells, level, levels
+        self.side = split.side[cells.rows]
+        shape = (len(cells), 2, len(levels) + 1)
+        index = (cells.number * 2 + self.side) * np.int64(shape[2]) + level
+        counts = np.bincount(index, minlength=int(np.prod(shape))).reshape(shape)
+        at_least = counts[:, :, ::-1].cumsum(axis=2)[:, :, ::-1].astype(np.float64)
+        self.rates, self.n_baseline = _expect_rates(split, cells, at_least[:, 0], levels)
+        self.n = at_least[:, 1, :1] * (self.rates < 1)
+        self.k = at_least[:, 1, 1:] * (self.rates < 1)
+        self.cell, self.hypothesis, self.names = _list_hypotheses(families)
+        # A hypothesis is one of as many tests as there are places, or others of its family.
+        n_places = np.count_nonzero(np.bincount(cells.place, self.n[:, -1]))
+        family = np.array([family for family, _key in self.names])
+        sizes = np.bincount(family, self._sum(self.n)[:, -1] > 1)
+        self.needed = [split.surprise_min(int(max(n_places, size))) for size in sizes]
+        self.flagged = np.flatnonzero((level > 0) & (self.side == DURING)).astype(np.int32)
+
+    def _sum(self, by_cell: Float64) -> Float64:
+        return _sum_by(self.hypothesis, by_cell[self.cell], len(self.names))
+
+    def remove(self, chosen: Mask, n_levels: int) -> None:
+        self.k[chosen, :n_levels] = self.n[chosen, :n_levels] = 0
+
+    def find_best(self) -> tuple[Hit, Mask] | None:
+        """The significant hypothesis with the greatest likelihood ratio, and its cells."""
+        cells = self.cells
+        k, n, expected = map(self._sum, (self.k, self.n, self.n * self.rates))
+        ratios = likelihood_ratio(k, n, expected).round(9)
+        for flat in np.argsort(-ratios, axis=None, kind="stable")[:_CANDIDATES_MAX].tolist():
+            best, nth = divmod(flat, len(self.levels))
+            if ratios[best, nth] < min(self.needed):
+                break
+            chosen = mask_of(self.cell[self.hypothesis == best], len(cells)) & (self.n[:, nth] > 0)
+            bad = self.flagged[
+                chosen[cells.number[self.flagged]] & (self.level[self.flagged] > nth)
+            ]
+            n_traces = self.split.scene.count_traces(cells.rows[bad])
+            rate, scale = expected[best, nth] / n[best, nth], n_traces / bad.size
+            places = mask_of(cells.place[chosen], self.n_baseline.size)
+            strength = self.n_baseline[places].sum() * scale + self.levels[nth].prior / rate
+            surprise = beta_binomial_surprise(n_traces, round(n[best, nth] * scale), rate, strength)
+            family, key = self.names[best]
+            surprise += SURPRISE_MIN - self.needed[family]
+            if surprise >= SURPRISE_MIN and n_traces >= self.levels[nth].traces_min:
+                is_baseline = places[cells.place][cells.number] & (self.side == BEFORE)
+                members = rows_where(chosen[cells.number] | is_baseline)
+                return Hit(family, key, nth + 1, surprise, bad, members), chosen
+        return None
 
 
 def _expect_rates(
-    cells: Cells, before: Float64, levels: Sequence[Level]
+    split: Split, cells: Cells, before: Float64, levels: Sequence[Level]
 ) -> tuple[Float64, Float64]:
     """(by cell and level, the expected rate, or 1 without a baseline; by place, its spans)."""
     of_place = _sum_by(cells.place, before, int(cells.place.max()) + 1)
@@ -133,9 +175,10 @@ def _expect_rates(
     place = of_place[cells.place, 1:] / n_place.clip(1)
     own = (before[:, 1:] + _CELL_STRENGTH * place) / (before[:, :1] + _CELL_STRENGTH)
     pooled = before[:, 1:].sum(axis=0) / max(before[:, 0].sum(), 1)
-    rates = _MARGIN * np.maximum(np.maximum(place, own), pooled)
-    rates = np.maximum(rates, [each.floor for each in levels])
-    rates = np.minimum(rates, np.maximum(_RATE_MAX, np.maximum(place, own)))
+    usual = np.maximum(np.maximum(place, own), pooled)
+    per_request = (n_place / split.n_requests[BEFORE]).clip(1)
+    floors = [each.floor for each in levels] / per_request ** [each.per_request for each in levels]
+    rates = np.maximum(_MARGIN * usual / (1 + (_MARGIN - 1) * usual), floors)
     has_baseline = n_place >= [each.baseline_min for each in levels]
     return np.where(has_baseline, rates, 1.0), of_place[:, 0]
 

@@ -16,7 +16,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.arrays import Float64, Int32, Int64, Integers, Mask
 from spanproof.diagnosis.why.places import Places
 from spanproof.order.recorded import followers
 from spanproof.recording import Recording
@@ -27,7 +27,10 @@ from spanproof.topics.speed.critical.calls import calls_of
 from spanproof.topics.speed.critical.paths import paths_without_waits
 from spanproof.vocabulary.otlp import SpanKind
 
-_GENERIC: Final = re.compile(r"(?:HTTPS? ?)?[A-Z]* ?/?\**")  # a gateway's name for every request
+_GENERIC: Final = re.compile(
+    r"(?:HTTPS? ?)?[A-Z]*(?: ?/?\*+)?"
+)  # a gateway's name for every request
+_PARALLEL_SHARE: Final = 0.05
 _WRAPPED_SHARE: Final = 0.8  # of a span without children, spent beside one sibling
 
 
@@ -36,7 +39,7 @@ class Scene:
 
     parent     int32  without cycles, and among spans that have both times
     operation  int32  numbers a service and a label; `operations` has their names
-    answer     int32  of a call or a producer: the row of its last answer
+    answer     int32  of a call or a producer: the row of its longest answer
     callee     int32  of the same: the answer's operation, or the usual one if there is no answer
     own_ns     int64  the duration without that of the children
     path_ns    int64  own time on the critical path of its request
@@ -80,7 +83,7 @@ class Scene:
         handed_over = (kind == SpanKind.CONSUMER) | (above == SpanKind.PRODUCER)
         served = (kind == SpanKind.SERVER) & (above == SpanKind.CLIENT)
         served |= (kind == SpanKind.CONSUMER) & (above == SpanKind.PRODUCER)
-        elsewhere = (self.instance != self.instance[parent]) & (kind != SpanKind.CLIENT)
+        elsewhere = self.instance != self.instance[parent]
         self.is_answer = (parent >= 0) & (elsewhere | served)
         self.is_entry = self.is_answer | (parent < 0)
         self.is_message = self.is_answer & (handed_over | followers(self.table))
@@ -88,6 +91,7 @@ class Scene:
         may_call = (kind == SpanKind.CLIENT) | (kind == SpanKind.PRODUCER)
         may_call |= (kind == SpanKind.UNSPECIFIED) & ~self.is_entry
         answers = answers[may_call[parent[answers]]]
+        answers = answers[np.argsort(self.duration[answers], kind="stable")]
         self.answer = np.full(len(self), -1, np.int32)
         self.answer[parent[answers]] = answers
         self.callee = np.where(self.answer >= 0, self.operation[self.answer], np.int32(-1))
@@ -143,8 +147,7 @@ class Scene:
 
     def _cover_children(self) -> Int64:
         """The union of the local children's intervals, plus the durations of the answers."""
-        rows = rows_where(self.is_answer & ~self.is_message)
-        covered = np.bincount(self.parent[rows], self.duration[rows], len(self))
+        covered = self._cover_answers()
         rows = rows_where((self.parent >= 0) & ~self.is_answer)
         siblings = Groups.numbered(rows, self.parent[rows], len(self))
         rows = siblings.sort(self.start, self.start, self.start).rows
@@ -161,6 +164,22 @@ class Scene:
         reach = np.maximum.accumulate(np.append(0, high))[:-1]
         covered += np.bincount(parent, (high - np.maximum(low, reach)).clip(0), len(self))
         return covered.astype(np.int64)
+
+    def _cover_answers(self) -> Float64:
+        """Their sum; or the longest, in an operation whose answers often add up to too much."""
+        rows = rows_where(self.is_answer & ~self.is_message)
+        parent, durations = self.parent[rows], self.duration[rows]
+        total = np.bincount(parent, durations, len(self)).astype(np.float64)
+        several = rows_where(np.bincount(parent, minlength=len(self)) > 1)
+        if several.size:
+            longest, operation = np.zeros(len(self), np.int64), self.operation[several]
+            np.maximum.at(longest, parent, durations)
+            n_overlapping = np.bincount(operation, total[several] > self.duration[several])
+            parallel = several[
+                (n_overlapping > _PARALLEL_SHARE * np.bincount(operation))[operation]
+            ]
+            total[parallel] = longest[parallel]
+        return total
 
     def _find_wrappers(self) -> tuple[Int32, Int64]:
         """(internal spans without children that wait for the call beside them; for how long)."""
@@ -183,13 +202,16 @@ class Scene:
 
     @cached_property
     def request(self) -> Int32:
-        """By trace: the operation that names it. That of a gateway's `/*` is its first callee."""
+        """By trace: the operation that names it. That of a gateway's `/*` is its last callee."""
         root = self.root
         request = np.where(root >= 0, self.operation[root] if len(self) else -1, -1)
         generic = np.array([*(bool(_GENERIC.fullmatch(n)) for n in self.operations), False])
-        rows = rows_where(self.is_answer & np.append(generic[request], False)[self.trace])
-        rows = rows[np.argsort(-self.start[rows], kind="stable")]
-        request[self.trace[rows]] = self.operation[rows]
+        is_own = self.instance == np.append(self.instance, -1)[np.append(root, -1)[self.trace]]
+        rows = rows_where(
+            (self.callee >= 0) & is_own & np.append(generic[request], False)[self.trace]
+        )
+        rows = rows[np.argsort(self.start[rows], kind="stable")]
+        request[self.trace[rows]] = self.callee[rows]
         return request.astype(np.int32)
 
     @cached_property

@@ -2,25 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 import numpy as np
 
 from spanproof.diagnosis.why import figures, headline
 from spanproof.diagnosis.why.blame import Cause, rank_causes
-from spanproof.diagnosis.why.changes import BEFORE, DURING, Change
+from spanproof.diagnosis.why.changes import BEFORE, DURING, MOST, Change
 from spanproof.diagnosis.why.coverage import describe_period, explain_too_few, list_omissions
 from spanproof.diagnosis.why.findings import NewFinding, place_findings
 from spanproof.diagnosis.why.mix import find_mix_change
 from spanproof.diagnosis.why.model import Diagnosis, OperationRow, Symptom
+from spanproof.diagnosis.why.shifts import find_worse_request
 from spanproof.diagnosis.why.suspects import describe_cause, find_symptom, name_place
 from spanproof.diagnosis.why.telemetry import Division, Telemetry
 from spanproof.findings.durations import plural
+from spanproof.order.names import Names
 
 SUSPECTS_MAX: Final = 3
 _HARM_SHARE_MIN: Final = 0.02  # of the first suspect's, for another to be listed
-_SLOWER_MIN: Final = 1.5  # for a request that is slower although no place is
+_EXPLAINED_MIN: Final = 0.5  # of the added time
+_OUTLIER_FACTOR: Final = 10
 
 
 def diagnose(
@@ -32,18 +36,15 @@ def diagnose(
 ) -> Diagnosis:
     split = division.split
     causes = rank_causes(split, [*changes, *place_findings(split, findings, changes)])
-    harmless = [
-        f"no request shows harm at {name_place(split, each.lead)}, but {each.lead.text}"
-        for each in causes
-        if not each.harm and each.lead.is_reason
-    ]
+    doubtful = [each.lead for each in causes if not each.harm and each.lead.is_reason]
+    doubtful += (change for change in changes if change.is_note)
     causes = [each for each in causes if each.harm > _HARM_SHARE_MIN * causes[0].harm]
     suspects = [describe_cause(split, cause) for cause in causes[:SUSPECTS_MAX]]
     if len(suspects) < SUSPECTS_MAX and (mix := find_mix_change(split)):
         suspects.append(mix)
     before, during = (describe_period(telemetry, division, side) for side in (BEFORE, DURING))
     operations, n_operations = figures.tabulate_operations(split)
-    worse = -1 if causes else _find_worse_request(division, operations)
+    worse = -1 if causes else find_worse_request(split)
     symptom, when = _find_symptom(division, causes, worse), _describe_when(division)
     changed = bool(suspects) or worse >= 0
     too_few = "" if changed else explain_too_few(telemetry, division)
@@ -58,10 +59,13 @@ def diagnose(
         first = f"too few requests to say: {too_few}"
     else:
         first = headline.state_no_change(before, during, by_attribute=division.by_attribute)
-    notes = [*division.notes, *harmless[:SUSPECTS_MAX], *notes]
-    notes += [*list_omissions(telemetry, before, during, operations)]
-    if not changed and (n_worse := sum(row.change in figures.WORSE for row in operations)):
-        notes.append(f"{plural(n_worse, 'operation')} got worse, but too little to harm requests")
+    notes = [*division.notes, *notes]
+    notes += (
+        f"no request shows harm, but at {name_place(split, change)} {change.text}"
+        for change in doubtful[:SUSPECTS_MAX]
+    )
+    notes += _list_unexplained(division, causes, operations, changed=changed)
+    notes += list_omissions(telemetry, division, before, during, operations)
     if n_operations > len(operations):
         notes.append(f"the table has {len(operations):,} of {n_operations:,} operations")
     return Diagnosis(
@@ -80,25 +84,43 @@ def diagnose(
     )
 
 
+def _list_unexplained(
+    division: Division, causes: list[Cause], operations: list[OperationRow], *, changed: bool
+) -> Iterator[str]:
+    """What the data shows and no suspect accounts for."""
+    split, scene = division.split, division.split.scene
+    marks = Counter(row.change for row in operations)
+    if marks["slower"] and 0 < (share := sum(c.time_share for c in causes)) < _EXPLAINED_MIN:
+        yield (
+            f"the suspects explain only {headline.write_share(share)} of the added time; "
+            f"{plural(marks['slower'], 'operation')} got slower"
+        )
+    if not changed and (n_worse := sum(marks[mark] for mark in figures.WORSE)):
+        yield f"{plural(n_worse, 'operation')} got worse, but requests as a whole did not"
+    if not changed and marks["faster"] and division.notes and not division.by_attribute:
+        yield "operations got faster, so the recording may begin with an incident"
+    slowest = np.zeros(len(scene.operations), np.int64)
+    before, during = split.requests(BEFORE), split.requests(DURING)
+    np.maximum.at(slowest, scene.request[before], scene.request_ns[before])
+    limit = _OUTLIER_FACTOR * slowest[scene.request[during]]
+    is_outlier = (limit > 0) & (scene.request_ns[during] > limit)
+    for cause in causes:
+        is_outlier &= cause.by_trace[during] < MOST
+    if (outliers := during[is_outlier]).size:
+        worst = outliers[scene.request_ns[outliers].argmax()]
+        trace_id = Names(scene.table).id_of(int(scene.root[worst]), "trace_id")
+        yield (
+            f"{plural(outliers.size, 'request')} took over {_OUTLIER_FACTOR} times as long as any "
+            f"before, and no suspect explains that; the slowest is trace {trace_id}"
+        )
+
+
 def _describe_when(division: Division) -> str:
     if division.by_attribute:
         return f" with {division.names[DURING]}"
     moment_ns = division.moment_ns
-    return "" if moment_ns is None else f" at {headline.write_time_of_day(moment_ns)}"
-
-
-def _find_worse_request(division: Division, operations: list[OperationRow]) -> int:
-    """A kind of request that clearly became slower or fails more often, or −1."""
-    scene = division.split.scene
-    kinds = np.unique(scene.request[division.split.requests(DURING)]).tolist()
-    numbers = {(scene.service_name(kind), scene.operations[kind]): kind for kind in kinds}
-    for row in operations:
-        is_slow = (row.during.p50_ns or 0) >= _SLOWER_MIN * (row.before.p50_ns or 0)
-        if row[:2] in numbers and (
-            row.change == "more errors" or (row.change == "slower" and is_slow)
-        ):
-            return int(numbers[row[:2]])
-    return -1
+    word = "around" if division.is_estimate else "at"
+    return "" if moment_ns is None else f" {word} {headline.write_time_of_day(moment_ns)}"
 
 
 def _find_symptom(division: Division, causes: list[Cause], worse: int) -> Symptom | None:

@@ -12,6 +12,7 @@ from spanproof.diagnosis.why.attributes import find_attribute
 from spanproof.diagnosis.why.blame import Cause
 from spanproof.diagnosis.why.changes import BEFORE, Change, Split, find_only
 from spanproof.diagnosis.why.model import Evidence, Example, Kind, Step, Suspect
+from spanproof.diagnosis.why.places import UNNAMED
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.order.names import Names
 
@@ -78,7 +79,7 @@ def name_place(split: Split, change: Change) -> str:
     instance = places.instances[change.instance].name if change.instance >= 0 else None
     if instance is None:
         return service
-    if instance.startswith(service):
+    if instance.startswith(service) or service == UNNAMED:
         return instance
     own = split.is_compared & (scene.service == change.service) & (split.side != BEFORE)
     if find_only(np.append(scene.instance[own], change.instance)) >= 0:

@@ -35,6 +35,7 @@ class Division:
     of_point: Sides
     names: tuple[str, str] = ("before", "during")
     moment_ns: int | None = None
+    is_estimate: bool = False  # the moment was found, not given
     by_attribute: bool = False
     notes: tuple[str, ...] = ()
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import fields
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any, Final, Literal, Unpack
 
 from spanproof.diagnosis.why.changes import BEFORE, Change
@@ -32,7 +32,7 @@ def why(
     before: Source | None = None,
     during: Source | None = None,
     at: str | int | datetime | None = None,
-    window: str | None = None,
+    window: str | timedelta | None = None,
     by: str | None = None,
     names: Names = None,
     **options: Unpack[Options],
@@ -133,7 +133,7 @@ def _prepare(first: Recording, second: Recording | None = None) -> Telemetry:
 
 
 def _place_moment(
-    telemetry: Telemetry, at: str | int | datetime, window: str | None
+    telemetry: Telemetry, at: str | int | datetime, window: str | timedelta | None
 ) -> tuple[Interval, Interval]:
     starts = telemetry.start_ns[telemetry.scene.root >= 0]
     if not starts.size:
@@ -142,7 +142,7 @@ def _place_moment(
     time_ns = parse_moment(at, first, last)
     if not first < time_ns <= last:
         raise UsageError(
-            f"{moment(time_ns)} is not within the requests, "
+            f"{moment(time_ns)} does not divide the requests, "
             f"which start from {moment(first)[:19]}Z to {moment(last)[:19]}Z",
             "a time without an offset is in UTC; for local time, write for example 14:05+02:00",
         )

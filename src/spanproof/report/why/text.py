@@ -25,8 +25,12 @@ class Inputs(NamedTuple):
 
 def render(diagnosis: Diagnosis, *, top: int = 10, inputs: Inputs = Inputs()) -> str:  # noqa: B008 - immutable
     lines = [diagnosis.headline]
-    for nth, suspect in enumerate(diagnosis.suspects):
-        lines += ["", *(_describe_other(suspect) if nth else _describe_first(suspect, inputs))]
+    for suspect in diagnosis.suspects[:1]:
+        is_stated = diagnosis.headline.endswith(suspect.summary.partition(": ")[2])
+        lines += [] if is_stated else ["", f"cause: {suspect.summary}"]
+        lines += _describe_first(suspect, inputs)
+    for suspect in diagnosis.suspects[1:]:
+        lines += ["", *_describe_other(suspect)]
     lines += ["", *map(_describe_period, (diagnosis.before, diagnosis.during))]
     if diagnosis.operations:
         lines += _tabulate(diagnosis.operations, top)
@@ -35,7 +39,6 @@ def render(diagnosis: Diagnosis, *, top: int = 10, inputs: Inputs = Inputs()) ->
 
 
 def _describe_first(suspect: Suspect, inputs: Inputs) -> Iterator[str]:
-    yield f"cause: {suspect.summary}"
     yield from (f"  also: {evidence.text}" for evidence in suspect.evidence[1:])
     yield f"  harm: {_describe_harm(suspect)}"
     if attribute := suspect.attribute:

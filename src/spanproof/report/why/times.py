@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Final
 
@@ -23,8 +23,10 @@ _UNITS: Final = {"sec": "s", "second": "s", "min": "m", "minute": "m", "hour": "
 _EXAMPLES: Final = "write 14:05, 14:05:30+02:00, 2026-03-01T14:05, a Unix time, or '10m ago'"
 
 
-def parse_duration(text: str) -> int:
+def parse_duration(text: str | timedelta) -> int:
     """Nanoseconds of "90s", "10m", "1h30m" or "5 minutes". Raises UsageError."""
+    if isinstance(text, timedelta):
+        text = f"{text.total_seconds():f}s"
     short = re.sub(r"(second|minute|hour|sec|min)s?", lambda m: _UNITS[m[1]], str(text).lower())
     with suppress(TraceError):
         if 0 < (length := go_duration_ns(short.replace(" ", ""), "")) < 2**62:
@@ -43,7 +45,7 @@ def parse_moment(given: str | int | datetime, first_ns: int, last_ns: int) -> in
         return int(Decimal(text) * 10 ** (9 - 3 * ((len(number[1]) - 9) // 3)))
     if found := _TIME.fullmatch(text):
         *date, hour, minute, seconds, half, zone = found.groups("")
-        hours = int(hour) % 12 + 12 * (half == "PM") if half else int(hour)
+        hours = int(hour) % 12 + 12 * (half == "PM") if half and int(hour) <= 12 else int(hour)
         day = "-".join(date) if date[0] else moment(last_ns)[:10]
         with suppress(TraceError):
             clock = f"{hours:02}:{minute}{seconds.replace(',', '.') or ':00'}"
