@@ -54,13 +54,16 @@ def measure_recorded(_n_spans: int, _repeats: int) -> None:
     if missing(folder := SHARED / "incidents"):
         return
     cases = list(csv.DictReader((folder / "cases.csv").read_text().splitlines()))
-    for signals, files, goal in (("all signals", "*", 42), ("traces alone", "traces.*", 33)):
+    for title, files, is_divided, goal in (
+        ("all signals", "*", True, "≥ 42"),
+        ("traces alone", "traces.*", True, "≥ 33"),
+        ("as one recording without a moment", "*", False, ""),
+    ):
         counts: Counter[str] = Counter()
         for case in cases:
-            before, during = (
-                str(folder / case["case"] / each / files) for each in ("before", "during")
-            )
-            answer = spanproof.why(before=before, during=during, names=False)
+            paths = [str(folder / case["case"] / each / files) for each in ("before", "during")]
+            given = {"before": paths[0], "during": paths[1]} if is_divided else {"source": paths}
+            answer = spanproof.why(**given, names=False)
             named = [suspect.service for suspect in answer.suspects]
             if case["fault"] == "none":
                 counts.update(quiet=1, alarms=answer.changed)
@@ -69,11 +72,11 @@ def measure_recorded(_n_spans: int, _repeats: int) -> None:
                     faults=1, first=named[:1] == [case["service"]], three=case["service"] in named
                 )
         row(
-            f"`why` on {counts['faults']} faults of Nezha's data, {signals}",
+            f"`why` on {counts['faults']} faults of Nezha's data, {title}",
             f"first in {counts['first']}; among three in {counts['three']}; "
             f"{counts['alarms']} false alarms in {counts['quiet']}",
             "",
-            f"≥ {goal}",
+            goal,
         )
 
 

@@ -60,6 +60,8 @@ SECTIONS: Final = (
                 "the size of the input", "as large"),
             Row("critical_path", 1, "Find critical paths",
                 "CRISP's algorithm in Python: {1} spans/s"),
+            Row("why", 0, "`spanproof why` on 1,000,000 spans against 1,000,000",
+                "`spanproof check` on both files: {1}", LONGER),
         ),
         "Rows that compare all checks with a few give processor time. "
         "Commands are timed without a terminal. On a terminal they also import rich, which adds to "

@@ -32,10 +32,16 @@ def test_it_finds_the_moment(faults):
 
 
 def test_it_finds_an_incident_that_has_ended():
-    report = why(join((100, {}), (40, SLOW), (160, {})))
+    report = why(join((100, {}), (60, SLOW), (140, {})))
     assert abs(report.moment_ns - (T0 + 100 * STEP_NS)) <= 2 * STEP_NS
-    assert 30 <= report.during.requests <= 50
+    assert 50 <= report.during.requests <= 70
     assert "seems to end" in report.notes[0]
+
+
+def test_a_hiccup_is_a_note():
+    report = why(join((200, {}), (20, SLOW), (180, {})))
+    assert not report.changed
+    assert report.notes[1].startswith("for a few seconds around 20:27:30 UTC, at stock-1 own time")
 
 
 def test_a_quiet_recording_has_no_moment():

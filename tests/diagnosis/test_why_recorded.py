@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 from benchmarks.incident_scores import blames_in_quiet, score_incident
@@ -59,3 +60,17 @@ def test_recorded_incidents():
         n_named += [each.service for each in report.suspects[:1]] == [case["service"]]
     assert n_named >= 42
     assert n_alarms == 0
+
+
+def test_the_manual_has_the_measured_figures():
+    stored = json.loads((ROOT / "benchmarks/figures.json").read_text("utf-8"))
+    page = (ROOT / "docs/why.md").read_text("utf-8")
+    table = [line for line in page.splitlines() if re.search(r"\| \d+ of [\d,]+ \|$", line)]
+    *recorded, simulated = table
+    for line, row in zip(recorded, stored["why_recorded"]["rows"], strict=True):
+        first, _three, alarms, quiet = re.findall(r"\d+", row[1])
+        assert f"| {first} (" in line
+        assert line.endswith(f"| {alarms} of {quiet} |")
+    incidents, pairs = stored["why_simulated"]["rows"][:2]
+    assert re.findall(r"[\d.]+ %", simulated) == re.findall(r"[\d.]+ %", " ".join(incidents[1:3]))
+    assert simulated.endswith(f"| {pairs[1].split()[-1]} of 1,000 |")

@@ -20,7 +20,7 @@ last request. Without an offset it is in UTC.
 
 {usage.SEE_FORMATS}
 
-Exit status: 0 nothing changed, 1 something changed, 2 usage or unreadable input, 3 too few \
+Exit status: 0 nothing got worse, 1 something changed, 2 usage or unreadable input, 3 too few \
 requests to say.
 """
 

@@ -8,7 +8,6 @@ Loads nothing from anywhere, and its content policy forbids that it could. Every
 from __future__ import annotations
 
 from collections.abc import Sequence
-from importlib.resources import files
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from spanproof.drawing.spacetime.style import STYLE
@@ -31,11 +30,13 @@ from spanproof.report.groups import (
 from spanproof.report.model import Report
 from spanproof.report.page_causes import MESSAGE_MAX, Card, cards, numbered
 from spanproof.report.page_spans import Drawn
+from spanproof.report.templates import fill_page, read_markup
 from spanproof.topics.threads.pictures.style import BOTH
 
 if TYPE_CHECKING:
     from spanproof.topics.threads.pictures.model import Picture
 
+_PACKAGE: Final = "spanproof.report"
 # Told apart with any kind of colour vision (after Okabe and Ito, 2008, whose vermilion is
 # left to errors, and Tol); beyond, they come again, striped.
 _N_COLOURS: Final = 9
@@ -60,20 +61,7 @@ class Shown(NamedTuple):
 
 def render(report: Report) -> str:
     """The page. O(findings + bars); imports Jinja."""
-    from jinja2 import Environment, FunctionLoader, StrictUndefined
-
-    environment = Environment(
-        loader=FunctionLoader(_markup),
-        autoescape=True,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-    )
-    return environment.get_template("page.html.j2").render(page(report)).rstrip() + "\n"
-
-
-def _markup(name: str) -> str:
-    return files(__package__).joinpath(f"markup/{name}").read_text("utf-8")
+    return fill_page(_PACKAGE, page(report))
 
 
 def page(report: Report) -> dict[str, Any]:
@@ -118,9 +106,9 @@ def page(report: Report) -> dict[str, Any]:
         "inputs": [_input(read) for read in report.inputs],
         "normalisation": [(printable(label(k)), n) for k, n in report.normalisation.items()],
         "figures_told": [(printable(k), words(v, k)) for k, v in report.figures.items()],
-        "style": _markup("page.css")
+        "style": read_markup(_PACKAGE, "page.css")
         + (BOTH if report.threads else STYLE if any(d.spacetime for d in drawings) else ""),
-        "script": _markup("page.js"),
+        "script": read_markup(_PACKAGE, "page.js"),
         "colours": colours,
         "plural": plural,
     }

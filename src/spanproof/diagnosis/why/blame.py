@@ -26,6 +26,7 @@ _DEPTH_MAX: Final = 200
 _BELOW_SHARE: Final = 0.5  # of failed calls, that have the cause's spans below them
 _LOAD_SHARE: Final = 0.3  # of a service's usual busy time, that the cause must add
 _NOTICEABLE_SHARE: Final = 0.03  # of its requests' time; a cause that adds less has no share of it
+_DIRECT_SHARE: Final = 0.9
 _OFF_PATH_WEIGHT: Final = 0.1  # of time that no request waited for
 
 
@@ -95,7 +96,9 @@ def rank_causes(split: Split, changes: list[Change]) -> list[Cause]:
         harm = _add_up([harms[change] for change in own])
         cause.harm = weigh(own)
         cause.failure_share = int(harm.failed.sum()) / max(n_failed, int(total.failed.sum()), 1)
-        cause.is_direct = bool(harms[cause.main].added_ns.sum() >= 0.9 * harm.added_ns.sum())
+        cause.is_direct = bool(
+            harms[cause.main].added_ns.sum() >= _DIRECT_SHARE * harm.added_ns.sum()
+        )
         slowing = harm.added_ns / (harm.added_ns + split.usual_request_ns)
         cause.by_trace = np.where(harm.failed, 1, slowing + harm.other / 10)
         actual, usual = (
@@ -153,7 +156,7 @@ def _trace_back(split: Split, changes: list[Change]) -> dict[Change, Change]:
         entries = rows_where(split.is_compared & scene.is_entry & (split.side == BEFORE))
         n_services = len(scene.places.services)
         before_ns = np.bincount(scene.service[entries], scene.duration[entries], n_services)
-        busy_ns = before_ns * split.requests(DURING).size / max(split.requests(BEFORE).size, 1)
+        busy_ns = before_ns * split.n_requests[DURING] / max(split.n_requests[BEFORE], 1)
         reaches = {change: _find_reach(split, change) for change in changes}
         for change in waiting:
             fits = {
@@ -200,9 +203,8 @@ def _measure_fit(
     scene = split.scene
     if effect.kind is Kind.OWN_TIME:  # the pause between two attempts
         return float(cause.fails * reach.is_above[effect.rows].mean() / _BELOW_SHARE)
-    if (
-        cause.kind is Kind.RESOURCE and cause.weight
-    ):  # a process without CPU is late at both ends of its calls
+    if cause.kind is Kind.RESOURCE and cause.weight:
+        # A process without CPU is late at both ends of its calls.
         answer = scene.answer[effect.rows]
         ends = scene.instance[np.stack([effect.rows, np.where(answer >= 0, answer, effect.rows)])]
         touches = np.isin(ends, scene.instance[cause.rows]).any(axis=0)

@@ -2,6 +2,7 @@
 
 A pattern such as a queue appears when a threshold is crossed, which chance can do. So it is a cause
 by itself only in an operation that is new. Elsewhere it is evidence for a measured change.
+Retries and abandoned work count by themselves too, if a request failed and no span did before.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ def place_findings(
     scene = split.scene
     if not (split.side == BEFORE).any():
         return
-    changed = {change.service for change in measured}
+    changed = {change.service for change in measured if not change.is_note}
     for finding in findings:
         rows = finding.rows[split.side[finding.rows] == DURING]
         if not rows.size:
@@ -53,7 +54,7 @@ def place_findings(
         if finding.severity is Severity.ERROR:
             stands_alone = True
         elif finding.code in _AT_CALLEE:
-            is_repeated = rows.size > 2
+            is_repeated = rows.size > 2  # more than one call and its answer
             stands_alone = (
                 has_failed and is_repeated and not scene.failed[split.side == BEFORE].any()
             )
@@ -81,7 +82,7 @@ def place_findings(
 
 
 def _is_new(split: Split, during: Int32) -> bool:
-    n0, n1 = (split.requests(side).size for side in (BEFORE, DURING))
+    n0, n1 = split.n_requests
     return fisher_surprise(0, n0, min(split.scene.count_traces(during), n1), n1) >= SURPRISE_MIN - 1
 
 

@@ -2,7 +2,7 @@
 
 Every operation gives four series: its own time, its failures, its error logs, and its number of
 calls and log records. Requests are put into bins by their start. The best intervals by a two-sample
-z statistic are only proposals: the full comparison decides, and pays for the number of bins.
+z statistic are only proposals: the full comparison decides, and pays for all intervals.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ from spanproof.diagnosis.why.changes import Change
 from spanproof.diagnosis.why.telemetry import LATEST, Interval, Telemetry
 from spanproof.table.grouping import mask_of, number_keys, rows_where
 
-N_BINS: Final = 40
+_N_BINS: Final = 40
+N_INTERVALS: Final = _N_BINS**2 // 2
 _BASELINE_MIN: Final = 8  # requests
 _SERIES_MAX: Final = 4000  # of one sort, the busiest
 _JITTER_NS: Final = 1e6
@@ -31,7 +32,7 @@ def propose_intervals(telemetry: Telemetry) -> list[Interval]:
     starts = np.sort(telemetry.start_ns[scene.root >= 0])
     if starts.size < 2 * _BASELINE_MIN:
         return []
-    edges = np.unique(starts[np.arange(N_BINS) * starts.size // N_BINS])
+    edges = np.unique(starts[np.arange(_N_BINS) * starts.size // _N_BINS])
     if edges.size == 1:
         return []
     bin_of = (np.searchsorted(edges, telemetry.start_ns, "right") - 1).clip(0)

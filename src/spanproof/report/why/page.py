@@ -6,13 +6,13 @@ through `printable` and Jinja's escaping. The markup and its style are in markup
 
 from __future__ import annotations
 
-from importlib.resources import files
 from typing import Any, Final
 
 from spanproof.diagnosis.why.model import Diagnosis, Kind, Period, Suspect
 from spanproof.drawing.waterfall.figure import service_name
 from spanproof.findings.durations import moment, plural, roughly
 from spanproof.findings.printable import printable
+from spanproof.report.templates import fill_page, read_markup
 from spanproof.report.why.distributions import distributions
 from spanproof.report.why.figures import operation_name, percent, place_name
 from spanproof.report.why.flame import flames
@@ -38,20 +38,7 @@ _KINDS: Final = {
 
 def render(diagnosis: Diagnosis) -> str:
     """The page. The same diagnosis gives the same bytes. Imports Jinja."""
-    from jinja2 import Environment, FunctionLoader, StrictUndefined
-
-    environment = Environment(
-        loader=FunctionLoader(_markup),
-        autoescape=True,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-    )
-    return environment.get_template("page.html.j2").render(_values(diagnosis)).rstrip() + "\n"
-
-
-def _markup(name: str, package: str = "spanproof.report.why") -> str:
-    return files(package).joinpath(f"markup/{name}").read_text("utf-8")
+    return fill_page(__package__, _values(diagnosis))
 
 
 def _values(diagnosis: Diagnosis) -> dict[str, Any]:
@@ -80,7 +67,7 @@ def _values(diagnosis: Diagnosis) -> dict[str, Any]:
         "flames": flames(diagnosis),
         "operations": operation_table(diagnosis.operations),
         "notes": [_sentence(note) for note in diagnosis.notes],
-        "style": _markup("page.css", "spanproof.report") + _markup("why.css"),
+        "style": read_markup("spanproof.report", "page.css") + read_markup(__package__, "why.css"),
         "plural": plural,
     }
 

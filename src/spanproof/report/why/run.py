@@ -22,6 +22,7 @@ from spanproof.report.why.checks import find_new, read_plan
 from spanproof.report.why.result import WhyReport
 from spanproof.report.why.times import parse_duration, parse_moment
 
+_PEAK_RATIO: Final = 1.25  # of its memory to that of `check`
 _SMALL_BYTES: Final = 32 * 10**6
 Names = str | Literal[False] | None
 
@@ -117,12 +118,11 @@ def _refuse_large(inputs: list[Any], recording: Recording) -> None:
     files = [path for paths in inputs for path in expand(paths)]
     if files.count("-") > 1:
         raise UsageError("standard input can be only one of the periods", "save one to a file")
-    # Two inputs are joined into a third table.
-    table_bytes = sum(map(estimate_table_bytes, inputs)) * (1 + len(inputs))
+    table_bytes = int(sum(map(estimate_table_bytes, inputs)) * _PEAK_RATIO)
     if table_bytes > _SMALL_BYTES and (reason := explain_size(files, recording.how, table_bytes)):
         raise LimitError(
             f"why works in memory, but {reason}",
-            hint="give it shorter periods, or a sample of whole traces",
+            hint="use shorter periods or a sample of traces; --max-bytes allows large files",
         )
 
 
