@@ -25,6 +25,7 @@ GROUPS: Final = {
     },
     "Traces": {
         "docs/requests": "Bugs in requests",
+        "docs/why": "What changed",
         "docs/latency": "Latency",
         "docs/clocks": "Clock skew",
         "docs/view": "View and compare traces",

@@ -145,7 +145,8 @@ def test_config_replaces_the_projects_settings(command, folder):
         assert "sent no telemetry" in answer.err
         run = "spanproof serve --config"
     else:
-        assert folder.run(f"{run} examples/consistency/spanproof.toml").status in (0, 1)
+        status = folder.run(f"{run} examples/consistency/spanproof.toml").status
+        assert status in ((3,) if command == "why" else (0, 1))  # too few requests for it
     assert folder.run(f"{run} other.toml").err.startswith("spanproof: other.toml:1")
 
 

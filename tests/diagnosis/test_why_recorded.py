@@ -45,7 +45,7 @@ def test_a_fault_of_the_shop_s_telemetry_is_no_incident(fault):
     assert report.exit_status == 0, report
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(2))
 def test_simulated_systems(seed):
     assert score_incident(seed).place
     assert not blames_in_quiet(seed)

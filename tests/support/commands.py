@@ -94,6 +94,9 @@ class FileArgument(NamedTuple):
             words = ["--list", self.flag, path]
         elif (self.command, self.flag) == ("convert", "--output"):
             words = [TRACE, self.flag, path]
+        elif self.command == "why" and self.flag in ("--before", "--during"):  # both are needed
+            words = ["--before", TRACE, "--during", TRACE]
+            words[words.index(self.flag) + 1] = path
         elif self.flag:
             words += [self.flag, path]
         else:
