@@ -129,6 +129,11 @@ def test_a_time_of_day_may_lie_before_midnight():
     assert parse_duration("1h30m") == parse_duration("90 min") == 5400 * S
 
 
+def test_a_window_names_the_checks_that_it_skips():
+    window = spanproof.Recording(join((40, {})), names=False, missing="both")
+    assert any("only `pattern` was run" in note for note in spanproof.why(window).notes)
+
+
 def test_the_json_has_the_report_s_values():
     report = why(join((60, {}), (60, SLOW)))
     document = json.loads(report.json())

@@ -40,6 +40,8 @@ def find_new(
     judgements = _run_checks(plan, during, names)
     stopped = (each for each in judgements if each.lacking.startswith(("stopped", "out of memory")))
     notes = [f"the check {each.check} has no answer: {each.lacking}" for each in stopped]
+    if during.how.missing:
+        notes.append("some traces are left out, so of the checks only `pattern` was run")
     if not (findings := _index_findings(plan, during, judgements)):
         return [], notes
     before, names = open_before(), [each.check for each in judgements if each.findings]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import pickle
 import subprocess
 import sys
@@ -16,6 +15,7 @@ from typing import IO, Final, cast
 
 import msgspec
 
+from spanproof.serve.children import start_child
 from spanproof.serve.judge.findings import StoredFinding, read_findings
 from spanproof.serve.judge.messages import (
     Checking,
@@ -127,7 +127,7 @@ class JudgeProcess:
         with self._lock:
             if self._stopping.is_set():
                 return "was stopped"
-            child = self._child = _start_child()
+            child = self._child = start_child(_COMMAND)
         requests, answers = cast("IO[bytes]", child.stdin), cast("IO[bytes]", child.stdout)
         try:
             with suppress(OSError):  # it has died already
@@ -166,14 +166,3 @@ class JudgeProcess:
                     self._on_finding(finding)
                 except Exception as error:  # noqa: BLE001 - the checks must go on
                     self._notify(f"cannot report the finding {finding.code}: {error}")
-
-
-def _start_child() -> subprocess.Popen[bytes]:
-    """A new interpreter, which inherits neither the store's lock nor the server's sockets."""
-    return subprocess.Popen(  # noqa: S603 - a fixed command
-        _COMMAND,
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        env=os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, sys.path))},
-        creationflags=getattr(subprocess, "BELOW_NORMAL_PRIORITY_CLASS", 0),
-    )

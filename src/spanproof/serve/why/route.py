@@ -6,7 +6,6 @@ be stopped at any moment, and gives all its memory back.
 
 from __future__ import annotations
 
-import os
 import pickle
 import subprocess
 import sys
@@ -17,6 +16,7 @@ from typing import Final
 
 from spanproof.errors import UsageError
 from spanproof.serve.api.parameters import read_comparison
+from spanproof.serve.children import start_child
 from spanproof.serve.replies import RETRY_SECONDS
 from spanproof.serve.web import Request, Response, error_response
 from spanproof.serve.why.task import AT_ONCE, Task
@@ -42,7 +42,7 @@ class WhyRoute:
             if self._is_closed or len(self._children) >= self._at_once:
                 refusal = error_response(503, "the server cannot start a comparison now; ask again")
                 return replace(refusal, headers=(("retry-after", str(RETRY_SECONDS)),))
-            self._children.add(child := _start_child())
+            self._children.add(child := start_child(_COMMAND))
         try:
             with child:
                 return self._wait_for(child, pickle.dumps((self._task, periods, form)))
@@ -72,13 +72,3 @@ class WhyRoute:
             return error_response(500, f"the comparison ended with status {child.returncode}")
         response: Response = pickle.loads(output)  # noqa: S301 - the child's
         return response
-
-
-def _start_child() -> subprocess.Popen[bytes]:
-    return subprocess.Popen(  # noqa: S603 - a fixed command
-        _COMMAND,
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        env=os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, sys.path))},
-        creationflags=getattr(subprocess, "BELOW_NORMAL_PRIORITY_CLASS", 0),
-    )
