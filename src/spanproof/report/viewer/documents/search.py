@@ -1,0 +1,42 @@
+"""One step of a search, and the result of importing a file."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+
+class Hit(Struct, frozen=True):
+    """A trace, by its longest matching span; without conditions on spans, by its root."""
+
+    trace_id: str
+    span_id: str
+    service: str
+    name: str
+    start_us: int | None
+    duration_ns: int | None
+    failed: bool
+    findings: list[str]  # the ids of those with a case in the trace
+
+
+class Hits(Struct, frozen=True):
+    """Ask again with `cursor` until it is None. `progress` is from 0 to 1.
+
+    If this step's `n_matches` are too many, `hits` has the newest, the slowest, some that failed,
+    and an even sample of the rest. A trace may occur in two steps.
+    """
+
+    hits: list[Hit]
+    n_matches: int
+    cursor: str | None
+    progress: float
+    notes: list[str]
+
+
+class Imported(Struct, frozen=True):
+    """What was stored of a file. `notes` name what was not."""
+
+    format: str
+    spans: int
+    log_records: int
+    data_points: int
+    notes: list[str]

@@ -1,0 +1,1 @@
+"""`/api/view/`: the documents of the page, from the store and its findings."""
