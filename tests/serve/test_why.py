@@ -22,6 +22,7 @@ from spanproof.serve.why.comparing import compare_periods
 from spanproof.serve.why.excerpt import Excerpt
 from spanproof.serve.why.route import WhyRoute
 from spanproof.serve.why.task import Periods, Task
+from spanproof.serve.workers import Workers
 
 TOKEN = {"Authorization": "Bearer secret"}
 MINUTE = 60 * SECOND
@@ -225,12 +226,12 @@ def test_too_many_metrics_are_sampled_by_batch(shop, at):
 
 
 def test_a_comparison_is_stopped_at_its_limit_and_frees_its_place(shop):
-    route = WhyRoute(Task(directory=shop, seconds_max=0), at_once=1)
+    route = WhyRoute(Task(directory=shop, seconds_max=0), Workers(1))
     for _ in range(2):
         answer = route.answer(Request("GET", "/api/why"))
         assert (answer.status, b"stopped after 0 s" in answer.body) == (503, True)
 
 
 def test_a_busy_server_asks_for_a_retry(shop):
-    answer = WhyRoute(Task(directory=shop), at_once=0).answer(Request("GET", "/api/why"))
+    answer = WhyRoute(Task(directory=shop), Workers(0)).answer(Request("GET", "/api/why"))
     assert (answer.status, "retry-after" in dict(answer.headers)) == (503, True)

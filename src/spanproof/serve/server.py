@@ -27,6 +27,7 @@ from spanproof.serve.site import Routes
 from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
 from spanproof.serve.why.route import WhyRoute
 from spanproof.serve.why.task import PATH, Task
+from spanproof.serve.workers import Workers
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,13 +76,14 @@ class Server:
             self._reader = StoreReader(directory)
             self._receiver = Receiver(self._writer.append, options.limits, self._notify)
             query = QueryApi(directory, self._reader)
-            why = WhyRoute(self._describe_comparisons())
+            workers = Workers()
+            why = WhyRoute(self._describe_comparisons(), workers)
             routes = Routes(
                 self.read_status, lambda: read_findings(directory), query.answer, {PATH: why.answer}
             )
             self.http = HttpDoor(options.http, self._receiver, routes.answer, options.access)
             stack.callback(self.http.stop)
-            stack.callback(why.close)  # before the door waits for its requests
+            stack.callback(workers.close)  # before the door waits for its requests
             self.grpc = GrpcDoor(options.grpc, self._receiver, options.access)
             stack.callback(self.grpc.stop)
             if self._judge:

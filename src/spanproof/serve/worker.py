@@ -1,13 +1,13 @@
-"""The comparing process. It reads one question from standard input, and writes one response."""
+"""A process of `Workers`. It reads one call from standard input, and writes its result."""
 
 from __future__ import annotations
 
 import os
 import pickle
+import pkgutil
 import signal
 import sys
 import threading
-import time
 from contextlib import suppress
 from typing import Final
 
@@ -21,18 +21,16 @@ def main() -> None:
         with suppress(OSError):
             os.nice(_NICENESS)
     output = os.fdopen(os.dup(1), "wb")
-    os.dup2(2, 1)  # whatever a check prints must not get into the response
-    task, periods, form = pickle.load(sys.stdin.buffer)  # noqa: S301 - the parent's
+    os.dup2(2, 1)  # whatever the function prints must not get into the result
+    function, arguments, seconds = pickle.load(sys.stdin.buffer)  # noqa: S301 - the parent's
     # A server that was killed can no longer enforce the limit.
-    timer = threading.Timer(task.seconds_max + _GRACE_S, os._exit, [1])
+    timer = threading.Timer(seconds + _GRACE_S, os._exit, [1])
     timer.daemon = True
     timer.start()
 
-    from spanproof.serve.why.comparing import answer_question
-
-    response = answer_question(task, periods, form, time.time_ns())
+    result = pkgutil.resolve_name(function)(*arguments)
     with suppress(OSError), output:  # the server is gone
-        pickle.dump(response, output)
+        pickle.dump(result, output)
 
 
 if __name__ == "__main__":
