@@ -301,7 +301,7 @@ def test_json_and_large_requests_do_not_stall_the_others(monkeypatch, threads, r
         assert slow.result().status == 200
 
 
-def test_slow_queries_stall_neither_exports_nor_probes(monkeypatch, threads):
+def test_slow_queries_stall_neither_exports_nor_probes_nor_the_page(monkeypatch, threads):
     monkeypatch.setattr("spanproof.serve.asgi._QUERIES_MAX", 4)
     entered, released = threading.Semaphore(0), threading.Event()
 
@@ -314,9 +314,10 @@ def test_slow_queries_stall_neither_exports_nor_probes(monkeypatch, threads):
     with open_doors(site=site) as doors:
         slow = [threads.submit(doors.ask, "GET", "/slow") for _ in range(4)]
         assert all(entered.acquire(timeout=PATIENCE) for _ in slow)
-        answers = doors.post(b"{}", JSON), doors.ask("GET", "/readyz"), doors.ask("GET", "/")
+        paths = "/readyz", "/", "/static/main.js", "/api/status", "/api/view/findings", "/other"
+        answers = doors.post(b"{}", JSON), *(doors.ask("GET", path) for path in paths)
         released.set()
-        assert [answer.status for answer in answers] == [200, 200, 503]
+        assert [answer.status for answer in answers] == [200] * 6 + [503]
         assert {one.result().status for one in slow} == {200}
 
 

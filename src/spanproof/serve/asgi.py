@@ -6,7 +6,7 @@ The event loop only validates small protobuf requests; all other work runs in th
 from __future__ import annotations
 
 import asyncio
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
@@ -18,7 +18,7 @@ from spanproof.serve.access import Access
 from spanproof.serve.limits import Reservation
 from spanproof.serve.protocol import COMPRESSIONS, Receiver, Reply
 from spanproof.serve.replies import JSON, PROTOBUF, RETRY_SECONDS, Reason, RefusalError
-from spanproof.serve.web import Request, Response, Site, error_response
+from spanproof.serve.web import FILE_TYPE, IMPORT_PATH, Request, Response, Site, error_response
 
 Message: TypeAlias = Mapping[str, Any]
 Receive: TypeAlias = Callable[[], Awaitable[Message]]
@@ -30,16 +30,26 @@ _SIGNALS: Final = {"/v1/traces": "traces", "/v1/metrics": "metrics", "/v1/logs":
 _PROBES: Final = ("/healthz", "/readyz")
 _PAGES: Final = ("/", "/api/why")
 _INLINE_BYTES_MAX: Final = 1 << 20  # about 2 ms; a thread would cost a small request more
-_QUERIES_MAX: Final = 64  # running or waiting
+# Each kind of work has its own threads, so that it never waits behind a slower kind.
+_THREADS: Final = {"export": 2, "probe": 1, "page": 4, "search": 2, "child": 8, "query": 4}
+_POOLS: Final = {
+    **dict.fromkeys(_PROBES, "probe"),
+    **dict.fromkeys(("/", "/api/status", "/api/view/findings"), "page"),
+    "/api/view/search": "search",
+    **dict.fromkeys(("/api/why", "/api/view/why", "/api/view/services", IMPORT_PATH), "child"),
+}
+_QUERIES_MAX: Final = 64  # running or waiting, in each pool
 _CLOSE: Final = ("connection", "close")
 _PASSWORD_PROMPT: Final = ("www-authenticate", 'Basic realm="spanproof", charset="UTF-8"')
 _POLICY: Final = (
-    "default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'self'; "
-    "frame-ancestors 'none'"
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+    "img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+    "require-trusted-types-for 'script'; trusted-types 'none'"
 )
 _SAFETY_HEADERS: Final = (
     ("content-security-policy", _POLICY),
     ("x-content-type-options", "nosniff"),
+    ("referrer-policy", "same-origin"),
 )
 _REFUSAL_HEADERS: Final[dict[int, Headers]] = {
     401: (("www-authenticate", "Bearer"),),
@@ -87,15 +97,12 @@ class Application:
 
     def __init__(self, receiver: Receiver, site: Site, access: Access) -> None:
         self._receiver, self._site, self._access = receiver, site, access
-        # Separate threads: exports and probes never wait behind slow queries.
-        self._export_threads = ThreadPoolExecutor(2, "export")
-        self._query_threads = ThreadPoolExecutor(4, "query")
-        self._probe_threads = ThreadPoolExecutor(1, "probe")
-        self._queries = 0
+        self._threads = {pool: ThreadPoolExecutor(n, pool) for pool, n in _THREADS.items()}
+        self._queries: Counter[str] = Counter()
         self._replies = _Replies()
 
     def close(self) -> None:
-        for threads in (self._export_threads, self._query_threads, self._probe_threads):
+        for threads in self._threads.values():
             threads.shutdown(wait=False, cancel_futures=True)
 
     async def __call__(self, scope: Message, receive: Receive, send: Send) -> None:
@@ -135,6 +142,8 @@ class Application:
                 return _answer_preflight(headers)
             if path not in _PROBES:
                 self._admit(scope, headers)
+            if path == IMPORT_PATH:
+                return await self._import(scope, media_type, headers, receive)
             if signal is None:
                 return await self._query(scope, path)
             _check_export(scope["method"], media_type)
@@ -172,21 +181,44 @@ class Application:
         compression = headers.get("content-encoding", "").lower() or "identity"
         if compression not in COMPRESSIONS:
             raise RefusalError(Reason.UNSUPPORTED, "Content-Encoding must be gzip, zstd or absent")
-        with suppress(ValueError):  # the body is measured as it arrives, too
-            self._receiver.limits.check_size(int(headers.get("content-length", 0)))
         with self._receiver.reserve() as reservation:
-            body = await self._read_body(receive, reservation)
+            body = await self._read_body(headers, receive, reservation)
             request = (signal, body, reservation, media_type, compression)
             is_plain = media_type == PROTOBUF and compression == "identity"
             if is_plain and len(body) <= _INLINE_BYTES_MAX:
                 reply = self._receiver.receive(*request)
             else:
-                work = self._export_threads.submit(self._receiver.receive, *request)
+                work = self._threads["export"].submit(self._receiver.receive, *request)
                 reply = await asyncio.wrap_future(work)
             return reply.result() if reply.done() else await self._replies.wait_for(reply)
 
-    async def _read_body(self, receive: Receive, reservation: Reservation) -> bytes:
+    async def _import(
+        self, scope: Message, media_type: str, headers: dict[str, str], receive: Receive
+    ) -> Response:
+        """No form can send this media type, so a page of another origin needs a preflight."""
+        if scope["method"] != "POST":
+            raise RefusalError(Reason.WRONG_METHOD, "a file is sent by POST")
+        if media_type != FILE_TYPE:
+            raise RefusalError(Reason.UNSUPPORTED, f"Content-Type must be {FILE_TYPE}")
+        with self._receiver.reserve() as reservation:
+            try:
+                body = await self._read_body(headers, receive, reservation)
+            except RefusalError as error:
+                if error.reason is not Reason.TOO_LARGE:
+                    raise
+                raise RefusalError(
+                    error.reason,
+                    f"the file has more than {self._receiver.limits.max_request_bytes:,} bytes; "
+                    "compress it, or run `spanproof check` on it",
+                ) from None
+            return await self._query(scope, IMPORT_PATH, body)
+
+    async def _read_body(
+        self, headers: dict[str, str], receive: Receive, reservation: Reservation
+    ) -> bytes:
         limits = self._receiver.limits
+        with suppress(ValueError):  # the body is measured as it arrives, too
+            limits.check_size(int(headers.get("content-length", 0)))
         body = bytearray()
         try:
             async with asyncio.timeout(limits.body_seconds):
@@ -203,22 +235,22 @@ class Application:
             ) from None
         raise _DisconnectError
 
-    async def _query(self, scope: Message, path: str) -> Response:
-        is_probe = path in _PROBES
-        if self._queries >= _QUERIES_MAX * (2 if is_probe else 1):
+    async def _query(self, scope: Message, path: str, body: bytes = b"") -> Response:
+        pool = "page" if path.startswith("/static/") else _POOLS.get(path, "query")
+        if self._queries[pool] >= _QUERIES_MAX:
             raise RefusalError(Reason.OVERLOADED, "too many queries are waiting")
-        threads = self._probe_threads if is_probe else self._query_threads
-        self._queries += 1
+        self._queries[pool] += 1
         try:
-            return await asyncio.wrap_future(threads.submit(self._call_site, scope, path))
+            work = self._threads[pool].submit(self._call_site, scope, path, body)
+            return await asyncio.wrap_future(work)
         finally:
-            self._queries -= 1
+            self._queries[pool] -= 1
 
-    def _call_site(self, scope: Message, path: str) -> Response:
+    def _call_site(self, scope: Message, path: str, body: bytes) -> Response:
         """The server leaves out the body of an answer to HEAD."""
         method = "GET" if scope["method"] == "HEAD" else scope["method"]
         query = parse_qs(scope["query_string"].decode(errors="replace"), keep_blank_values=True)
-        return self._site(Request(method, path, query))
+        return self._site(Request(method, path, query, body))
 
 
 def _check_export(method: str, media_type: str) -> None:

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
+
+IMPORT_PATH: Final = "/api/import"
+FILE_TYPE: Final = "application/octet-stream"
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,6 +19,7 @@ class Request:
     method: str
     path: str
     query: Mapping[str, list[str]] = field(default_factory=dict)
+    body: bytes = b""  # only of a POST to IMPORT_PATH
 
 
 @dataclass(frozen=True, slots=True)
