@@ -1,12 +1,12 @@
-"""The page of `spanproof why`: hostile text, the laws of its pictures, and empty parts."""
+"""The document of `spanproof why`: hostile text, the laws of its pictures, and empty parts."""
 
 from __future__ import annotations
 
 import random
 from dataclasses import replace
-from html.parser import HTMLParser
 from itertools import combinations, pairwise
 
+import msgspec
 import pytest
 
 from spanproof.diagnosis.why.model import (
@@ -25,14 +25,12 @@ from spanproof.diagnosis.why.model import (
     Suspect,
     Symptom,
 )
-from spanproof.report.why.distributions import distributions
-from spanproof.report.why.figures import percent
-from spanproof.report.why.flame import flames
-from spanproof.report.why.graph import NARROW, WIDE, service_graph
-from spanproof.report.why.layers import Edge, Size, arrange
-from spanproof.report.why.neighbourhood import ranked_calls
-from spanproof.report.why.page import render
-from spanproof.report.why.tables import OPEN_MAX, ROWS_MAX, operation_table
+from spanproof.drawing.layers import Edge, Size, arrange
+from spanproof.report.viewer.documents.why import Why
+from spanproof.report.viewer.figures import percent
+from spanproof.report.viewer.graph import NARROW, WIDE
+from spanproof.report.viewer.why import ROWS_MAX, describe_why
+from spanproof.report.viewer.why_graph import rank_calls
 
 MS = 10**6
 START = 1_772_373_900 * 10**9
@@ -102,23 +100,11 @@ def with_services(n: int, seed: int) -> Diagnosis:
     return replace(base, links=(*base.links, *links))
 
 
-class Page(HTMLParser):
-    """The elements and the text of a rendered page, without its style sheet."""
-
-    def __init__(self, diagnosis: Diagnosis) -> None:
-        super().__init__()
-        self.elements, self.ids, self.targets, self.text = [], set(), set(), ""
-        self.source = render(diagnosis)
-        self.feed(self.source)
-
-    def handle_starttag(self, tag, attrs):
-        self.elements.append((tag, [name for name, _ in attrs]))
-        self.ids.update(value for name, value in attrs if name == "id")
-        self.targets.update(value for name, value in attrs if name in ("href", "src"))
-
-    def handle_data(self, data):
-        if self.lasttag != "style":
-            self.text += data
+def encode(diagnosis: Diagnosis) -> str:
+    """The JSON, which must have the document's types."""
+    data = msgspec.json.encode(document := describe_why(diagnosis))
+    assert msgspec.json.decode(data, type=Why) == document
+    return data.decode()
 
 
 def overlap(a, b) -> bool:
@@ -130,53 +116,42 @@ def overlap(a, b) -> bool:
 
 
 def test_a_card_shows_everything_about_its_suspect():
-    text = Page(incident()).text
+    text = encode(incident())
     for part in (
-        *("pay · charge on pay-7f9", "94 % of the added time"),
-        *("25 % of the added failures", "the CPU is at its limit", "170 requests, p ≤ 1e-12"),
-        *("shop times out", "shop · order", "region = eu in 97 % of the bad requests and 2 %"),
-        *("Bad example: 900 ms failed", "a" * 32, "c" * 32, "help: profile pay"),
+        *("pay · charge", "pay-7f9", '[0.94,"of the added time"]'),
+        *('[0.25,"of the added failures"]', "the CPU is at its limit", "170 requests, p ≤ 1e-12"),
+        *("shop times out", '["shop","order"]', "region = eu in 97 % of the bad requests and 2 %"),
+        *('900000000,"failed":true', "a" * 32, "c" * 32, "profile pay"),
         *("1 min from 2026-03-01 14:05:00 UTC", "logs were not compared"),
     ):
         assert part in text
 
 
-def test_hostile_text_stays_text():
-    hostile = Page(replace(incident(HOSTILE), too_few="few" + HOSTILE))
-    harmless = Page(replace(incident("x" * 300), too_few="few"))
-    assert hostile.elements == harmless.elements
-    assert "<script>x</script><img src=x>{{7*7}}\\x1b\\u202e\\ud800" in hostile.text
-    assert not {"\x1b", "\u202e", "\ud800"} & set(hostile.source)
-
-
-def test_the_page_loads_nothing_and_its_links_lead_to_its_sections():
-    page = Page(incident())
-    assert "default-src 'none'" in page.source
-    assert not any(word in page.source for word in ("<script", "script-src", "url(", "@import"))
-    assert page.targets == {f"#{name}" for name in page.ids}
+def test_hostile_text_is_made_printable():
+    text = encode(replace(incident(HOSTILE), too_few="few" + HOSTILE))
+    assert r"<script>x</script><img src=x>{{7*7}}\\x1b\\u202e\\ud800" in text
+    assert not any(part in text for part in (r"\u001b", "\u202e"))
 
 
 def test_the_bytes_do_not_depend_on_the_order_of_links():
     diagnosis = with_services(40, 1)
-    assert render(diagnosis) == render(replace(diagnosis, links=diagnosis.links[::-1]))
+    assert encode(diagnosis) == encode(replace(diagnosis, links=diagnosis.links[::-1]))
 
 
 @pytest.mark.parametrize(
     ("changed", "too_few", "expected"),
-    [(True, "", "✗ Changed"), (False, "", "✓ Nothing changed"), (False, "only 2", "? Too few")],
+    [(True, "", "error"), (False, "", "passed"), (False, "only 2", "unknown")],
 )
 def test_each_answer_renders_without_any_part(changed, too_few, expected):
     empty = Period("before", None, None, 0, 0, 0, 0, 0)
-    page = Page(
+    why = describe_why(
         Diagnosis(changed=changed, too_few=too_few, headline="", before=empty, during=empty)
     )
-    assert expected in page.text
-    assert too_few in page.text
-    assert "None" not in page.text
-    assert not page.ids | page.targets
+    assert (why.tone, why.too_few) == (expected, too_few)
+    assert why.graph is why.durations is why.flames is None
 
 
-def test_a_period_without_requests_and_a_suspect_without_a_service_render():
+def test_a_period_without_requests_and_a_suspect_without_a_service_encode():
     base = incident()
     bare = Suspect(
         **dict.fromkeys(("service", "instance", "operation")),
@@ -187,7 +162,7 @@ def test_a_period_without_requests_and_a_suspect_without_a_service_render():
         requests=0,
         evidence=(Evidence(Kind.MIX, "more searches", 0, None),),
     )
-    page = Page(
+    text = encode(
         replace(
             base,
             suspects=(bare,),
@@ -197,16 +172,17 @@ def test_a_period_without_requests_and_a_suspect_without_a_service_render():
             frames=(Frame(-1, "", "", 5, 0),),
         )
     )
-    assert "None" not in page.source
-    for part in ("All traffic", "No calls between services", "No requests were timed", "→ –"):
-        assert part in page.text
+    assert "None" not in text
+    for part in ("All traffic", "No calls between services", "No requests were timed", "[1,2]"):
+        assert part in text
 
 
-def test_a_long_table_is_collapsed_and_counts_what_it_leaves_out():
+def test_a_long_table_counts_what_it_leaves_out():
     rows = [OperationRow("s", str(i), FAST, SLOW, "slower") for i in range(ROWS_MAX + 2)]
-    table = operation_table([*rows, OperationRow("s", "rare", FAST, FAST, "too few")])
-    assert (len(table.first), len(table.rest)) == (OPEN_MAX, ROWS_MAX - OPEN_MAX)
-    assert table.left_out == "Not listed: 3 operations, of which 2 changed."
+    rows.append(OperationRow("s", "rare", FAST, FAST, "too few"))
+    why = describe_why(replace(incident(), operations=tuple(rows)))
+    assert len(why.operations) == ROWS_MAX
+    assert "not listed: 3 operations, of which 2 changed" in why.notes
 
 
 def test_only_none_and_all_read_as_0_and_100_percent():
@@ -220,14 +196,14 @@ def test_only_none_and_all_read_as_0_and_100_percent():
 @pytest.mark.parametrize("room", [WIDE, NARROW], ids=["wide", "narrow"])
 @pytest.mark.parametrize("n", [0, 3, 20, 100])
 def test_the_graph_keeps_the_path_counts_the_rest_and_has_no_overlap(n, room):
-    diagnosis = with_services(n, n)
-    graph = service_graph(diagnosis, ranked_calls(diagnosis), room)
-    styles = {node.title: node.style for node in graph.nodes}
-    assert [styles[name] for name in ("web", "shop", "pay")] == ["on-path", "on-path", "first"]
-    assert sum("on-path" in arrow.style for arrow in graph.arrows) == 2
+    both = describe_why(with_services(n, n)).graph
+    graph = both.wide if room is WIDE else both.narrow
+    tones = {node.service: node.tone for node in graph.nodes if node.is_on_path}
+    assert tones == {"web": "plain", "shop": "plain", "pay": "error"}
+    assert sum(edge.is_on_path for edge in graph.edges) == 2
     assert len(graph.nodes) == min(n + 4, room.services)
     assert (f"{n + 4 - room.services} services" in graph.left_out) == (n + 4 > room.services)
-    boxes = [node.box for node in graph.nodes] + [a.label for a in graph.arrows if a.label]
+    boxes = [node.box for node in graph.nodes] + [a.label for a in graph.edges if a.label]
     assert not any(overlap(a, b) for a, b in combinations(boxes, 2))
     assert all(0 <= box.x <= graph.width - box.width for box in boxes)
     assert all(0 <= box.y <= graph.height - box.height for box in boxes)
@@ -252,8 +228,8 @@ def test_an_edge_joins_its_boxes_and_passes_behind_no_other(seed):
 
 
 def test_the_path_points_down_even_in_a_cycle():
-    graph = service_graph(incident(), ranked_calls(incident()), WIDE)
-    y = {node.title: node.box.y for node in graph.nodes}
+    graph = describe_why(incident()).graph.wide
+    y = {node.service: node.box.y for node in graph.nodes}
     assert y["web"] < y["shop"] < y["pay"]
 
 
@@ -272,14 +248,14 @@ def test_the_path_points_down_even_in_a_cycle():
 )
 def test_a_link_is_marked_with_its_figures_unless_nothing_changed(before, during, change, lines):
     diagnosis = replace(incident(), links=(Link("a", "b", before, during),))
-    [call] = ranked_calls(diagnosis)
+    [call] = rank_calls(diagnosis)
     assert (call.change, call.lines) == (change, lines)
-    assert not ranked_calls(replace(diagnosis, changed=False))[0].change
+    assert not rank_calls(replace(diagnosis, changed=False))[0].change
 
 
 def test_few_calls_mark_a_link_only_at_a_suspect():
     links = tuple(Link("a", callee, FAST, SLOW._replace(calls=8)) for callee in ("pay", "b"))
-    assert [call.change for call in ranked_calls(replace(incident(), links=links))] == [
+    assert [call.change for call in rank_calls(replace(incident(), links=links))] == [
         "slower",
         "",
     ]
@@ -288,34 +264,24 @@ def test_few_calls_mark_a_link_only_at_a_suspect():
 # -- distributions and the flame graph
 
 
-def test_distributions_show_shares_on_one_logarithmic_axis():
-    picture = distributions(incident().symptom)
-    assert picture.top == "80 %"
-    assert [(bar.left, bar.height) for bar in picture.before.bars] == [(0, 62.5), (33.33, 62.5)]
-    assert [bar.height for bar in picture.during.bars] == [31.25, 93.75]
-    ticks = {tick.text: tick.at for tick in picture.ticks}
-    assert picture.before.marks[0].at == ticks["10 ms"] == 33.33
-    assert picture.during.marks[0].at == ticks["100 ms"] == 66.67
+def test_durations_have_the_counts_and_figures_of_both_periods():
+    durations = describe_why(incident()).durations
+    assert durations.counts == ([100, 100, 0], [0, 5, 15])
+    assert [each.p50_ns for each in durations.figures] == durations.bounds_ns[1:3]
 
 
 def test_a_frame_has_the_width_of_its_period_and_the_colour_of_its_own_change():
-    graph = flames(incident())
-    during = [(b.operation, b.depth, b.width, b.style) for b in graph.during.blocks]
-    assert during == [
-        ("GET /", 0, 100, "same"),
-        ("order", 1, 90, "same"),
-        ("charge", 2, 80, "more3"),
-    ]
-    [gone] = [block for block in graph.before.blocks if block.operation == "lookup"]
-    assert (gone.width, gone.style, gone.change) == (37.5, "less2 gone", "−15 ms")
-    assert graph.much_gone
-    assert [change.change for change in graph.changes] == ["+75 ms", "−15 ms"]
+    flames = describe_why(incident()).flames
+    during = [(f.operation, f.depth, f.width, f.shade) for f in flames.during.frames]
+    assert during == [("GET /", 0, 100, 0), ("order", 1, 90, 0), ("charge", 2, 80, 3)]
+    [gone] = [frame for frame in flames.before.frames if frame.is_in_one_period]
+    assert (gone.operation, gone.width, gone.shade, gone.change) == ("lookup", 37.5, -2, "−15 ms")
+    assert [each.during_ns - each.before_ns for each in flames.changes] == [75 * MS, -15 * MS]
 
 
 def test_a_vanished_frame_is_listed_even_if_it_is_too_narrow_to_draw():
     frames = (Frame(-1, "a", "root", 1000 * MS, 1001 * MS), Frame(0, "b", "tiny", 10, 0))
-    graph = flames(replace(incident(), frames=frames))
-    assert [(change.name, change.state) for change in graph.gone] == [("b · tiny", "gone")]
-    assert not graph.much_gone
-    assert "b · tiny" in Page(replace(incident(), frames=frames)).text
-    assert (graph.before.n_left_out, graph.during.n_left_out, graph.n_gone) == (1, 0, 1)
+    flames = describe_why(replace(incident(), frames=frames)).flames
+    assert [(change.name, change.state) for change in flames.changes] == [("b · tiny", "gone")]
+    assert flames.before.left_out == "Too narrow or too deep to draw: 1 frame."
+    assert not flames.during.left_out

@@ -16,6 +16,8 @@ URL_TEMPLATE: Final = ("url.template",)  # a client's route
 HTTP_STATUS: Final = ("http.response.status_code", "http.status_code")
 GRPC_STATUS: Final = ("rpc.grpc.status_code",)
 PEER: Final = ("server.address", "net.peer.name", "peer.service")
+# What names a callee that has no spans of its own, the best first.
+CALLEE: Final = ("peer.service", "db.system.name", "db.system", "server.address", "net.peer.name")
 CLIENT_ADDRESS: Final = ("client.address", "http.client_ip")
 ASGI_EVENT: Final = ("asgi.event.type",)
 STATEMENT: Final = ("db.query.text", "db.statement")

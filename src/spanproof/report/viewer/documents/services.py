@@ -23,6 +23,7 @@ class ServiceRow(Struct, frozen=True):
     service: str
     traffic: Traffic
     findings: list[str]
+    is_inferred: bool = False  # a database or host without spans, as its callers saw it
 
 
 class CallRow(Struct, frozen=True):
@@ -55,3 +56,4 @@ class Services(Struct, frozen=True):
     operations: list[OperationRow]
     flame: Flame | None
     notes: list[str]
+    is_estimate: bool = False  # counts and rates are scaled up from a sample

@@ -1,4 +1,4 @@
-"""Where the time of a recording goes, for the page of `check`.
+"""Where the time of a recording goes, and who calls whom, for the page.
 
 The figures are those of `spanproof critical-path` without options. Nothing here is a verdict.
 """
@@ -15,9 +15,10 @@ from spanproof.errors import LimitError
 from spanproof.recording import Recording
 from spanproof.recording.derived import Derived
 from spanproof.recording.labelling import analyse_labels
-from spanproof.recording.steps import Sent, Steps
+from spanproof.recording.steps import Sent, Steps, together
+from spanproof.table import views
 from spanproof.table.labels import Labels
-from spanproof.topics.speed.critical.calls import calls_of
+from spanproof.topics.speed.critical.calls import Calls, calls_of
 from spanproof.topics.speed.critical.contexts import Contexts, Operation, merge_contexts
 from spanproof.topics.speed.critical.counts import Counts, digest_paths
 from spanproof.topics.speed.critical.flame import Frame, lay_out
@@ -31,14 +32,14 @@ from spanproof.topics.speed.critical.operations import (
 from spanproof.topics.speed.critical.paths import paths_without_waits
 from spanproof.topics.speed.critical.quantiles import find_quantiles, send_amounts
 from spanproof.topics.speed.critical.report import Frames, Name
-from spanproof.topics.speed.critical.totals import totals_of
+from spanproof.topics.speed.critical.totals import Totals, totals_of
+from spanproof.topics.speed.critical.traffic import QUANTILES, Flows, analyse_traffic
 
 ROWS_MAX: Final = 100
 _FAILING_MAX: Final = 50  # rows that are kept for their errors, whatever their share
 _FRAMES_MAX: Final = 400
 _DEPTH_MAX: Final = 30
 _NARROWEST: Final = 1 / 400  # of the flame graph's width
-_DURATION_QUANTILES: Final = (0.5, 0.99)
 
 
 class OperationRow(NamedTuple):
@@ -49,6 +50,7 @@ class OperationRow(NamedTuple):
     errors: int
     quantiles_ns: tuple[int, ...]  # median and 99 % of their durations; empty: none has one
     exclusive_ns: int  # on the critical paths
+    span_name: str  # of its first span
 
 
 class Overview(NamedTuple):
@@ -63,6 +65,8 @@ class Overview(NamedTuple):
     n_errors: int
     frames: tuple[Frame, ...]
     n_frames_left_out: int
+    period_ns: tuple[int, ...]  # the first start and the last end of the traces' roots, if any
+    flows: Flows | None = None
 
 
 class _Digest(NamedTuple):
@@ -71,6 +75,8 @@ class _Digest(NamedTuple):
     n_timed: Counter[Operation]  # calls that have a duration
     n_waits: int
     contexts: Contexts | None
+    first_spans: dict[Operation, tuple[int, str]]  # position and name
+    period_ns: tuple[int, ...]
 
 
 def analyse_overview() -> Steps[Overview | None]:
@@ -80,15 +86,28 @@ def analyse_overview() -> Steps[Overview | None]:
     """
     try:
         labels = yield from analyse_labels()
-        rows, counts, digest = yield from digest_paths(partial(_digest_part, labels), _merge)
-        if digest is None or not counts.n_spans:
-            return None
-        chosen = _choose_rows(digest)
-        keys = dict(zip(chosen, hash_operations(chosen).tolist(), strict=True))
-        sizes = {key: digest.n_timed[operation] for operation, key in keys.items()}
-        quantiles = yield from find_quantiles(rows, sizes, counts.longest_ns, _DURATION_QUANTILES)
+        calls = Derived(_find_calls)
+        overview: Overview | None
+        overview, flows = yield from together(
+            [_analyse_paths(labels, calls), analyse_traffic(labels, calls)]
+        )
     except LimitError:
         return None
+    return overview and overview._replace(flows=flows)
+
+
+def _find_calls(part: Recording) -> Calls:
+    return calls_of(part.identity)
+
+
+def _analyse_paths(labels: Derived[Labels], calls: Derived[Calls]) -> Steps[Overview | None]:
+    rows, counts, digest = yield from digest_paths(partial(_digest_part, labels, calls), _merge)
+    if digest is None or not counts.n_spans:
+        return None
+    chosen = _choose_rows(digest)
+    keys = dict(zip(chosen, hash_operations(chosen).tolist(), strict=True))
+    sizes = {key: digest.n_timed[operation] for operation, key in keys.items()}
+    quantiles = yield from find_quantiles(rows, sizes, counts.longest_ns, QUANTILES)
     frames, n_left_out = lay_out(
         Frames.of(digest.contexts), counts.total_ns, _NARROWEST, _FRAMES_MAX, _DEPTH_MAX
     )
@@ -101,6 +120,7 @@ def analyse_overview() -> Steps[Overview | None]:
             OperationRow(
                 operation, digest.operations[operation].n_calls, digest.n_errors[operation],
                 quantiles.get(key, ()), digest.operations[operation].exclusive_ns,
+                digest.first_spans[operation][1],
             )
             for operation, key in keys.items()
         ),
@@ -108,12 +128,15 @@ def analyse_overview() -> Steps[Overview | None]:
         n_errors=digest.n_errors.total(),
         frames=tuple(frames),
         n_frames_left_out=n_left_out,
+        period_ns=digest.period_ns,
     )  # fmt: skip
 
 
-def _digest_part(labels: Derived[Labels], part: Recording, *, keep_waits: bool) -> Sent:
+def _digest_part(
+    labels: Derived[Labels], calls: Derived[Calls], part: Recording, *, keep_waits: bool
+) -> Sent:
     """The duration of each call, with the value (`Counts`, `_Digest`)."""
-    paths, waits, n_waiting = paths_without_waits(calls_of(part.identity), keep_waits=keep_waits)
+    paths, waits, n_waiting = paths_without_waits(calls(part), keep_waits=keep_waits)
     totals = totals_of(paths, labels(part))
     operations = Operations(totals)
     operation, duration_ns = operations.find_durations()
@@ -123,9 +146,26 @@ def _digest_part(labels: Derived[Labels], part: Recording, *, keep_waits: bool) 
         Counter(operations.name(np.bincount(operation, minlength=len(totals.operations)).tolist())),
         int((waits.reason >= 0).sum()),
         totals.contexts(),
+        operations.name(_find_first_spans(totals)),
+        _find_period(calls(part)),
     )
     value = Counts.of(totals, n_waiting), digest
     return send_amounts(hash_operations(totals.operations)[operation], duration_ns, value)
+
+
+def _find_first_spans(totals: Totals) -> list[tuple[int, str]]:
+    table = totals.paths.calls.identity.table
+    first = np.full(len(totals.operations), len(table))
+    np.minimum.at(first, totals.label, np.arange(len(table)))
+    codes, names = table.codes("spans", "name")
+    texts = views.taken(names, codes[first]).to_pylist()
+    return list(zip(table.positions[first].tolist(), texts, strict=True))
+
+
+def _find_period(calls: Calls) -> tuple[int, ...]:
+    """Only roots count, so that a callee's wrong clock does not stretch it."""
+    roots = calls.roots[calls.roots >= 0]
+    return (int(calls.start[roots].min()), int(calls.end[roots].max())) if roots.size else ()
 
 
 def _merge(one: _Digest | None, other: _Digest | None) -> _Digest | None:
@@ -134,12 +174,15 @@ def _merge(one: _Digest | None, other: _Digest | None) -> _Digest | None:
     operations = merge_by_key(one.operations, other.operations, Sums.merged)
     if len(operations) > OPERATIONS_MAX:
         return None
+    times = one.period_ns + other.period_ns
     return _Digest(
         operations,
         one.n_errors + other.n_errors,
         one.n_timed + other.n_timed,
         one.n_waits + other.n_waits,
         merge_contexts(one.contexts, other.contexts),
+        merge_by_key(one.first_spans, other.first_spans, min),
+        (min(times), max(times)) if times else (),
     )
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from spanproof.diagnosis.why.model import Figures
 from spanproof.drawing.waterfall.figure import service_name, span_name
 from spanproof.findings.durations import plural, roughly
 from spanproof.table.label_words import shorten
@@ -27,26 +26,26 @@ def percent(share: float) -> str:
     return f"{round(100 * share, 1 if share < 0.1 else 0):g} %"
 
 
-def quantile(ns: int | None) -> str:
-    """A duration, or a dash where there were no calls."""
-    return "–" if ns is None else roughly(ns)
-
-
 def signed(ns: int) -> str:
     """A change of a duration: "+12 ms", "−3 µs"."""
     return ("+" if ns > 0 else "−" if ns < 0 else "") + roughly(abs(ns))
 
 
-def error_rate(figures: Figures) -> float:
-    """The share of calls that failed."""
-    return figures.errors / figures.calls if figures.calls else 0
+def write_rate(per_second: float) -> str:
+    """ "1,230/s", "4.5/min", "0.2/h"."""
+    units = ((1, "s"), (60, "min"), (3600, "h"))
+    seconds, unit = next((each for each in units if per_second * each[0] >= 0.1), units[-1])
+    return f"{float(f'{per_second * seconds:.3g}'):,.12g}/{unit}"
 
 
-def describe(figures: Figures) -> str:
+def describe_traffic(calls: int, errors: int, p50_ns: int | None, p99_ns: int | None) -> str:
     """ "120 calls, 3 failed, p50 4 ms, p99 9 ms"."""
-    if not figures.calls:
+    if not calls:
         return "no calls"
-    return (
-        f"{plural(figures.calls, 'call')}, {figures.errors:,} failed, "
-        f"p50 {quantile(figures.p50_ns)}, p99 {quantile(figures.p99_ns)}"
-    )
+    quantiles = (("p50", p50_ns), ("p99", p99_ns))
+    times = (f"{name} {roughly(ns)}" for name, ns in quantiles if ns is not None)
+    return ", ".join([plural(calls, "call"), f"{errors:,} failed", *times])
+
+
+def describe_hidden_frames(n: int) -> str:
+    return f"Too narrow or too deep to draw: {plural(n, 'frame')}." if n else ""

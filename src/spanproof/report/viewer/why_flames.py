@@ -11,9 +11,16 @@ from typing import Final, NamedTuple
 
 from spanproof.diagnosis.why.model import Diagnosis, Frame
 from spanproof.drawing.waterfall.figure import service_name
-from spanproof.findings.durations import roughly
+from spanproof.findings.durations import plural, roughly
 from spanproof.findings.printable import printable
-from spanproof.report.why.figures import operation_name, place_name, signed
+from spanproof.report.viewer.documents.pictures import Flame, FlameFrame
+from spanproof.report.viewer.documents.why import ComparedFlames, FrameChange
+from spanproof.report.viewer.figures import (
+    describe_hidden_frames,
+    operation_name,
+    place_name,
+    signed,
+)
 from spanproof.topics.speed.critical.flame import lay_out
 from spanproof.topics.speed.critical.report import Frames
 
@@ -24,52 +31,6 @@ _LISTED_MAX: Final = 5  # of the frames that changed, and again of those that va
 # Shades begin at these shares of a mean request. A scale that ended at the largest change would
 # give noise the strongest colour when nothing changed.
 _SHADES: Final = (0.02, 0.1, 0.3)
-
-
-class Block(NamedTuple):
-    """A frame that is drawn. `left` and `width` are percentages."""
-
-    depth: int
-    left: float
-    width: float
-    service: str
-    operation: str
-    change: str  # "" if it has no colour
-    style: str
-    title: str
-
-
-class Picture(NamedTuple):
-    """The frames with the widths of one period."""
-
-    total: str
-    blocks: list[Block]
-    n_levels: int
-    n_left_out: int  # frames that have time in this period
-
-
-class Change(NamedTuple):
-    """A frame in the list below the graph."""
-
-    name: str
-    caller: str
-    before: str
-    during: str
-    change: str
-    style: str
-    state: str  # "new", "gone" or ""
-
-
-class Flames(NamedTuple):
-    """Both pictures, the legend as (style, text), the largest changes, and what vanished."""
-
-    before: Picture
-    during: Picture
-    legend: list[tuple[str, str]]
-    changes: list[Change]
-    gone: list[Change]
-    n_gone: int
-    much_gone: bool  # enough to open the first period's picture
 
 
 class _Times(NamedTuple):
@@ -84,12 +45,12 @@ class _Times(NamedTuple):
             return ""
         return "gone" if self.before[i] else "new"
 
-    def style(self, change: int) -> str:
+    def shade(self, change: int) -> int:
         shade = sum(abs(change) >= least for least in self.shades)
-        return f"{'more' if change > 0 else 'less'}{shade}" if shade else "same"
+        return shade if change > 0 else -shade
 
 
-def flames(diagnosis: Diagnosis) -> Flames | None:
+def compare_flames(diagnosis: Diagnosis) -> ComparedFlames | None:
     """The graph, or None if no frame has any time."""
     frames = diagnosis.frames
     before = [max(frame.own_before_ns, 0) for frame in frames]
@@ -100,17 +61,16 @@ def flames(diagnosis: Diagnosis) -> Flames | None:
     shades = [max(round(share * longer), 1) for share in _SHADES]
     times = _Times(_with_calls(frames, before), _with_calls(frames, during), shades)
     changes = [*(-least for least in shades[::-1]), 0, *shades]
-    legend = [(times.style(ns), signed(ns) if ns else "about the same") for ns in changes]
+    legend = [(times.shade(ns), signed(ns) if ns else "about the same") for ns in changes]
     gone = [i for i in range(len(frames)) if times.state(i) == "gone"]
-    coloured = [i for i, frame in enumerate(frames) if times.style(_change(frame)) != "same"]
-    return Flames(
-        _picture(diagnosis, before, times),
-        _picture(diagnosis, during, times),
+    coloured = [i for i, frame in enumerate(frames) if times.shade(_change(frame))]
+    listed = dict.fromkeys(_choose_largest(frames, coloured) + _choose_largest(frames, gone))
+    remark = f"; {plural(len(gone), 'frame')} gone since" if gone else ""
+    return ComparedFlames(
+        _draw(diagnosis, diagnosis.before.name, before, times, remark),
+        _draw(diagnosis, diagnosis.during.name, during, times, ""),
         legend,
-        _largest(frames, times, coloured),
-        _largest(frames, times, gone),
-        len(gone),
-        sum(before[i] for i in gone) >= shades[0],
+        [_describe_change(frames, i, times) for i in listed],
     )
 
 
@@ -126,32 +86,33 @@ def _change(frame: Frame) -> int:
     return frame.own_during_ns - frame.own_before_ns
 
 
-def _picture(diagnosis: Diagnosis, own: list[int], times: _Times) -> Picture:
+def _draw(diagnosis: Diagnosis, name: str, own: list[int], times: _Times, remark: str) -> Flame:
     frames, whole = diagnosis.frames, sum(own)
     if not whole:
-        return Picture(roughly(0), [], 0, 0)
+        return Flame(printable(name), [], "No requests were timed in this period.")
     # `lay_out` returns names, not indexes, so each frame is named by its index.
     names = [(str(i), "") for i in range(len(frames))]
     tree = Frames(caller=[frame.caller for frame in frames], operation=names, own_ns=own)
     blocks = []
     for placed in lay_out(tree, whole, _NARROWEST, _FRAMES_MAX, _ROWS_MAX)[0]:
         i = int(placed.operation[0])
-        style = times.style(_change(frames[i]))
+        shade = times.shade(_change(frames[i]))
         blocks.append(
-            Block(
+            FlameFrame(
                 depth=placed.depth,
                 left=round(100 * placed.at_ns / whole, 3),
                 width=round(100 * placed.total_ns / whole, 3),
                 service=service_name(frames[i].service),
                 operation=operation_name(frames[i].operation),
-                change="" if style == "same" else signed(_change(frames[i])),
-                style=f"{style} {times.state(i)}".strip(),
+                change=signed(_change(frames[i])) if shade else "",
+                shade=shade,
+                is_in_one_period=bool(times.state(i)),
                 title=_title(diagnosis, i, times),
             )
         )
-    n_levels = max((block.depth + 1 for block in blocks), default=0)
     n_timed = sum(total > 0 for total in _with_calls(frames, own))
-    return Picture(roughly(whole), blocks, n_levels, n_timed - len(blocks))
+    caption = f"{printable(name)}: {roughly(whole)} on the critical path of a mean request{remark}"
+    return Flame(caption, blocks, describe_hidden_frames(n_timed - len(blocks)))
 
 
 def _title(diagnosis: Diagnosis, i: int, times: _Times) -> str:
@@ -166,20 +127,17 @@ def _title(diagnosis: Diagnosis, i: int, times: _Times) -> str:
     return "\n".join([*lines, f"change of own time: {signed(_change(frame))}"])
 
 
-def _largest(frames: Sequence[Frame], times: _Times, among: list[int]) -> list[Change]:
-    found = []
-    for i in sorted(among, key=lambda i: -abs(_change(frames[i])))[:_LISTED_MAX]:
-        frame = frames[i]
-        caller = frames[frame.caller] if frame.caller >= 0 else None
-        found.append(
-            Change(
-                name=place_name(frame.service, frame.operation),
-                caller=place_name(caller.service, caller.operation) if caller else "",
-                before=roughly(frame.own_before_ns),
-                during=roughly(frame.own_during_ns),
-                change=signed(_change(frame)),
-                style=times.style(_change(frame)),
-                state=times.state(i),
-            )
-        )
-    return found
+def _choose_largest(frames: Sequence[Frame], among: list[int]) -> list[int]:
+    return sorted(among, key=lambda i: -abs(_change(frames[i])))[:_LISTED_MAX]
+
+
+def _describe_change(frames: Sequence[Frame], i: int, times: _Times) -> FrameChange:
+    frame = frames[i]
+    caller = frames[frame.caller] if frame.caller >= 0 else None
+    return FrameChange(
+        name=place_name(frame.service, frame.operation),
+        caller=place_name(caller.service, caller.operation) if caller else "",
+        state=times.state(i),
+        before_ns=frame.own_before_ns,
+        during_ns=frame.own_during_ns,
+    )
