@@ -5,33 +5,25 @@ Refuses to know what the signs mean.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 from typing import Final
 
 from rich.cells import cell_len
 
 from spanproof.drawing.characters import short
+from spanproof.drawing.charts.shapes import (
+    Point,
+    arrowhead,
+    box,
+    number,
+    path,
+)
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text
-from spanproof.drawing.spacetime.marks import number, text
-from spanproof.findings.printable import escaped
+from spanproof.drawing.spacetime.marks import text
 
 MARGIN_PX: Final = 14
 LARGER: Final = 1.09  # letters of names, as to others
 PILL_PX: Final = 22
-_TIP_PX: Final = 8.0
-
-Point = tuple[float, float]
-
-
-def box(x: float, y: float, width: float, height: float, style: str, rx: float = 3) -> str:
-    place = f'x="{number(x)}" y="{number(y)}" width="{number(width)}" height="{number(height)}"'
-    return f'<rect class="{style}" {place} rx="{number(rx)}"/>'
-
-
-def titled(title: str, *marks: str) -> str:
-    """Marks with one tooltip."""
-    return f"<g><title>{escaped(title)}</title>{''.join(marks)}</g>"
 
 
 def middle(x: float, y: float, told: str, style: str = "") -> str:
@@ -50,14 +42,6 @@ def pill(x: float, y: float, told: str, n_cells: int) -> tuple[str, float]:
 
 def way(points: Sequence[Point], style: str) -> str:
     """An arrow along the points; its tip ends exactly at the last one."""
-    (x1, y1), (x2, y2) = points[-2:]
-    length = math.hypot(x2 - x1, y2 - y1) or 1.0
-    dx, dy = (x2 - x1) / length, (y2 - y1) / length
-    neck = x2 - dx * _TIP_PX, y2 - dy * _TIP_PX
-    wings = [(neck[0] - side * dy * 3.6, neck[1] + side * dx * 3.6) for side in (1, -1)]
-    line = "L".join(f"{number(x)} {number(y)}" for x, y in [*points[:-1], neck])
-    tip = " ".join(f"{number(x)},{number(y)}" for x, y in ((x2, y2), *wings))
-    return (
-        f'<path class="lk-way {style}" d="M{line}"/>'
-        f'<polygon class="lk-tip {style}" points="{tip}"/>'
-    )
+    neck, tip = arrowhead(points[-2], points[-1], f"lk-tip {style}")
+    shaft = "L".join(f"{number(x)} {number(y)}" for x, y in [*points[:-1], neck])
+    return path(f"M{shaft}", f"lk-way {style}") + tip

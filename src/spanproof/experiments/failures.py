@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from spanproof.drawing.charts.shapes import box, titled
 from spanproof.experiments import slides
 from spanproof.experiments.report import table
-from spanproof.experiments.slides import BAND, GREEN, MARGIN, RED, SOFT, WIDTH, box, slide
+from spanproof.experiments.slides import MARGIN, WIDTH, slide
 from spanproof.experiments.trials import Run, trial
 from spanproof.experiments.verdicts import CONVERGENCE, Violation
 from spanproof.findings.durations import plural
@@ -223,32 +224,26 @@ def svg(found: Matrix) -> str:
             )
         for nth, model in enumerate(models):
             yield slides.text(
-                left - 12, top + height * nth + 19, model.replace("-", " "), 15, anchor="end"
+                left - 12, top + height * nth + 19, model.replace("-", " "), 15, style="end"
             )
         for cell in found.cells:
-            x, y = (
-                left + width * protocols.index(cell.protocol),
-                top + height * models.index(cell.model),
-            )
-            colour = RED if "safety" in cell.failures else slides.ORANGE if cell.failures else BAND
-            said, ink = (
-                (cell.word, "#fff")
-                if cell.failures
-                else ("✓", GREEN)
-                if cell.is_tested
-                else ("?", SOFT)
-            )
+            x = left + width * protocols.index(cell.protocol)
+            y = top + height * models.index(cell.model)
+            colour = "red" if "safety" in cell.failures else "amber" if cell.failures else "band"
+            label, ink = ("✓", "green") if cell.is_tested else ("?", "soft")
+            if cell.failures:
+                label, ink = cell.word, "paper"
             replays = "\n".join(failure.replay for failure in cell.failures.values())
-            yield slides.titled(
+            yield titled(
                 replays,
-                box(x + 1, y + 1, width - 2, height - 2, colour, 4),
-                slides.text(x + width / 2, y + 19, said, 14, ink, bold=True, anchor="middle"),
+                box(x + 1, y + 1, width - 2, height - 2, f"fill-{colour}", 4),
+                slides.text(x + width / 2, y + 19, label, 14, ink, "bold mid"),
             )
         legend = (
             "unsafe: a safety property failed · stuck: a liveness property failed · both: each "
             "failed in some run"
         )
-        yield slides.text(left, bottom + 24, legend, 13, SOFT)
+        yield slides.text(left, bottom + 24, legend, 13, "soft")
 
     return slide(
         bottom + 48,

@@ -222,7 +222,7 @@ def test_a_picture_has_a_panel_a_metric_and_a_line_a_row():
     said = parsed(report)
     for text in ("orders", "{order} a second", "http.server.request.duration", "shop-1", "2 min"):
         assert text in said
-    assert svg(report).count("<path stroke=") == 6  # in legends
+    assert svg(report).count('h10"') == 6  # in legends
     assert "2 more metrics: --top N shows N" in parsed(report, top=1)
 
 

@@ -24,7 +24,7 @@ from spanproof.table import Table
 from spanproof.table.identity import identify
 from spanproof.topics.speed.critical.calls import calls_of
 from spanproof.topics.speed.scaling.answer import scaling
-from spanproof.topics.speed.scaling.curve import Box, curve
+from spanproof.topics.speed.scaling.curve import BOTTOM, LEFT, RIGHT, TOP, curve
 from spanproof.topics.speed.scaling.estimate import scaling_of
 from spanproof.topics.speed.scaling.fitting import fitted
 from spanproof.topics.speed.scaling.intervals import fit, mean_of, student
@@ -336,10 +336,9 @@ def test_a_table_without_runs_is_unknown():
 
 def test_pictures_stay_in_their_box():
     report = scaling(recorded(), predict=[64])
-    box = Box(50, 50, 400, 200)
-    for element in ET.fromstring(f"<g>{''.join(curve(report.series[0], box))}</g>").iter("circle"):
-        assert box.left <= float(element.attrib["cx"]) <= box.right
-        assert box.top <= float(element.attrib["cy"]) <= box.bottom
+    for element in ET.fromstring(f"<g>{''.join(curve(report.series[0]))}</g>").iter("circle"):
+        assert LEFT <= float(element.attrib["cx"]) <= RIGHT
+        assert TOP <= float(element.attrib["cy"]) <= BOTTOM
 
 
 # -- the judge

@@ -49,6 +49,12 @@ def colours(*, dark: bool) -> dict[str, str]:
     return named | {f"c{i}-soft": _tint(named[f"c{i}"], named["paper"]) for i in range(N_SERIES)}
 
 
+def rgb(name: str) -> tuple[int, int, int]:
+    """A light colour, for pictures made of pixels."""
+    red, green, blue = bytes.fromhex(_COLOURS[name][0][1:])
+    return red, green, blue
+
+
 def css_variables() -> str:
     """The palette as custom properties of a page, such as `--ink`."""
     light, dark = (

@@ -11,9 +11,10 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
+from spanproof.drawing.charts.shapes import box, line, titled
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
 from spanproof.drawing.spacetime.layout import MARGIN_PX, Arrow
-from spanproof.drawing.spacetime.marks import arrow, line, number, text
+from spanproof.drawing.spacetime.marks import arrow, text
 from spanproof.drawing.spacetime.model import Message, SpaceTime
 from spanproof.drawing.spacetime.sentences import violation
 from spanproof.findings.durations import plural
@@ -97,8 +98,7 @@ def _arrow(style: str) -> Callable[[float, float], str]:
 
 
 def _faint(x: float, y: float) -> str:
-    place = f'x="{number(x)}" y="{number(y - 5)}"'
-    return f'<g class="st-s0 st-else"><rect class="st-bar" {place} width="22" height="10"/></g>'
+    return titled("", box(x, y - 5, 22, 10, "st-bar", 0), style="st-s0 st-else")
 
 
 def tear(x: float, y: float) -> str:

@@ -10,14 +10,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from spanproof.drawing.charts import shapes
+from spanproof.drawing.charts.document import diagram_frame
+from spanproof.drawing.charts.palette import N_SERIES
+from spanproof.drawing.charts.shapes import box, circle, line, number, titled
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
 from spanproof.drawing.spacetime.layout import BAR_PX, INSTANT_PX, MARGIN_PX, Bar, Layout, layout
 from spanproof.drawing.spacetime.legend import below, style_of
-from spanproof.drawing.spacetime.marks import Drawn, arrow, line, number, text
+from spanproof.drawing.spacetime.marks import Drawn, arrow, text
 from spanproof.drawing.spacetime.model import SpaceTime, Stay
 from spanproof.drawing.spacetime.sentences import about_message, about_stay, description, heading
-from spanproof.drawing.spacetime.style import N_COLOURS, STYLE
-from spanproof.findings.printable import escaped, printable
+from spanproof.drawing.spacetime.style import STYLE
+from spanproof.findings.printable import printable
 
 WIDTH_PX: Final = 1200
 WIDTH_MIN_PX: Final = 320
@@ -40,16 +44,9 @@ def svg(
     laid = layout(diagram, width, _HEAD_PX if standalone else 0)
     foot, height = below(diagram, width, laid.bottom)
     name, told = heading(diagram)
-    space = 'xmlns="http://www.w3.org/2000/svg" ' if standalone else ""
-    size = f'width="{width}" height="{number(height)}"'
-    box = f' viewBox="0 0 {width} {number(height)}"'
     room = int((width - 2 * MARGIN_PX) / CHARACTER_PX)
     arrows = {False: _arrows(diagram, laid, wrong=False), True: _arrows(diagram, laid, wrong=True)}
     parts = [
-        f'<svg {space}class="spacetime" role="img" aria-label="{escaped(name)}" {size}{box}>',
-        f"<title>{escaped(name)}</title>",
-        f"<desc>{escaped(description(diagram))}</desc>",
-        f'<rect class="st-paper" {size}/>',
         *(_head(name, fitted(told, room)) if standalone else ()),
         *_ground(laid),
         *(line(*piece[:4], "st-jump") for piece in laid.path if piece.jumps),
@@ -65,31 +62,24 @@ def svg(
         "</g>",
         *foot,
     ]
-    return "\n".join(parts) + "\n</svg>\n"
+    style = STYLE if standalone else ""
+    return diagram_frame(width, height, name, *parts, style=style, description=description(diagram))
 
 
 def _head(name: str, told: str) -> list[str]:
     """What a picture needs that stands alone."""
-    return [
-        f"<style>{STYLE}</style>",
-        text(Text(MARGIN_PX, 17, name), "st-head"),
-        text(Text(MARGIN_PX, 35, told), "st-dim"),
-    ]
+    return [text(Text(MARGIN_PX, 17, name), "st-head"), text(Text(MARGIN_PX, 35, told), "st-dim")]
 
 
 def _ground(laid: Layout) -> Iterator[str]:
     """Bands, ticks, and the lines of the processes."""
     for i, process in enumerate(laid.lines):
         if i % 2 == 0:
-            size = f'width="{number(laid.right + MARGIN_PX)}"'
-            band = f'y="{number(process.top)}" height="{number(process.bottom - process.top)}"'
-            yield f'<rect class="st-band" x="0" {size} {band}/>'
+            height = process.bottom - process.top
+            yield box(0, process.top, laid.right + MARGIN_PX, height, "st-band", 0)
     for tick in laid.ticks:
         yield line(tick.x, laid.top - 3, tick.x, laid.bottom, "st-grid")
-        yield (
-            f'<text class="st-dim" x="{number(tick.text_x)}" y="{number(laid.head + 4)}"'
-            f' text-anchor="middle">{escaped(tick.text)}</text>'
-        )
+        yield shapes.text(tick.text_x, laid.head + 4, tick.text, "st-dim", text_anchor="middle")
     names = sorted((bar.label.y, *bar.beside) for bar in laid.bars if bar.label and bar.beside)
     for process in laid.lines:
         y, path = number(process.y), f"M{number(laid.left)} {number(process.y)}"
@@ -101,39 +91,33 @@ def _ground(laid: Layout) -> Iterator[str]:
 def _spans(diagram: SpaceTime, laid: Layout, colours: Mapping[str, int]) -> Iterator[str]:
     """A group for each span: its bar, its events, its tooltip."""
     services = dict.fromkeys(process.service for process in diagram.processes)
-    colour = {service: colours.get(service, i) % N_COLOURS for i, service in enumerate(services)}
+    colour = {service: colours.get(service, i) % N_SERIES for i, service in enumerate(services)}
     told = {  # spans that an arrow accuses already
         (end, code) for m in diagram.messages for end in (m.cause, m.effect) for code in m.codes
     }
     dots: dict[int, list[str]] = {}
     for dot, (x, y) in zip(diagram.dots, laid.dots, strict=True):
-        title = f"<title>{escaped(printable(dot.name))}</title>"
-        place = f'cx="{number(x)}" cy="{number(y + BAR_PX / 2)}" r="2.6"'
-        dots.setdefault(dot.stay, []).append(f'<circle class="st-dot" {place}>{title}</circle>')
+        event = circle(x, y + BAR_PX / 2, 2.6, "st-dot", printable(dot.name))
+        dots.setdefault(dot.stay, []).append(event)
     for i, (stay, bar) in enumerate(zip(diagram.stays, laid.bars, strict=True)):
         style = f"st-s{colour[diagram.processes[stay.process].service]}"
         style += " st-else" if stay.elsewhere else ""
         accused = any((i, code) not in told for code in stay.codes)
         shape = _shape(stay, bar, accused=accused and not stay.missing_parent)
-        title = f"<title>{escaped(about_stay(diagram, stay))}</title>"
-        yield f'<g class="{style}">{title}{shape}{"".join(dots.get(i, []))}</g>'
+        yield titled(about_stay(diagram, stay), shape, *dots.get(i, []), style=style)
 
 
 def _shape(stay: Stay, bar: Bar, *, accused: bool) -> str:
     top = bar.y - BAR_PX / 2
     ring = ""
     if accused:
-        place = f'x="{number(bar.x - 3)}" y="{number(top - 3)}" rx="4"'
-        size = f'width="{number(max(bar.width, 0) + 6)}" height="{BAR_PX + 6}"'
-        ring = f'<rect class="st-ring" {place} {size}/>'
+        ring = box(bar.x - 3, top - 3, max(bar.width, 0) + 6, BAR_PX + 6, "st-ring", 4)
     if stay.missing_parent:
         ring += line(bar.x - 12, top - 8, bar.x, top, "st-far")
     if bar.shape == "instant":
-        place = f'cx="{number(bar.x)}" cy="{number(bar.y)}" r="{number(INSTANT_PX)}"'
-        return f'<circle class="st-dot" {place}/>{ring}'
+        return circle(bar.x, bar.y, INSTANT_PX, "st-dot") + ring
     style = "st-bar st-open" if bar.shape == "open" else "st-bar"
-    place = f'x="{number(bar.x)}" y="{number(top)}" rx="2"'
-    return f'<rect class="{style}" {place} width="{number(bar.width)}" height="{BAR_PX}"/>{ring}'
+    return box(bar.x, top, bar.width, BAR_PX, style, 2) + ring
 
 
 def _names(laid: Layout) -> Iterator[str]:
@@ -151,13 +135,10 @@ def _names(laid: Layout) -> Iterator[str]:
 def _folds(laid: Layout) -> Iterator[str]:
     """A strip of paper over what is not to scale, with torn edges and its length."""
     for left, right, told in laid.folds:
-        place = f'x="{number(left + 2)}" y="{number(laid.top)}"'
-        size = f'width="{number(max(right - left - 4, 1))}"'
-        yield (
-            f'<rect class="st-fold" {place} {size} height="{number(laid.bottom - laid.top)}"/>'
-            + "".join(_torn(x, laid.top, laid.bottom) for x in (left + 2, right - 2))
-            + text(told, "st-dim")
-        )
+        width, height = max(right - left - 4, 1), laid.bottom - laid.top
+        yield box(left + 2, laid.top, width, height, "st-fold", 0)
+        yield from (_torn(x, laid.top, laid.bottom) for x in (left + 2, right - 2))
+        yield text(told, "st-dim")
 
 
 def _torn(x: float, top: float, bottom: float) -> str:

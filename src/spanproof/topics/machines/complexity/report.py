@@ -3,24 +3,18 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
 from typing import Any, Final
 
+from spanproof.drawing.charts import shapes
+from spanproof.drawing.charts.document import chart
+from spanproof.drawing.charts.plot import Plot, Scale
 from spanproof.drawing.json_text import written
 from spanproof.drawing.tables import table
-from spanproof.findings.printable import escaped, printable
+from spanproof.findings.printable import printable
 from spanproof.topics.machines.complexity.growth import Complexity, Growth
 
 _WORD_MAX: Final = 40
 _WIDTH, _HEIGHT, _LEFT, _TOP, _BOTTOM, _RIGHT = 760, 440, 70, 64, 44, 24
-_STYLE: Final = """\
-svg{font:12px ui-monospace,Menlo,Consolas,monospace;background:#fff;color:#1a1f26}
-text{fill:currentColor}.head{font-weight:600;font-size:14px}.dim{opacity:.68}
-.end{text-anchor:end}.mid{text-anchor:middle}line{stroke:#8a929e;stroke-opacity:.4}
-.time{fill:#3a87c8}.space{fill:#d1640f}path{stroke-width:1.5}
-path.time{fill:none;stroke:#3a87c8}path.space{fill:none;stroke:#d1640f}
-@media (prefers-color-scheme:dark){svg{background:#14181d;color:#e3e7ec}}
-"""
 
 
 def text(found: Complexity) -> str:
@@ -97,53 +91,24 @@ def json(found: Complexity) -> str:
 def svg(found: Complexity) -> str:
     """T and S as points over n, the best class as a line; values are logarithmic."""
     greatest = max((max(each.time, each.space) for each in found.lengths), default=1)
-    plot = _Plot(max((each.n for each in found.lengths), default=1), math.log10(greatest + 1))
+    n_max = max([1, *(each.n for each in found.lengths)])
+    powers = Scale(0, math.log10(greatest + 1), _HEIGHT - _BOTTOM, _TOP)
+    plot = Plot(Scale(0, n_max, _LEFT, _WIDTH - _RIGHT), powers)
     head = f"{printable(found.name)}: {_sentence(found)}"
-    size = f'viewBox="0 0 {_WIDTH} {_HEIGHT}" width="{_WIDTH}" height="{_HEIGHT}"'
-    parts = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" role="img" {size}>',
-        f"<title>{escaped(head)}</title><style>{_STYLE}</style>",
-        f'<text class="head" x="14" y="24">{escaped(printable(head, 95))}</text>',
-        f'<text class="time" x="14" y="44">● T(n), configurations: {_best(found.time)}</text>',
-        f'<text class="space" x="330" y="44">● S(n), cells: {_best(found.space)}</text>',
-        *plot.axes(),
+    names = f"T(n), configurations: {_best(found.time)}", f"S(n), cells: {_best(found.space)}"
+    marks = [
+        shapes.text(14, 24, printable(head, 95), "head"),
+        *shapes.legend(zip(names, ("fill-c0", "fill-c1"), strict=True), 14, _WIDTH, 44)[0],
+        *plot.x_axis({n: f"{n:.0f}" for n in plot.x.ticks(min(n_max, 10))}),
+        *plot.y_axis({power: f"{10**power:,}" for power in range(int(powers.high) + 1)}),
+        shapes.text(_WIDTH - _RIGHT, _HEIGHT - 8, "n, the input's length", "end dim"),
     ]
-    for kind, grown in (("time", found.time), ("space", found.space)):
-        if grown.fits:
-            fit = grown.fits[0]
-            ns = [each.n for each in found.lengths if each.n]
-            points = (plot.at(n, max(fit.at(n), 1)) for n in ns)
-            parts.append(f'<path class="{kind}" d="M{" L".join(points)}"/>')
-        for each in found.lengths:
-            value = getattr(each, kind)
-            x, y = plot.at(each.n, value).split()
-            parts.append(
-                f'<circle class="{kind}" cx="{x}" cy="{y}" r="3">'
-                f"<title>n = {each.n}: {value:,}</title></circle>"
-            )
-    return "\n".join([*parts, "</svg>\n"])
-
-
-class _Plot:
-    """Lengths across, logarithms upwards."""
-
-    def __init__(self, n_max: int, log_max: float) -> None:
-        self.n_max, self.log_max = max(n_max, 1), max(log_max, 1e-9)
-
-    def at(self, n: float, value: float) -> str:
-        x = _LEFT + (_WIDTH - _LEFT - _RIGHT) * n / self.n_max
-        share = math.log10(value) / self.log_max
-        return f"{x:.1f} {_HEIGHT - _BOTTOM - (_HEIGHT - _TOP - _BOTTOM) * share:.1f}"
-
-    def axes(self) -> Iterator[str]:
-        for power in range(int(self.log_max) + 1):
-            y = float(self.at(0, 10**power).split()[1])
-            yield f'<line x1="{_LEFT}" x2="{_WIDTH - _RIGHT}" y1="{y}" y2="{y}"/>'
-            yield f'<text class="end dim" x="{_LEFT - 8}" y="{y + 4}">{10**power:,}</text>'
-        step = max(1, 10 ** int(math.log10(self.n_max)) // (1 if self.n_max >= 50 else 2))
-        step = step if self.n_max / step <= 12 else 2 * step
-        for n in range(0, self.n_max + 1, step):
-            x = float(self.at(n, 1).split()[0])
-            yield f'<text class="mid dim" x="{x}" y="{_HEIGHT - _BOTTOM + 20}">{n}</text>'
-        right, below = _WIDTH - _RIGHT, _HEIGHT - 6
-        yield f'<text class="end dim" x="{right}" y="{below}">n, the input\'s length</text>'
+    for kind, grown, colour in (("time", found.time, "c0"), ("space", found.space, "c1")):
+        values = {each.n: getattr(each, kind) for each in found.lengths}
+        for fit in grown.fits[:1]:
+            points = (plot.at(n, math.log10(max(fit.at(n), 1))) for n in values if n)
+            marks.append(shapes.polyline(points, f"stroke-{colour}", 1.5))
+        for n, value in values.items():
+            x, y = plot.at(n, math.log10(value))
+            marks.append(shapes.circle(x, y, 3, f"fill-{colour}", f"n = {n}: {value:,}"))
+    return chart(_WIDTH, _HEIGHT, head, *marks)

@@ -1,17 +1,14 @@
-"""Who touched which cell when, drawn: a line a step, a column a cell, what was forbidden in red.
-
-Decides layout and colours. Self-contained: no script, no font, no link; readable on light and dark
-pages, titles as tooltips.
-"""
+"""Who touched which cell when: a row for each step, a column for each cell, conflicts in red."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from spanproof.drawing.svg import document
+from spanproof.drawing.charts.document import chart
+from spanproof.drawing.charts.shapes import box, legend, text, titled, translate
 from spanproof.findings.durations import plural
-from spanproof.findings.printable import escaped, printable
+from spanproof.findings.printable import printable
 from spanproof.topics.machines.pram.report import Cell, Played
 
 CELLS_MAX: Final = 20_000  # that are drawn of one run
@@ -23,19 +20,12 @@ _SIDE_MAX: Final = 26  # px of a cell
 _HEIGHT_MAX: Final = 4000
 _LINE_PX: Final = 18
 _SAID_MAX: Final = 130  # characters: about as wide as the picture
-_KINDS: Final = {  # class: what it is, in the order of the legend
-    "r": "read",
-    "w": "written",
-    "b": "both",
-    "x": "forbidden on this model",
-}
+_KINDS: Final = {"read": "r", "written": "w", "both": "b", "forbidden on this model": "x"}
 _STYLE: Final = """\
-svg{font:12px ui-monospace,Menlo,Consolas,monospace;background:#fff;color:#1a1f26}
-text{fill:currentColor}.dim{opacity:.68}.head{font-weight:600;font-size:14px}
-.end{text-anchor:end}.mid{text-anchor:middle}.box{fill:currentColor;fill-opacity:.05}
-.r{fill:#8fb8da}.w{fill:#e2a13c}.b{fill:#5f9e78}.x{fill:#cf2f2a}.n{fill:#1a1f26;text-anchor:middle}
-.x+.n{fill:#fff}
-@media(prefers-color-scheme:dark){svg{background:#14181d;color:#e3e7ec}}"""
+.r{fill:var(--c0-soft);stroke:var(--c0)}.w{fill:var(--c1-soft);stroke:var(--c1)}
+.b{fill:var(--c2-soft);stroke:var(--c2)}.x{fill:var(--red);stroke:var(--red)}
+.x+.mid{fill:var(--paper)}
+"""
 
 
 def svg(runs: Sequence[Played]) -> str:
@@ -43,39 +33,39 @@ def svg(runs: Sequence[Played]) -> str:
     parts, top = [], 0
     for run in runs[:RUNS_MAX]:
         drawn, height = _run(run)
-        parts += [f'<g transform="translate(0 {top})">', *drawn, "</g>"]
+        parts.append(translate(0, top, *drawn))
         top += height
     if (left_out := len(runs) - RUNS_MAX) > 0:
-        parts.append(_text(16, top + 14, f"{plural(left_out, 'more run')}: --format json", "dim"))
+        parts.append(text(16, top + 14, f"{plural(left_out, 'more run')}: --format json", "dim"))
         top += 30
     width, title = _LEFT + _WIDTH + 24, f"{runs[0].program} on {runs[0].model}"
-    return document(width, top, printable(title), _STYLE, *parts)
+    return chart(width, top, printable(title), *parts, style=_STYLE)
 
 
 def _run(run: Played) -> tuple[list[str], int]:
     """(its part of the picture, how high that is)."""
     parts = [
-        _text(16, 24, f"{run.program} {run.size:,} on {run.model}", "head"),
-        _text(16, 24 + _LINE_PX, _figures(run), "dim"),
+        text(16, 24, printable(f"{run.program} {run.size:,} on {run.model}", _SAID_MAX), "head"),
+        text(16, 24 + _LINE_PX, _figures(run), "dim"),
     ]
     n_cells = 1 + max((cell.cell for cell in run.cells), default=0)
     side = min(_WIDTH // n_cells, _HEIGHT_MAX // max(run.steps, 1), _SIDE_MAX)
     if not side or len(run.cells) > CELLS_MAX:
         large = f"too large to draw: {plural(n_cells, 'cell')}, {plural(run.steps, 'step')}"
-        return [*parts, _text(16, 78, f"{large}; use a smaller --size")], 100
+        return [*parts, text(16, 78, f"{large}; use a smaller --size")], 100
     top, height = 88, side * run.steps
     parts += _axes(n_cells, run.steps, side, top)
-    for cell in run.cells:
-        parts += _cell(cell, side, top)
+    parts += [_cell(cell, side, top) for cell in run.cells]
     bottom = top + height + 24
-    parts += _legend(bottom)
+    parts += legend(_KINDS.items(), _LEFT, _WIDTH, bottom)[0]
+    parts.append(text(_LEFT + 420, bottom, "a number counts the processors", "dim"))
     bottom += 6
     for message, _evidence in run.conflicts[:FAULTS_TOLD]:
         bottom += _LINE_PX
-        parts.append(_text(16, bottom, message))
+        parts.append(text(16, bottom, printable(message, _SAID_MAX)))
     if run.n_conflicts > FAULTS_TOLD:
         bottom += _LINE_PX
-        parts.append(_text(16, bottom, f"… and {run.n_conflicts - FAULTS_TOLD:,} more", "dim"))
+        parts.append(text(16, bottom, f"… and {run.n_conflicts - FAULTS_TOLD:,} more", "dim"))
     return parts, bottom + 28
 
 
@@ -96,14 +86,13 @@ def _figures(run: Played) -> str:
 
 def _axes(n_cells: int, n_steps: int, side: int, top: int) -> Iterator[str]:
     """The box, with a number at every so many cells and steps."""
-    yield f'<rect class="box" x="{_LEFT}" y="{top}" width="{side * n_cells}"'
-    yield f' height="{side * n_steps}"/>'
-    yield _text(_LEFT - 10, top - 6, "cell", "dim end")
+    yield box(_LEFT, top, side * n_cells, side * n_steps, "fill-band", 0)
+    yield text(_LEFT - 10, top - 6, "cell", "dim end")
     for cell in range(0, n_cells, _every(side, 8 * len(str(n_cells)) + 8)):
-        yield _text(_LEFT + side * (cell + 0.5), top - 6, str(cell), "dim mid")
+        yield text(_LEFT + side * (cell + 0.5), top - 6, str(cell), "dim mid")
     for step in range(0, n_steps, _every(side, 14)):
         said = f"step {step + 1}" if not step else str(step + 1)
-        yield _text(_LEFT - 10, top + side * (step + 0.5) + 4, said, "dim end")
+        yield text(_LEFT - 10, top + side * (step + 0.5) + 4, said, "dim end")
 
 
 def _every(side: int, needed: int) -> int:
@@ -111,36 +100,20 @@ def _every(side: int, needed: int) -> int:
     return next(n for n in (1, 2, 4, 8, 16, 32, 64, 128) if n * side >= needed)
 
 
-def _cell(cell: Cell, side: int, top: int) -> Iterator[str]:
+def _cell(cell: Cell, side: int, top: int) -> str:
     """A square; with the number of those who met there, if there is room."""
     x, y = _LEFT + side * cell.cell, top + side * (cell.step - 1)
-    gap = int(side > 6)
+    inner = side - 2 if side > 6 else max(side - 1, 0.1)  # the outline adds a pixel
     told = [f"read by {cell.n_readers:,}"] if cell.n_readers else []
     told += [f"written by {cell.n_writers:,}"] if cell.n_writers else []
-    size = f'width="{side - gap}" height="{side - gap}"'
-    yield f"<g><title>step {cell.step}, cell {cell.cell}: {', '.join(told)}</title>"
-    yield f'<rect class="{_kind(cell)}" x="{x}" y="{y}" {size}/>'
+    square = box(x + 0.5, y + 0.5, inner, inner, _kind(cell), 0)
     most = max(cell.n_readers, cell.n_writers)
     if most > 1 and side >= 8 * len(str(most)) + 4:
-        yield _text(x + (side - gap) / 2, y + side / 2 + 4, str(most), "n")
-    yield "</g>"
+        square += text(x + side / 2, y + side / 2 + 4, str(most), "mid")
+    return titled(f"step {cell.step}, cell {cell.cell}: {', '.join(told)}", square)
 
 
 def _kind(cell: Cell) -> str:
     if cell.is_forbidden:
         return "x"
     return "b" if cell.n_readers and cell.n_writers else "w" if cell.n_writers else "r"
-
-
-def _legend(y: float) -> Iterator[str]:
-    x = float(_LEFT)
-    for kind, what in _KINDS.items():
-        yield f'<rect class="{kind}" x="{x:.0f}" y="{y - 10}" width="12" height="12"/>'
-        yield _text(x + 18, y, what, "dim")
-        x += 18 + 8 * len(what) + 16
-    yield _text(x, y, "a number counts the processors", "dim")
-
-
-def _text(x: float, y: float, said: str, style: str = "") -> str:
-    named = f' class="{style}"' if style else ""
-    return f'<text x="{x:.1f}" y="{y:.1f}"{named}>{escaped(printable(said, _SAID_MAX))}</text>'

@@ -10,23 +10,18 @@ import math
 from collections.abc import Iterator
 from typing import Final
 
-from spanproof.findings.printable import escaped, printable
+from spanproof.drawing.charts.document import chart
+from spanproof.drawing.charts.shapes import TIP, circle, path, step_towards, text
+from spanproof.findings.printable import printable
 from spanproof.topics.machines.turing.machine import Machine
 
-_TIP: Final = (
-    '<defs><marker id="tip" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="8"'
-    ' markerHeight="8" orient="auto"><path d="M0 1 L10 5 L0 9z"/></marker></defs>'
-)
 LINES_MAX: Final = 6  # of one arrow
 _LINE: Final = 14
 _AT: Final = 0.4  # of the way, where the label is: arrows meet at their ends
 _STYLE: Final = """\
-svg{font:12px ui-monospace,Menlo,Consolas,monospace;background:#fff;color:#1a1f26}
-text{fill:currentColor;text-anchor:middle}.state{font-weight:600}
-.label{font-size:11px;stroke:#fff;stroke-width:4px;paint-order:stroke}
-.node{fill:#e9eff5;stroke:#3a87c8;stroke-width:1.5}.accept .node{fill:#e3f1df;stroke:#4d8f3f}
-.reject .node{fill:#fbe6df;stroke:#c4472b}.ring{fill:none}
-.edge{fill:none;stroke:#6b7480;stroke-width:1.2;marker-end:url(#tip)}#tip path{fill:#6b7480}
+circle{stroke-width:1.5}
+.label{font-size:11px;stroke:var(--paper);stroke-width:4px;paint-order:stroke}
+.edge{fill:none;stroke:var(--soft);stroke-width:1.2;marker-end:url(#tip)}
 """
 
 
@@ -82,36 +77,26 @@ class _Layout:
 def svg(machine: Machine) -> str:
     """The diagram as a picture of its own."""
     layout = _Layout(machine)
-    px = f"{2 * layout.middle:.0f}"
-    size = f'width="{px}" height="{px}" viewBox="0 0 {px} {px}"'
-    lines = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" role="img" {size}>',
-        f"<title>{len(machine.states)} states, {len(machine.delta)} transitions</title>",
-        f"<style>{_STYLE}</style>",
-        _TIP,
-    ]
+    marks = [TIP]
     labels: list[str] = []
     for (state, following), told in _edges(machine).items():
-        path, x, y = _arrow(layout, state, following)
-        lines.append(f'<path class="edge" d="{path}"/>')
+        curve, x, y = _arrow(layout, state, following)
+        marks.append(path(curve, "edge"))
         labels += _label(told, x, y)
     x, y = layout.place(machine.start)
-    lines.append(f'<path class="edge" d="M{x - layout.radius - 40:.1f} {y:.1f} h36"/>')
-    lines += _nodes(machine, layout)
-    return "\n".join([*lines, *labels, "</svg>\n"])
+    marks.append(path(f"M{x - layout.radius - 40:.1f} {y:.1f} h36", "edge"))
+    side = round(2 * layout.middle)
+    title = f"{len(machine.states)} states, {len(machine.delta)} transitions"
+    return chart(side, side, title, *marks, *_nodes(machine, layout), *labels, style=_STYLE)
 
 
 def _nodes(machine: Machine, layout: _Layout) -> Iterator[str]:
-    kinds = {machine.accept: "accept", machine.reject: "reject"}
+    colours = {machine.accept: "green", machine.reject: "red"}
     for state, name in layout.names.items():
-        x, y = layout.place(state)
-        ring = f'<circle class="node ring" cx="{x:.1f}" cy="{y:.1f}" r="{layout.radius - 4}"/>'
-        yield (
-            f'<g class="{kinds.get(state, "")}">'
-            f'<circle class="node" cx="{x:.1f}" cy="{y:.1f}" r="{layout.radius}"/>'
-            f"{ring if state in machine.halting else ''}"
-            f'<text class="state" x="{x:.1f}" y="{y + 4:.1f}">{escaped(name)}</text></g>'
-        )
+        (x, y), colour = layout.place(state), colours.get(state, "blue")
+        for inset in (0, 4) if state in machine.halting else (0,):
+            yield circle(x, y, layout.radius - inset, f"fill-{colour}-soft stroke-{colour}")
+        yield text(x, y + 4, name, "bold mid")
 
 
 def _arrow(layout: _Layout, state: str, following: str) -> tuple[str, float, float]:
@@ -127,11 +112,11 @@ def _arrow(layout: _Layout, state: str, following: str) -> tuple[str, float, flo
     bend = length * (0.08 if turn < math.pi else 0.34)  # the arrow back lies elsewhere
     bend = -bend if inward < -1 else bend
     cx, cy = x + normal[0] * bend, y + normal[1] * bend
-    start, end = _towards(x1, y1, cx, cy, r), _towards(x2, y2, cx, cy, r + 2)
-    path = f"M{start[0]:.1f} {start[1]:.1f} Q{cx:.1f} {cy:.1f} {end[0]:.1f} {end[1]:.1f}"
+    start, end = step_towards((x1, y1), (cx, cy), r), step_towards((x2, y2), (cx, cy), r + 2)
+    curve = f"M{start[0]:.1f} {start[1]:.1f} Q{cx:.1f} {cy:.1f} {end[0]:.1f} {end[1]:.1f}"
     near, middle, far = (1 - _AT) ** 2, 2 * _AT * (1 - _AT), _AT**2
     return (
-        path,
+        curve,
         near * start[0] + middle * cx + far * end[0],
         near * start[1] + middle * cy + far * end[1],
     )
@@ -144,17 +129,12 @@ def _loop(layout: _Layout, state: str) -> tuple[str, float, float]:
     reach = r + 46
     bends = [(x + reach * math.cos(out + by), y + reach * math.sin(out + by)) for by in (-0.5, 0.5)]
     points = " ".join(f"{a:.1f} {b:.1f}" for a, b in (*bends, ends[1]))
-    path = f"M{ends[0][0]:.1f} {ends[0][1]:.1f} C{points}"
-    return path, x + (r + 48) * math.cos(out), y + (r + 48) * math.sin(out)
-
-
-def _towards(x: float, y: float, to_x: float, to_y: float, by: float) -> tuple[float, float]:
-    length = math.hypot(to_x - x, to_y - y)
-    return x + by * (to_x - x) / length, y + by * (to_y - y) / length
+    curve = f"M{ends[0][0]:.1f} {ends[0][1]:.1f} C{points}"
+    return curve, x + (r + 48) * math.cos(out), y + (r + 48) * math.sin(out)
 
 
 def _label(told: list[str], x: float, y: float) -> Iterator[str]:
     shown = told if len(told) <= LINES_MAX else [*told[: LINES_MAX - 1], f"… {len(told)} in all"]
     top = y + 4 - _LINE * (len(shown) - 1) / 2
     for i, line in enumerate(shown):
-        yield f'<text class="label" x="{x:.1f}" y="{top + _LINE * i:.1f}">{escaped(line)}</text>'
+        yield text(x, top + _LINE * i, line, "label mid")

@@ -16,8 +16,11 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Bytes, Int64
+from spanproof.drawing.charts.document import chart
+from spanproof.drawing.charts.palette import rgb
+from spanproof.drawing.charts.shapes import element, legend, text, translate
 from spanproof.findings.durations import plural
-from spanproof.findings.printable import escaped, printable
+from spanproof.findings.printable import printable
 from spanproof.topics.machines.turing.engine import Answer, packed
 
 ROWS_MAX: Final = 1200
@@ -25,14 +28,14 @@ COLUMNS_MAX: Final = 1200
 RUNS_MAX: Final = 20_000  # of one colour in a row: beyond, a PNG is shorter
 _SMALL: Final = 640  # px that a small picture is enlarged to
 _SCALE_MAX: Final = 16
-_HEAD: Final = (228, 74, 38)
-_COLOURS: Final = ((243, 240, 233), (38, 52, 71), (74, 144, 196), (240, 180, 60), (112, 168, 92))
-_STYLE: Final = """\
-svg{font:12px ui-monospace,Menlo,Consolas,monospace;background:#fff;color:#1a1f26}
-text{fill:currentColor}.head{font-weight:600;font-size:14px}.dim{opacity:.68}
-.end{text-anchor:end}image{image-rendering:pixelated}path{shape-rendering:crispEdges}
-@media (prefers-color-scheme:dark){svg{background:#14181d;color:#e3e7ec}}
-"""
+_HEAD: Final = rgb("red")
+_COLOURS: Final = tuple(map(rgb, ("grid", "c4", "ink", "c1", "c2")))
+_STYLE: Final = "image{image-rendering:pixelated}.cells{shape-rendering:crispEdges}"
+# Pixels are mixed from the light colours. Dark screens invert their lightness and keep their hue.
+_DARK: Final = (
+    "<style>@media(prefers-color-scheme:dark){"
+    "svg.chart .pixels{filter:invert(.9) hue-rotate(180deg) saturate(2)}}</style>"
+)
 
 
 class _Picture(NamedTuple):
@@ -54,28 +57,28 @@ def svg(answer: Answer) -> str:
     """The picture with its steps, cells and colours."""
     picture, run = _painted(answer), answer.run
     height, width = (picture.scale * n for n in picture.pixels.shape[:2])
-    left, top = 20 + 8 * len(f"{run.steps:,}"), 96
+    left = 20 + 8 * len(f"{run.steps:,}")
     right = max(left + width + 20, 560)
-    size = f'width="{right}" height="{top + height + 20}"'
     last = f"{run.leftmost + run.cells - 1:,}" if width > 160 else ""
     name = f"{printable(answer.name, 60)}: {run.result.value}, {plural(run.steps, 'step')}"
-    lines = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" role="img" {size}>',
-        f"<title>{escaped(name)}</title><style>{_STYLE}</style>",
-        f'<text class="head" x="14" y="24">{escaped(name)}</text>',
-        f'<text class="dim" x="14" y="44">{_sampled(picture, run.steps)}</text>',
-        *_legend(answer),
-        f'<text class="dim" x="{left}" y="{top - 6}">cell {run.leftmost:,}</text>',
-        f'<text class="dim end" x="{left + width}" y="{top - 6}">{last}</text>',
-        f'<g transform="translate({left} {top}) scale({picture.scale})">',
-        *_cells(picture.pixels),
-        "</g>",
+    symbols = enumerate(["head", *answer.machine.symbols[:8]])
+    entries = [(printable(symbol, 12), f"s{i} pixels stroke-c8") for i, symbol in symbols]
+    fills = "".join(f".s{i}{{fill:#{bytes(c).hex()}}}" for i, c in enumerate([_HEAD, *_palette(8)]))
+    keys, below = legend(entries, 14, right, 66)
+    top, cells = below + 30, "\n".join(_cells(picture.pixels))
+    scaled = element("g", "cells", cells, transform=f"scale({picture.scale})")
+    marks = [
+        text(14, 24, name, "head"),
+        text(14, 44, _sampled(picture, run.steps), "dim"),
+        *keys,
+        text(left, top - 6, f"cell {run.leftmost:,}", "dim"),
+        text(left + width, top - 6, last, "dim end"),
+        element("g", "pixels", translate(left, top, scaled)),
     ]
     for row in dict.fromkeys(np.linspace(0, picture.steps.size - 1, 6).astype(int).tolist()):
         y = top + picture.scale * row + min(max(picture.scale, 8), 12)
-        label = f"{picture.steps[row]:,}"
-        lines.append(f'<text class="dim end" x="{left - 8}" y="{y}">{label}</text>')
-    return "\n".join([*lines, "</svg>\n"])
+        marks.append(text(left - 8, y, f"{picture.steps[row]:,}", "dim end"))
+    return chart(right, top + height + 20, name, _DARK, *marks, style=_STYLE + fills)
 
 
 def _cells(pixels: Bytes) -> Iterator[str]:
@@ -107,20 +110,6 @@ def _sampled(picture: _Picture, steps: int) -> str:
     return f"time runs down; {told}; " + (
         "a pixel is a cell" if picture.group == 1 else f"a pixel is {picture.group} cells"
     )
-
-
-def _legend(answer: Answer) -> list[str]:
-    """A square a symbol, as many as there is room for; the head first."""
-    lines, x = [], 14
-    named = [("head", _HEAD), *zip(answer.machine.symbols, _palette(8), strict=False)]
-    for name, colour in named:
-        told = escaped(printable(name, 12))
-        lines.append(
-            f'<rect x="{x}" y="56" width="10" height="10" stroke="#8a929e" fill="rgb{colour}"/>'
-        )
-        lines.append(f'<text x="{x + 15}" y="66">{told}</text>')
-        x += 34 + 8 * len(printable(name, 12))
-    return lines
 
 
 def _painted(answer: Answer) -> _Picture:

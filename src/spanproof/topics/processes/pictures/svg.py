@@ -5,29 +5,23 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Final
 
-from spanproof.drawing.svg import document
+from spanproof.drawing.charts import shapes
+from spanproof.drawing.charts.document import chart
+from spanproof.drawing.charts.shapes import TIP, text, titled
+from spanproof.drawing.charts.style import CHARACTER_PX
 from spanproof.errors import UsageError
-from spanproof.findings.printable import escaped, printable
+from spanproof.findings.printable import printable
 from spanproof.topics.processes.lts.labels import TAU
 from spanproof.topics.processes.pictures.graph import Graph, Node
 from spanproof.topics.processes.pictures.layout import Box, laid_out
 
 ARROWS_MAX: Final = 1000
-_MARGIN, _TOP, _ROW, _RADIUS, _LOOP, _LETTER = 20, 84, 46, 15, 26, 7.3  # px
-# No variables and no dominant-baseline: librsvg, which converts SVG outside browsers, has neither.
+_MARGIN, _TOP, _ROW, _RADIUS, _LOOP = 20, 84, 46, 15, 26  # px
 _STYLE: Final = """\
-svg{font:12px ui-monospace,Menlo,Consolas,monospace}
-svg{background:#fff;color:#1a1f26}
-text{fill:currentColor}g text{text-anchor:middle}.head{font-weight:600}
-g path{fill:none;stroke:#7b8794;marker-end:url(#tip)}.tau path,.cut circle{stroke-dasharray:4 3}
-rect,circle{fill:#fff}circle{stroke:currentColor}.dim{opacity:.68}
-.first circle{fill:#4a90d955;stroke-width:2}.stuck circle{stroke:#cf2f2a;stroke-width:3}
-g:hover path{stroke:#e2a13c;stroke-width:2}
-@media(prefers-color-scheme:dark){svg{background:#14181d;color:#e3e7ec}rect,circle{fill:#14181d}}"""
-_TIP: Final = (
-    '<marker id="tip" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="8" markerHeight="8" '
-    'markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0L8 4L0 8z" fill="#7b8794"/></marker>'
-)
+.edge{fill:none;stroke:var(--soft);marker-end:url(#tip)}.tau path,.cut circle{stroke-dasharray:4 3}
+.state circle{fill:var(--paper);stroke:var(--ink)}g:hover .edge{stroke:var(--c1);stroke-width:2}
+.first circle{fill:var(--c0-soft);stroke-width:2}.stuck circle{stroke:var(--red);stroke-width:3}
+"""
 
 
 def as_svg(graph: Graph) -> str:
@@ -48,15 +42,15 @@ def as_svg(graph: Graph) -> str:
     legend = "blue: initial state" + " · red: deadlock" * any(node.stuck for node in graph.nodes)
     legend += " · dashed circle: successors omitted" * any(node.cut for node in graph.nodes)
     right = max(box.x + box.width / 2 for way in (boxes, *ways.values()) for box in way)
-    return document(
-        round(max(right, _LETTER * len(graph.title), _LETTER * len(legend))) + 2 * _MARGIN,
+    return chart(
+        round(max(right, CHARACTER_PX * max(len(graph.title), len(legend)))) + 2 * _MARGIN,
         _TOP + _ROW * max(box.row for box in boxes) + _RADIUS + _MARGIN,
         graph.title,
-        _STYLE,
-        _TIP,
-        f'<text class="head" x="{_MARGIN}" y="26">{escaped(graph.title)}</text>',
-        f'<text class="dim" x="{_MARGIN}" y="44">{legend}</text>',
+        TIP,
+        text(_MARGIN, 26, graph.title, "bold"),
+        text(_MARGIN, 44, legend, "dim"),
         *marks,
+        style=_STYLE,
     )
 
 
@@ -65,7 +59,7 @@ def _caption(labels: list[str]) -> str:
 
 
 def _width(labels: list[str]) -> float:
-    return _LETTER * len(_caption(labels)) + 4
+    return CHARACTER_PX * len(_caption(labels)) + 4
 
 
 def _at(box: Box) -> complex:
@@ -94,19 +88,15 @@ def _loop(box: Box, labels: list[str]) -> tuple[str, complex]:
 
 
 def _arrow(labels: list[str], path: str, at: complex) -> str:
-    kind, width = ' class="tau"' * (labels == [TAU]), _width(labels)
-    return (
-        f'<g{kind}><title>{escaped(", ".join(labels))}</title><path d="{path}"/>'
-        f'<rect x="{at.real - width / 2:.0f}" y="{at.imag - 8:.0f}" '
-        f'width="{width:.0f}" height="16"/>'
-        f'<text x="{at.real:.0f}" y="{at.imag + 4:.0f}">{escaped(_caption(labels))}</text></g>'
-    )
+    width, style = _width(labels), "tau" if labels == [TAU] else ""
+    ground = shapes.box(at.real - width / 2, at.imag - 8, width, 16, "fill-paper")
+    caption = text(at.real, at.imag + 4, _caption(labels), "mid")
+    return titled(", ".join(labels), shapes.path(path, "edge"), ground, caption, style=style)
 
 
 def _node(node: Node, box: Box, *, first: bool) -> str:
-    kinds = "state" + " first" * first + " stuck" * node.stuck + " cut" * node.cut
-    return (
-        f'<g class="{kinds}" transform="translate({_points(_at(box))})">'
-        f'<title>{escaped(node.term or node.name)}</title><circle r="{_RADIUS}"/>'
-        f'<text y="4">{node.name}</text></g>'
-    )
+    kinds = {"state": True, "first": first, "stuck": node.stuck, "cut": node.cut}
+    at, style = _at(box), " ".join(kind for kind, applies in kinds.items() if applies)
+    ring = shapes.circle(at.real, at.imag, _RADIUS, "")
+    name = text(at.real, at.imag + 4, node.name, "mid")
+    return titled(node.term or node.name, ring, name, style=style)

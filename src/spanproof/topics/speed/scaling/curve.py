@@ -1,60 +1,27 @@
-"""Speed-ups over workers, drawn: what was measured, what laws say, and where they only guess.
-
-Decides where everything lies in its box. Refuses to know colours, which are classes.
-"""
+"""Speed-ups over workers, drawn: what was measured, what laws say, and where they only guess."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from math import isfinite
-from typing import Final, NamedTuple
+from typing import Final
 
 import numpy as np
 
-from spanproof.findings.printable import escaped
+from spanproof.drawing.charts.plot import Plot, Scale
+from spanproof.drawing.charts.shapes import circle, line, polygon, polyline, text, titled
 from spanproof.topics.speed.scaling.estimate import AtWorkers
-from spanproof.topics.speed.scaling.intervals import Estimate, Fit
+from spanproof.topics.speed.scaling.intervals import Fit
 from spanproof.topics.speed.scaling.report import FittedSeries
 from spanproof.topics.speed.scaling.sentences import number, within
 
+COLOURS: Final = {"linear": "c8", "amdahl": "c2", "usl": "c0", "gustafson": "c1"}
+TOP, BOTTOM, LEFT, RIGHT = 56, 356, 56, 556
 _STEPS: Final = 48  # of a curve on each side of the last measurement
 _TICKS: Final = 6
-_FAR: Final = 9  # heights of the box: what lies higher is drawn no higher, and cut off
 
 
-class Box(NamedTuple):
-    """A part of the picture, in px."""
-
-    left: int
-    top: int
-    width: int
-    height: int
-
-    @property
-    def right(self) -> int:
-        return self.left + self.width
-
-    @property
-    def bottom(self) -> int:
-        return self.top + self.height
-
-
-class _Plot(NamedTuple):
-    """Workers to the right, speed-up or throughput upwards."""
-
-    box: Box
-    workers: float
-    value: float
-
-    def at(self, workers: float, value: float) -> tuple[float, float]:
-        y = min(max(value, 0.0), _FAR * self.value) if isfinite(value) else _FAR * self.value
-        return (
-            self.box.left + self.box.width * workers / self.workers,
-            self.box.bottom - self.box.height * y / self.value,
-        )
-
-
-def curve(told: FittedSeries, box: Box) -> Iterator[str]:
+def curve(told: FittedSeries) -> Iterator[str]:
     """The measured values with their intervals, and every law that was fitted."""
     scaling = told.scaling
     counts, last = scaling.counts, scaling.counts[-1].workers
@@ -63,76 +30,41 @@ def curve(told: FittedSeries, box: Box) -> Iterator[str]:
     for name in scaling.best[:1]:
         said = scaling.fits[name].at(np.array([last, most], np.float64))
         high = max(high, *(one.value for one in said if isfinite(one.value)))
-    plot = _Plot(box, most, 1.12 * high)
-    yield from _axes(plot, scaling.measure)
-    size = f"{box.width} {box.height}"
-    yield f'<svg x="{box.left}" y="{box.top}" width="{box.width}" height="{box.height}"'
-    yield f' viewBox="{box.left} {box.top} {size}">'  # which cuts off what lies outside
-    if scaling.measure == "speed-up":
-        (x1, y1), (x2, y2) = plot.at(0, 0), plot.at(plot.value, plot.value)
-        yield '<g><title>each worker does as much as one alone</title><line class="ideal"'
-        yield f' x1="{x1:.1f}" y1="{y1:.1f}" x2="{x2:.1f}" y2="{y2:.1f}"/></g>'
+    plot = Plot(Scale(0, most, LEFT, RIGHT), Scale(0, 1.12 * high, BOTTOM, TOP))
+    yield from plot.x_axis({workers: number(workers) for workers in plot.x.ticks(_TICKS)})
+    yield from plot.y_axis({value: number(value) for value in plot.y.ticks(_TICKS)})
+    is_speedup = scaling.measure == "speed-up"
+    yield text(LEFT, TOP - 10, f"{'speed-up' if is_speedup else 'per second'}, by workers", "dim")
+    if is_speedup:
+        end = min(plot.x.high, plot.y.high)
+        ideal = line(*plot.at(0, 0), *plot.at(end, end), "axis ideal")
+        yield titled("each worker does as much as one alone", ideal)
     for name, fit in scaling.fits.items():
         if name in scaling.best[:1] or name != "linear":
-            yield from _law(fit, plot, last, is_best=name in scaling.best[:1])
-    yield "</svg>"
+            law = _law(fit, plot, last, is_best=name in scaling.best[:1])
+            yield plot.clip(titled(f"{fit.law.title}: {fit.law.formula}", *law))
     for at in counts:
-        yield from _measured(at, plot, odd=at.workers in scaling.superlinear)
+        marks = _measured(at, plot, odd=at.workers in scaling.superlinear)
+        yield titled(f"{at.workers:,} workers: {within(at.value)}", *marks)
 
 
-def _axes(plot: _Plot, measure: str) -> Iterator[str]:
-    box = plot.box
-    for value in _ticks(plot.value):
-        _x, y = plot.at(0, value)
-        yield f'<line x1="{box.left}" x2="{box.right}" y1="{y:.1f}" y2="{y:.1f}"/>'
-        yield f'<text class="dim end" x="{box.left - 8}" y="{y + 4:.1f}">{number(value)}</text>'
-    for workers in _ticks(plot.workers):
-        x, _y = plot.at(workers, 0)
-        yield f'<text class="dim mid" x="{x:.1f}" y="{box.bottom + 18}">{number(workers)}</text>'
-    told = measure if measure == "speed-up" else "per second"
-    yield f'<text class="dim" x="{box.left}" y="{box.top - 10}">{told}, by workers</text>'
-
-
-def _ticks(most: float) -> Sequence[float]:
-    """Round numbers from 0 on, a handful."""
-    step = 10 ** np.floor(np.log10(most / _TICKS))
-    step *= next(factor for factor in (1, 2, 5, 10) if most / (factor * step) <= _TICKS)
-    ticks: list[float] = (np.arange(int(most / step) + 1) * step).tolist()
-    return ticks
-
-
-def _law(fit: Fit, plot: _Plot, last: int, *, is_best: bool) -> Iterator[str]:
+def _law(fit: Fit, plot: Plot, last: int, *, is_best: bool) -> Iterator[str]:
     """Solid as far as was measured, dashed beyond; the best one with its interval."""
-    inside = np.linspace(min(1, last), last, _STEPS)
-    beyond = np.linspace(last, plot.workers, _STEPS)
-    style = f"{fit.name} best" if is_best else fit.name
-    yield f"<g><title>{escaped(f'{fit.law.title}: {fit.law.formula}')}</title>"
+    n = np.append(np.linspace(min(1, last), last, _STEPS), np.linspace(last, plot.x.high, _STEPS))
+    estimates, colour = list(zip(n.tolist(), fit.at(n), strict=True)), COLOURS[fit.name]
     if is_best and len(fit.drawn):
-        n = np.concatenate([inside, beyond])
-        said = fit.at(n)
-        edge = [plot.at(*p) for p in zip(n.tolist(), (s.low or 0 for s in said), strict=True)]
-        edge += [
-            plot.at(*p)
-            for p in reversed(list(zip(n.tolist(), (s.high or 0 for s in said), strict=True)))
-        ]
-        yield f'<path class="band {fit.name}" d="{_path(edge)}z"/>'
-    for n, more in ((inside, ""), (beyond, " beyond")):
-        points = [plot.at(w, s.value) for w, s in zip(n.tolist(), fit.at(n), strict=True)]
-        yield f'<path class="{style}{more}" d="{_path(points)}"/>'
-    yield "</g>"
+        edge = [plot.at(workers, each.low or 0) for workers, each in estimates]
+        edge += [plot.at(workers, each.high or 0) for workers, each in reversed(estimates)]
+        yield polygon(edge, f"band fill-{colour}")
+    points = [plot.at(workers, each.value) for workers, each in estimates]
+    style = f"stroke-{colour} best" if is_best else f"stroke-{colour}"
+    yield polyline(points[:_STEPS], style)
+    yield polyline(points[_STEPS:], f"{style} beyond")
 
 
-def _path(points: Sequence[tuple[float, float]]) -> str:
-    return "M" + "L".join(f"{x:.1f} {y:.1f}" for x, y in points)
-
-
-def _measured(at: AtWorkers, plot: _Plot, *, odd: bool) -> Iterator[str]:
-    value: Estimate = at.value
-    x, y = plot.at(at.workers, value.value)
-    told = f"{at.workers:,} workers: {within(value)}"
-    yield f"<g><title>{escaped(told)}</title>"
+def _measured(at: AtWorkers, plot: Plot, *, odd: bool) -> Iterator[str]:
+    value = at.value
     if value.low is not None and value.high is not None:
-        (_x, low), (_x, high) = plot.at(0, value.low), plot.at(0, min(value.high, plot.value))
-        yield f'<line class="bar" x1="{x:.1f}" x2="{x:.1f}" y1="{low:.1f}" y2="{high:.1f}"/>'
-    style = ' class="odd"' if odd else ""
-    yield f'<circle cx="{x:.1f}" cy="{y:.1f}" r="3.6"{style}/></g>'
+        ends = max(value.low, 0), min(value.high, plot.y.high)
+        yield polyline([plot.at(at.workers, end) for end in ends], "stroke-ink", 1.4)
+    yield circle(*plot.at(at.workers, value.value), 3.6, "fill-c1" if odd else "fill-ink")

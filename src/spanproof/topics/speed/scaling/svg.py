@@ -1,41 +1,29 @@
-"""How work scales, as a picture: the curve with its laws, and beside it what was at work over time.
-
-Decides layout and colours. Self-contained: no script, no font, no link; readable on light and dark
-pages, titles as tooltips.
-"""
+"""How work scales, as a picture: the curve with its laws, and the active spans over time."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from typing import Final
 
-from spanproof.drawing.svg import document
+from spanproof.drawing.charts.document import chart
+from spanproof.drawing.charts.plot import Plot, Scale
+from spanproof.drawing.charts.shapes import line, path, text, titled, translate
 from spanproof.findings.durations import duration, plural
-from spanproof.findings.printable import escaped, printable
-from spanproof.topics.speed.scaling.curve import Box, curve
+from spanproof.findings.printable import printable
+from spanproof.topics.speed.scaling.curve import BOTTOM, COLOURS, TOP, curve
 from spanproof.topics.speed.scaling.report import FittedSeries, ScalingReport
 from spanproof.topics.speed.scaling.sentences import best, laws, number, title
 
 SERIES_MAX: Final = 20
 PROFILES_MAX: Final = 6
 _WIDTH: Final = 1000
-_CURVE: Final = Box(56, 56, 500, 300)
-_PROFILES: Final = Box(640, 56, 320, 300)
+_LEFT, _RIGHT = 640, 960  # of the profiles
 _LINE_PX: Final = 18
 _SAID_MAX: Final = 132  # characters: about as wide as the picture
-# No variables: not every viewer of SVG knows them.
 _STYLE: Final = """\
-svg{font:12px ui-monospace,Menlo,Consolas,monospace;background:#fff;color:#1a1f26}
-text{fill:currentColor}.dim{opacity:.68}.head{font-weight:600;font-size:14px}
-.end{text-anchor:end}.mid{text-anchor:middle}
-line{stroke:#c9d0d9}path{fill:none}.ideal{stroke:currentColor;stroke-dasharray:2 4;opacity:.5}
-.linear{stroke:#8a929e}.amdahl{stroke:#3d8b5f}.usl{stroke:#2f7ab8}.gustafson{stroke:#c4570b}
-.best{stroke-width:2.2}.beyond{stroke-dasharray:6 4}
-.band{stroke:none;opacity:.16}.band.linear{fill:#8a929e}.band.amdahl{fill:#3d8b5f}
-.band.usl{fill:#2f7ab8}.band.gustafson{fill:#c4570b}
-.bar{stroke:currentColor;stroke-width:1.4}circle{fill:currentColor}.odd{fill:#c4570b}
-.work{fill:#2f7ab8;fill-opacity:.5;stroke:none}
-@media(prefers-color-scheme:dark){svg{background:#14181d;color:#e3e7ec}line{stroke:#39424d}}"""
+.ideal{stroke-dasharray:2 4}.best{stroke-width:2.2}.beyond{stroke-dasharray:6 4}
+.band{opacity:.16}.work{fill:var(--c0);fill-opacity:.5}
+"""
 
 
 def svg(report: ScalingReport) -> str:
@@ -43,16 +31,15 @@ def svg(report: ScalingReport) -> str:
     parts, top = [], 0
     for told in report.series[:SERIES_MAX]:
         lines = list(_said(told))
-        parts.append(f'<g transform="translate(0 {top})">')
-        parts += [*_one(told), *_below(lines), "</g>"]
-        top += _CURVE.bottom + 56 + _LINE_PX * len(lines)
+        parts.append(translate(0, top, *_one(told), *_below(lines)))
+        top += BOTTOM + 56 + _LINE_PX * len(lines)
     if (left_out := len(report.series) - SERIES_MAX) > 0:
         parts.append(text(16, top + 14, f"{left_out:,} more series: --format json", "dim"))
         top += 30
     if not report.series:
         parts.append(text(16, 24, "no runs: no span has a start and a later end", "head"))
         top = 40
-    return document(_WIDTH, top, _title(report), _STYLE, *parts)
+    return chart(_WIDTH, top, _title(report), *parts, style=_STYLE)
 
 
 def _title(report: ScalingReport) -> str:
@@ -64,7 +51,7 @@ def _one(told: FittedSeries) -> Iterator[str]:
     n = sum(len(at.runs) for at in scaling.counts) + len(scaling.unknown)
     yield text(16, 24, printable(f"{title(scaling)}: {plural(n, 'run')}"), "head")
     if scaling.counts:
-        yield from curve(told, _CURVE)
+        yield from curve(told)
     yield from _profiles(told)
 
 
@@ -73,24 +60,19 @@ def _profiles(told: FittedSeries) -> Iterator[str]:
     shown = _spread(sorted(told.profiles), PROFILES_MAX)
     if not shown:
         return
-    box = _PROFILES
-    yield text(box.left, box.top - 10, "active spans over time, in a typical run", "dim")
+    yield text(_LEFT, TOP - 10, "active spans over time, in a typical run", "dim")
     most = max(*shown, *(max(told.profiles[n]) for n in shown), 1)
-    height = box.height / len(shown)
+    height = (BOTTOM - TOP) / len(shown)
     length = {at.workers: at.length_ns for at in told.scaling.counts}
     for i, workers in enumerate(shown):
-        base = box.top + height * (i + 1) - 6
+        base = TOP + height * (i + 1) - 6
         levels = told.profiles[workers]
-        room, step = height - 24, box.width / len(levels)
-        points = "".join(
-            f"L{box.left + step * k:.1f} {base - room * level / most:.1f}h{step:.1f}"
-            for k, level in enumerate(levels)
-        )
+        plot = Plot(Scale(0, 1, _LEFT, _RIGHT), Scale(0, most, base, base - height + 24))
         said = f"{plural(workers, 'worker')}, {duration(length[workers])}" if workers else "a run"
-        yield f"<g><title>{escaped(f'{said}: {number(sum(levels) / len(levels))} on average')}"
-        yield f'</title><path class="work" d="M{box.left} {base:.1f}{points}V{base:.1f}z"/></g>'
-        yield f'<line x1="{box.left}" x2="{box.right}" y1="{base:.1f}" y2="{base:.1f}"/>'
-        yield text(box.left, base - room - 4, said)
+        area = path(f"{plot.steps(levels)}V{base:.1f}H{_LEFT}z", "work")
+        yield titled(f"{said}: {number(sum(levels) / len(levels))} on average", area)
+        yield line(_LEFT, base, _RIGHT, base, "grid")
+        yield text(_LEFT, plot.y.end - 4, said)
 
 
 def _spread(counts: list[int], most: int) -> list[int]:
@@ -112,13 +94,8 @@ def _said(told: FittedSeries) -> Iterator[tuple[str, str]]:
 
 
 def _below(lines: list[tuple[str, str]]) -> Iterator[str]:
-    for i, (name, line) in enumerate(lines):
-        y = _CURVE.bottom + 48 + _LINE_PX * i
+    for i, (name, sentence) in enumerate(lines):
+        y = BOTTOM + 48 + _LINE_PX * i
         if name:
-            yield f'<path class="{name} best" d="M16 {y - 4}h20"/>'
-        yield text(44, y, printable(line, _SAID_MAX))
-
-
-def text(x: float, y: float, said: str, style: str = "") -> str:
-    named = f' class="{style}"' if style else ""
-    return f'<text x="{x:.1f}" y="{y:.1f}"{named}>{escaped(said)}</text>'
+            yield path(f"M16 {y - 4}h20", f"stroke-{COLOURS[name]} best")
+        yield text(44, y, printable(sentence, _SAID_MAX))

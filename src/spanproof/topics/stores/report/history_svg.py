@@ -12,11 +12,11 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from spanproof.drawing.marks import LARGER, MARGIN_PX, middle, titled
+from spanproof.drawing.charts.shapes import circle, line, number, titled
+from spanproof.drawing.marks import LARGER, MARGIN_PX, middle
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
-from spanproof.drawing.spacetime.marks import line, number, text
+from spanproof.drawing.spacetime.marks import text
 from spanproof.findings.durations import plural
-from spanproof.findings.printable import escaped
 from spanproof.history import Outcome
 from spanproof.topics.stores.report.places import Band, Piece, bands
 from spanproof.topics.stores.report.selection import Bar, Drawing
@@ -39,15 +39,15 @@ def draw(drawing: Drawing, width: int, top: float) -> tuple[list[str], float]:
     left = MARGIN_PX + margin + 12
     room = max(width - left - MARGIN_PX - _TIP_PX, 120.0)
     cells = int((room - 3 * _PAD_PX) / CHARACTER_PX)
-    plot = _Plot(drawing, names, [_name(bar, cells) for bar in drawing.bars], left)
+    laid = _Layout(drawing, names, [_name(bar, cells) for bar in drawing.bars], left)
     marks: list[str] = []
-    for band in bands(drawing, [plot.room(i) for i in range(len(plot.told))], _GAP_PX, room):
-        drawn, top = _band(plot, band, top)
+    for band in bands(drawing, [laid.room(i) for i in range(len(laid.told))], _GAP_PX, room):
+        drawn, top = _band(laid, band, top)
         marks += drawn
     return marks, top - _BAND_PX
 
 
-class _Plot(NamedTuple):
+class _Layout(NamedTuple):
     """A drawing with the words that it has room for; `left`: where its axis begins."""
 
     drawing: Drawing
@@ -67,32 +67,32 @@ def _name(bar: Bar, cells: int) -> str:
     return fitted(told, max(cells - len(mark), 6)) + mark
 
 
-def _band(plot: _Plot, band: Band, top: float) -> tuple[list[str], float]:
+def _band(laid: _Layout, band: Band, top: float) -> tuple[list[str], float]:
     """(a part of the axis with all lines that have anything there, where the next one begins)."""
     pieces = [
         (i, bar, piece)
-        for i, bar in enumerate(plot.drawing.bars)
-        if (piece := band.piece(plot.drawing, bar, plot.room(i)))
+        for i, bar in enumerate(laid.drawing.bars)
+        if (piece := band.piece(laid.drawing, bar, laid.room(i)))
     ]
     lines = sorted({bar.line for _i, bar, _piece in pieces})
-    top += _REST_PX if plot.drawing.hidden else 0
+    top += _REST_PX if laid.drawing.hidden else 0
     y = {line: top + i * _LINE_PX + _LINE_PX / 2 for i, line in enumerate(lines)}
     bottom = top + len(lines) * _LINE_PX
-    marks = list(_rest(plot, band, top, bottom))
-    marks += [text(Text(MARGIN_PX, y[i], plot.names[i]), "st-name") for i in lines if plot.names[i]]
-    marks += [titled(bar.title, _shape(plot, bar, piece, y[bar.line])) for _i, bar, piece in pieces]
-    marks += [*_order(plot, band, y), '<g class="st-halo">']
-    marks += [_label(plot, i, piece, y[bar.line]) for i, bar, piece in pieces]
-    marks += ["</g>", *_dots(plot, band, y)]
+    marks = list(_rest(laid, band, top, bottom))
+    marks += [text(Text(MARGIN_PX, y[i], laid.names[i]), "st-name") for i in lines if laid.names[i]]
+    marks += [titled(bar.title, _shape(laid, bar, piece, y[bar.line])) for _i, bar, piece in pieces]
+    marks += [*_order(laid, band, y), '<g class="st-halo">']
+    marks += [_label(laid, i, piece, y[bar.line]) for i, bar, piece in pieces]
+    marks += ["</g>", *_dots(laid, band, y)]
     return marks, bottom + _BAND_PX
 
 
-def _shape(plot: _Plot, bar: Bar, piece: Piece, y: float) -> str:
+def _shape(laid: _Layout, bar: Bar, piece: Piece, y: float) -> str:
     """Open where the bar goes on in another band, with a tip where it never ended."""
-    left = number(plot.left + piece.left - (0 if piece.begins else 4))
-    right = number(plot.left + piece.right)
+    left = number(laid.left + piece.left - (0 if piece.begins else 4))
+    right = number(laid.left + piece.right)
     top, bottom = number(y - _BAR_PX / 2), number(y + _BAR_PX / 2)
-    tip = f"L{number(plot.left + piece.right + _TIP_PX)} {number(y)}L{right} {bottom}"
+    tip = f"L{number(laid.left + piece.right + _TIP_PX)} {number(y)}L{right} {bottom}"
     side = (tip if bar.end is None else f"V{bottom}") if piece.ends else f"M{right} {bottom}"
     outline = f"M{left} {top}H{right}{side}H{left}{'Z' if piece.begins and piece.ends else ''}"
     if piece.begins and not piece.ends:
@@ -100,18 +100,18 @@ def _shape(plot: _Plot, bar: Bar, piece: Piece, y: float) -> str:
     style = _style(bar)
     if piece.begins or piece.ends:
         return f'<path class="{style}" d="{outline}"/>'
-    filled = f'style="stroke:none" d="M{left} {top}H{right}V{bottom}H{left}Z"'
-    return f'<path class="{style}" {filled}/><path class="{style}" d="{outline}"/>'
+    inside = f"M{left} {top}H{right}V{bottom}H{left}Z"
+    return f'<path class="{style} cs-inside" d="{inside}"/><path class="{style}" d="{outline}"/>'
 
 
-def _label(plot: _Plot, i: int, piece: Piece, y: float) -> str:
+def _label(laid: _Layout, i: int, piece: Piece, y: float) -> str:
     """The name, where it has room; else it stands in the next band."""
     if piece.name is None:
         return ""
-    bar = plot.drawing.bars[i]
-    x = plot.left + piece.name + _PAD_PX + _DOT_PX * (bar.point is not None)
+    bar = laid.drawing.bars[i]
+    x = laid.left + piece.name + _PAD_PX + _DOT_PX * (bar.point is not None)
     style = "st-red" if bar.role == "accused" else "st-dim" if _failed(bar) else ""
-    return titled(bar.title, text(Text(x, y, plot.told[i]), style))
+    return titled(bar.title, text(Text(x, y, laid.told[i]), style))
 
 
 def _failed(bar: Bar) -> bool:
@@ -123,44 +123,42 @@ def _style(bar: Bar) -> str:
     return f"cs-bar{role}{' cs-open' if bar.outcome is not Outcome.OK else ''}"
 
 
-def _points(plot: _Plot, band: Band, y: dict[int, float]) -> list[tuple[Bar, float, float]]:
+def _points(laid: _Layout, band: Band, y: dict[int, float]) -> list[tuple[Bar, float, float]]:
     """Bars that took effect in this band, in the order of that, and where."""
     found = [
-        (bar, plot.left + band.x(bar.point), y[bar.line])
-        for bar in plot.drawing.bars
+        (bar, laid.left + band.x(bar.point), y[bar.line])
+        for bar in laid.drawing.bars
         if bar.point is not None and band.has(bar.point)
     ]
     return sorted(found, key=lambda point: point[1])
 
 
-def _order(plot: _Plot, band: Band, y: dict[int, float]) -> Iterator[str]:
+def _order(laid: _Layout, band: Band, y: dict[int, float]) -> Iterator[str]:
     """The line that joins the moments; names are read across it."""
-    points = _points(plot, band, y)
+    points = _points(laid, band, y)
     if len(points) > 1:
         path = "L".join(f"{number(x)} {number(at)}" for _bar, x, at in points)
         yield f'<path class="cs-order" d="M{path}"/>'
 
 
-def _dots(plot: _Plot, band: Band, y: dict[int, float]) -> Iterator[str]:
-    for bar, x, at in _points(plot, band, y):
-        told = escaped(f"{bar.number}: {bar.told} took effect here")
-        dot = f'<circle class="cs-dot" cx="{number(x)}" cy="{number(at)}" r="{number(_DOT_PX)}">'
-        yield f"{dot}<title>{told}</title></circle>"
+def _dots(laid: _Layout, band: Band, y: dict[int, float]) -> Iterator[str]:
+    for bar, x, at in _points(laid, band, y):
+        yield circle(x, at, _DOT_PX, "cs-dot", f"{bar.number}: {bar.told} took effect here")
 
 
-def _rest(plot: _Plot, band: Band, top: float, bottom: float) -> Iterator[str]:
+def _rest(laid: _Layout, band: Band, top: float, bottom: float) -> Iterator[str]:
     """Where operations that are not drawn began, and how many; as far as there is room."""
-    taken = plot.left - 12
-    for event, n in plot.drawing.hidden.items():
+    taken = laid.left - 12
+    for event, n in laid.drawing.hidden.items():
         if not band.has(event):
             continue
-        x = plot.left + band.x(event) - _GAP_PX / 2
+        x = laid.left + band.x(event) - _GAP_PX / 2
         told = f"…{n:,}"
         half = cell_len(told) * CHARACTER_PX / 2
         if x - half >= taken:
             title = f"{plural(n, 'operation')} began here (not drawn)"
             mark = line(x, top, x, bottom, "cs-rest")
             yield titled(
-                title, mark, middle(max(x, plot.left + half - 12), top - 8, told, "st-dim")
+                title, mark, middle(max(x, laid.left + half - 12), top - 8, told, "st-dim")
             )
             taken = x + half + 8

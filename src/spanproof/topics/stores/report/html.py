@@ -11,6 +11,8 @@ from collections.abc import Callable, Collection, Sequence
 from importlib.resources import files
 from typing import Any, Final
 
+from spanproof.drawing.charts.document import diagram_frame
+from spanproof.drawing.charts.palette import css_variables
 from spanproof.drawing.json_text import written
 from spanproof.findings.printable import printable
 from spanproof.topics.stores.report import lattice_svg
@@ -26,7 +28,7 @@ from spanproof.topics.stores.report.sentences import (
     summary,
 )
 from spanproof.topics.stores.report.style import STYLE
-from spanproof.topics.stores.report.svg import document, evidence, told_of, urgent
+from spanproof.topics.stores.report.svg import evidence, told_of, urgent
 from spanproof.topics.stores.report.wording import extent
 
 _WIDE_PX: Final = 1110
@@ -58,7 +60,7 @@ def _page(histories: Sequence[Judged], why: Collection[str], around: int) -> dic
         "headline": summary(histories),
         "words": {verdict.value: verdict.word for verdict in SIGNS},
         "signs": {verdict.value: sign for verdict, sign in SIGNS.items()},
-        "style": STYLE,
+        "style": css_variables() + STYLE,
         "listed": [
             _named(judged) | {"anchor": anchors.get(id(judged), "")}
             for judged in (histories[:_LISTED_MAX] if several else ())
@@ -115,6 +117,6 @@ def _pictures(marks: _Marks, title: str) -> dict[str, Any]:
     found = {}
     for name, width in (("wide", _WIDE_PX), ("narrow", _NARROW_PX)):
         drawn, height = marks(width, 4)
-        picture = document(drawn, title, width, height + 6, alone=False)
+        picture = diagram_frame(width, height + 6, title, *drawn, style="")
         found[name] = Markup(picture)  # noqa: S704 - every text in it was escaped
     return found

@@ -11,9 +11,9 @@ from typing import Final, NamedTuple
 
 from rich.cells import cell_len
 
-from spanproof.drawing.marks import MARGIN_PX, box, middle, titled
+from spanproof.drawing.charts.shapes import box, number, titled
+from spanproof.drawing.marks import MARGIN_PX, middle
 from spanproof.drawing.spacetime.labels import CHARACTER_PX
-from spanproof.drawing.spacetime.marks import number
 from spanproof.findings.printable import printable
 from spanproof.topics.stores.report.layers import Layers, layers
 from spanproof.topics.stores.report.model import Judged, edges_of, promise

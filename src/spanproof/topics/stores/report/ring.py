@@ -13,7 +13,8 @@ from typing import Any, Final, NamedTuple
 from rich.cells import cell_len
 from rich.text import Text as Line
 
-from spanproof.drawing.marks import MARGIN_PX, box, titled, way
+from spanproof.drawing.charts.shapes import box, titled
+from spanproof.drawing.marks import MARGIN_PX, way
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
 from spanproof.drawing.spacetime.marks import text
 from spanproof.findings.printable import printable

@@ -10,11 +10,12 @@ from typing import Final
 
 from rich.cells import cell_len
 
+from spanproof.drawing.charts.document import diagram_frame
 from spanproof.drawing.marks import MARGIN_PX
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
-from spanproof.drawing.spacetime.marks import number, text
+from spanproof.drawing.spacetime.marks import text
 from spanproof.findings import Verdict
-from spanproof.findings.printable import escaped, printable
+from spanproof.findings.printable import printable
 from spanproof.topics.stores.report import history_svg, lattice_svg, ring
 from spanproof.topics.stores.report.model import Judged, alike, highest, promise, worth_telling
 from spanproof.topics.stores.report.ring import rings
@@ -57,29 +58,14 @@ def svg(
     if n_more := len(histories) - len(shown):
         marks.append(text(Text(MARGIN_PX, y, f"… {n_more:,} more histories"), "st-dim"))
         y += 20
-    return document(marks, f"{overall(histories).value}: {summary(histories)}", width, y)
+    title = f"{overall(histories).value}: {summary(histories)}"
+    return diagram_frame(width, y, title, *marks, style=STYLE)
 
 
 def urgent(histories: Sequence[Judged]) -> list[Judged]:
     """Those that are violated first, then those that nobody could decide."""
     first = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS)
     return sorted(histories, key=lambda judged: first.index(judged.verdict))
-
-
-def document(
-    marks: Sequence[str], title: str, width: int, height: float, *, alone: bool = True
-) -> str:
-    """Marks as an SVG element; without `alone`, for a page that has `STYLE` in its own."""
-    size = f'width="{width}" height="{number(height)}"'
-    space = 'xmlns="http://www.w3.org/2000/svg" ' if alone else ""
-    box = f'viewBox="0 0 {width} {number(height)}"'
-    parts = [
-        f'<svg {space}class="spacetime" role="img" aria-label="{escaped(title)}" {size} {box}>',
-        *([f"<title>{escaped(title)}</title>", f"<style>{STYLE}</style>"] if alone else []),
-        f'<rect class="st-paper" {size}/>',
-        *marks,
-    ]
-    return "\n".join(parts) + "\n</svg>\n"
 
 
 def told_of(judged: Judged, why: Collection[str] = ()) -> list[str]:

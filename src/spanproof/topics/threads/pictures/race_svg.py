@@ -13,10 +13,11 @@ from typing import Final, NamedTuple
 from rich.cells import cell_len
 
 from spanproof.drawing.characters import short
-from spanproof.drawing.marks import LARGER, MARGIN_PX, Point, box, middle, titled, way
+from spanproof.drawing.charts.palette import N_SERIES
+from spanproof.drawing.charts.shapes import Point, box, circle, line, titled
+from spanproof.drawing.marks import LARGER, MARGIN_PX, middle, way
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text
-from spanproof.drawing.spacetime.marks import line, number, text
-from spanproof.drawing.spacetime.style import N_COLOURS
+from spanproof.drawing.spacetime.marks import text
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.topics.threads.pictures.model import Race, Sync
@@ -107,7 +108,7 @@ def _held(race: Race, laid: _Layout) -> Iterator[str]:
         start = laid.y[holding.first]
         bar = box(x, start, _HELD_PX, end - start, "st-bar lk-held", 2)
         title = f"{printable(race.threads[holding.thread])} holds {printable(holding.lock)}"
-        yield f'<g class="st-s{colour[holding.lock] * 2 % N_COLOURS}">{titled(title, bar)}</g>'
+        yield f'<g class="st-s{colour[holding.lock] * 2 % N_SERIES}">{titled(title, bar)}</g>'
 
 
 def _arrows(race: Race, laid: _Layout) -> Iterator[str]:
@@ -185,9 +186,8 @@ def _leaves_right(race: Race, i: int) -> bool:
 def _points(race: Race, laid: _Layout) -> Iterator[str]:
     for step, y in zip(race.steps, laid.y, strict=True):
         style, radius = ("lk-access", 7) if step.accused else ("lk-event", 3.6)
-        place = f'cx="{number(laid.x[step.thread])}" cy="{number(y)}" r="{radius}"'
         title = f"{printable(race.threads[step.thread])} {printable(step.told)}\n{since(step.at)}"
-        yield titled(title, f'<circle class="{style}" {place}/>')
+        yield titled(title, circle(laid.x[step.thread], y, radius, style))
 
 
 def _legend(race: Race, y: float) -> list[str]:

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from spanproof.drawing.charts.document import diagram_frame
 from spanproof.drawing.marks import MARGIN_PX
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text, fitted
-from spanproof.drawing.spacetime.marks import number, text
-from spanproof.findings.printable import escaped
+from spanproof.drawing.spacetime.marks import text
 from spanproof.topics.threads.pictures import race_svg as race
 from spanproof.topics.threads.pictures import timeline_svg as timeline
 from spanproof.topics.threads.pictures import waits_svg as waits
@@ -35,7 +35,7 @@ def svg(pictures: Sequence[Picture], *, width: int = WIDTH_PX, standalone: bool 
     """
     width = max(width, WIDTH_MIN_PX)
     told = [heading(picture) for picture in pictures]
-    marks: list[str] = [f"<style>{BOTH}</style>"] if standalone else []
+    marks: list[str] = []
     y = 0.0
     for picture, (title, about) in zip(pictures, told, strict=True):
         if standalone:
@@ -43,19 +43,10 @@ def svg(pictures: Sequence[Picture], *, width: int = WIDTH_PX, standalone: bool 
         drawn, end = _drawn(picture, width, y + (_HEAD_PX if standalone else 4))
         marks += drawn
         y = end + _BETWEEN_PX
-    size = f'width="{width}" height="{number(max(y - _BETWEEN_PX, 1))}"'
-    box = f'viewBox="0 0 {width} {number(max(y - _BETWEEN_PX, 1))}"'
-    space = 'xmlns="http://www.w3.org/2000/svg" ' if standalone else ""
-    name = escaped("; ".join(title for title, _about in told))
-    about = escaped(". ".join(f"{title}: {about}" for title, about in told))
-    parts = [
-        f'<svg {space}class="spacetime" role="img" aria-label="{name}" {size} {box}>',
-        f"<title>{name}</title>",
-        f"<desc>{about}</desc>",
-        f'<rect class="st-paper" {size}/>',
-        *marks,
-    ]
-    return "\n".join(parts) + "\n</svg>\n"
+    name = "; ".join(title for title, _about in told)
+    about = ". ".join(f"{title}: {about}" for title, about in told)
+    height, style = max(y - _BETWEEN_PX, 1), BOTH if standalone else ""
+    return diagram_frame(width, height, name, *marks, style=style, description=about)
 
 
 def _head(title: str, about: str, width: int, y: float) -> list[str]:

@@ -12,11 +12,12 @@ from typing import Final, NamedTuple
 from rich.cells import cell_len
 
 from spanproof.drawing.characters import short
-from spanproof.drawing.marks import LARGER, MARGIN_PX, box, middle, titled
+from spanproof.drawing.charts.palette import N_SERIES
+from spanproof.drawing.charts.shapes import box, line, polygon, titled
+from spanproof.drawing.marks import LARGER, MARGIN_PX, middle
 from spanproof.drawing.spacetime.axis import Axis, axis
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text
-from spanproof.drawing.spacetime.marks import line, number, text
-from spanproof.drawing.spacetime.style import N_COLOURS
+from spanproof.drawing.spacetime.marks import text
 from spanproof.findings.durations import STEPS_NS, duration
 from spanproof.findings.printable import printable
 from spanproof.topics.threads.pictures.model import MANY, Lane, Stretch, Timeline
@@ -44,7 +45,7 @@ class _Bar(NamedTuple):
     row: int
 
 
-class _Plot(NamedTuple):
+class _Area(NamedTuple):
     """Where the lanes lie, and their axis."""
 
     at: Axis
@@ -55,13 +56,13 @@ class _Plot(NamedTuple):
 
 def draw(timeline: Timeline, width: int, top: float) -> tuple[list[str], float]:
     """(the picture's marks from `top` on, where it ends). O(stretches · rows)."""
-    plot = _plot(timeline, width)
+    area = _area(timeline, width)
     top = y = top + (34 if timeline.folds else 20)
     marks: list[str] = []
     for lane in timeline.lanes:
-        drawn, y = _lane(timeline, lane, plot, y)
+        drawn, y = _lane(timeline, lane, area, y)
         marks += drawn
-    ruler = [*_ticks(timeline, plot, top, y), *_folds(timeline, plot, top, y)]
+    ruler = [*_ticks(timeline, area, top, y), *_folds(timeline, area, top, y)]
     y += 18
     marks += _legend(timeline, y, width)
     y += 18 if width < _NARROW_PX else 0
@@ -71,45 +72,45 @@ def draw(timeline: Timeline, width: int, top: float) -> tuple[list[str], float]:
     return [*ruler, *marks], y + 16
 
 
-def _plot(timeline: Timeline, width: int) -> _Plot:
+def _area(timeline: Timeline, width: int) -> _Area:
     cells = max(
         (min(cell_len(printable(lane.name)), _NAME_CELLS) for lane in timeline.lanes), default=0
     )
     left = MARGIN_PX + (cells * CHARACTER_PX * LARGER + 14 if width >= _NARROW_PX else 0)
     beyond = min(max(cells_after(timeline) * CHARACTER_PX, _OPEN_PX), width * _OPEN_SHARE_MAX)
     right = width - MARGIN_PX - beyond
-    return _Plot(axis(timeline.length, timeline.folds, left, right, _FOLD_PX), left, right, width)
+    return _Area(axis(timeline.length, timeline.folds, left, right, _FOLD_PX), left, right, width)
 
 
-def _lane(timeline: Timeline, lane: Lane, plot: _Plot, top: float) -> tuple[list[str], float]:
+def _lane(timeline: Timeline, lane: Lane, area: _Area, top: float) -> tuple[list[str], float]:
     """(a lane's marks, where the next one begins)."""
-    beside = plot.width >= _NARROW_PX
-    room = int((plot.width - 2 * MARGIN_PX) / CHARACTER_PX / LARGER)
+    beside = area.width >= _NARROW_PX
+    room = int((area.width - 2 * MARGIN_PX) / CHARACTER_PX / LARGER)
     y = top + _BETWEEN_PX / 2 + (0 if beside else 17)
     name = short(printable(lane.name), _NAME_CELLS if beside else room)
     place = Text(MARGIN_PX, y + _HELD_PX / 2 if beside else y - 9, name)
     marks = [titled(printable(lane.name), text(place, "st-name"))]
     n_hidden = lane.n_more
     for waits, height in ((False, _HELD_PX), (True, _WAIT_PX)):
-        bars, n = _packed([s for s in lane.stretches if s.waits == waits], plot)
+        bars, n = _packed([s for s in lane.stretches if s.waits == waits], area)
         n_hidden += n
         marks += [_bar(timeline, lane, bar, y + bar.row * (height + 2), height) for bar in bars]
         y += (max((bar.row for bar in bars), default=-1) + 1) * (height + 2)
     if n_hidden:
-        marks.append(text(Text(plot.left, y + 7, f"… {n_hidden:,} more"), "st-dim"))
+        marks.append(text(Text(area.left, y + 7, f"… {n_hidden:,} more"), "st-dim"))
         y += 16
     y += _BETWEEN_PX / 2
-    marks.append(line(MARGIN_PX, y, plot.width - MARGIN_PX, y, "st-grid"))
+    marks.append(line(MARGIN_PX, y, area.width - MARGIN_PX, y, "st-grid"))
     return marks, y
 
 
-def _packed(stretches: list[Stretch], plot: _Plot) -> tuple[list[_Bar], int]:
+def _packed(stretches: list[Stretch], area: _Area) -> tuple[list[_Bar], int]:
     """(the bars, none over another, from left to right; how many found no row)."""
     free = [0.0] * _ROWS_MAX
     bars, n_hidden = [], 0
     for stretch in sorted(stretches, key=lambda s: (s.start, not s.stuck, s.who)):
-        left = plot.at.at(stretch.start)
-        end = plot.width - MARGIN_PX if stretch.end is None else plot.at.at(stretch.end)
+        left = area.at.at(stretch.start)
+        end = area.width - MARGIN_PX if stretch.end is None else area.at.at(stretch.end)
         row = next((k for k, until in enumerate(free) if until <= left + 0.5), None)
         if row is None:
             n_hidden += stretch.n
@@ -130,7 +131,7 @@ def _bar(timeline: Timeline, lane: Lane, bar: _Bar, y: float, height: float) -> 
     if room >= min(cell_len(who), _LABEL_CELLS_MIN):
         shown = told if cell_len(told) <= room else short(who, room)
         label = text(Text(bar.left + 5, y + height / 2, shown))
-    colour = f"st-s{stretch.who % N_COLOURS}" if not several else "lk-some"
+    colour = f"st-s{stretch.who % N_SERIES}" if not several else "lk-some"
     return f'<g class="{colour}">{titled(_title(timeline, lane, stretch), shape, label)}</g>'
 
 
@@ -151,8 +152,7 @@ def _shape(bar: _Bar, y: float, height: float, style: str) -> str:
         return box(bar.left, y, bar.right - bar.left, height, style, 2)
     neck = bar.right - 8
     points = [(bar.left, y), (neck, y), (bar.right, y + height / 2), (neck, y + height)]
-    told = " ".join(f"{number(a)},{number(b)}" for a, b in [*points, (bar.left, y + height)])
-    return f'<polygon class="{style}" points="{told}"/>'
+    return polygon([*points, (bar.left, y + height)], style)
 
 
 def _title(timeline: Timeline, lane: Lane, stretch: Stretch) -> str:
@@ -174,12 +174,12 @@ def _title(timeline: Timeline, lane: Lane, stretch: Stretch) -> str:
     return "\n".join(lines)
 
 
-def _ticks(timeline: Timeline, plot: _Plot, top: float, bottom: float) -> Iterator[str]:
+def _ticks(timeline: Timeline, area: _Area, top: float, bottom: float) -> Iterator[str]:
     """Round values, and where the axis goes on after a fold; as far as there is room."""
-    step = next((s for s in STEPS_NS if s * plot.at.scale >= _APART_PX), STEPS_NS[-1])
+    step = next((s for s in STEPS_NS if s * area.at.scale >= _APART_PX), STEPS_NS[-1])
     base = 0 if timeline.timed else timeline.start
     taken = 0.0
-    for piece in plot.at.stretches:
+    for piece in area.at.stretches:
         if piece.fold:
             continue
         resumed = [piece.start] if piece.start else []
@@ -187,24 +187,24 @@ def _ticks(timeline: Timeline, plot: _Plot, top: float, bottom: float) -> Iterat
         for value in [*resumed, *range(first, piece.end + 1, step)]:
             told = duration(value) if timeline.timed else f"{value + base:,}"
             half = cell_len(told) * CHARACTER_PX / 2
-            x = plot.at.at(value)
-            middle_x = max(x, plot.left + half)
+            x = area.at.at(value)
+            middle_x = max(x, area.left + half)
             if middle_x - half >= taken:
                 taken = middle_x + half + 10
                 yield line(x, top - 4, x, bottom, "st-grid")
                 yield middle(middle_x, top - 12, told, "st-dim")
 
 
-def _folds(timeline: Timeline, plot: _Plot, top: float, bottom: float) -> Iterator[str]:
+def _folds(timeline: Timeline, area: _Area, top: float, bottom: float) -> Iterator[str]:
     """Strips in which nothing happens, and how long they are."""
     taken = 0.0
     for fold in timeline.folds:
-        left, right = plot.at.at(fold.start), plot.at.at(fold.end)
+        left, right = area.at.at(fold.start), area.at.at(fold.end)
         for x in (left + 3, right - 3):
             yield line(x, top - 2, x, bottom, "st-tear st-far")
         told = f"⋯ {duration(fold.length)}"
         half = cell_len(told) * CHARACTER_PX / 2
-        x = min(max((left + right) / 2, taken + half + 8), plot.width - MARGIN_PX - half)
+        x = min(max((left + right) / 2, taken + half + 8), area.width - MARGIN_PX - half)
         if x - half > taken:
             yield middle(x, top - 26, told, "st-dim")
             taken = x + half

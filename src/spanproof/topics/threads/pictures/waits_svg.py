@@ -13,7 +13,8 @@ from typing import Final, NamedTuple
 from rich.cells import cell_len
 
 from spanproof.drawing.characters import short
-from spanproof.drawing.marks import LARGER, MARGIN_PX, PILL_PX, Point, box, pill, titled, way
+from spanproof.drawing.charts.shapes import Point, box, titled
+from spanproof.drawing.marks import LARGER, MARGIN_PX, PILL_PX, pill, way
 from spanproof.drawing.spacetime.labels import CHARACTER_PX, Text
 from spanproof.drawing.spacetime.marks import text
 from spanproof.findings.printable import printable
