@@ -15,10 +15,11 @@ from spanproof.cli import main
 from spanproof.findings.durations import moment
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.store.reader import StoreReader
+from spanproof.report.viewer.standalone import content_policy
 from spanproof.report.why.run import why
 from spanproof.serve.api.parameters import read_comparison
 from spanproof.serve.web import Request
-from spanproof.serve.why.comparing import compare_periods
+from spanproof.serve.why.comparing import compare_periods, describe_periods
 from spanproof.serve.why.excerpt import Excerpt
 from spanproof.serve.why.route import WhyRoute
 from spanproof.serve.why.task import Periods, Task
@@ -70,15 +71,14 @@ def test_the_json_is_that_of_the_command_on_the_live_directory(server, shop, at,
     assert all(report[p][n] for p in ("before", "during") for n in ("logs", "metric_points"))
 
 
-def test_the_page_has_one_policy_which_allows_its_style(server, at):
+def test_the_page_has_one_policy_which_is_its_own(server, at):
     query = write_bounds(at - 60 * MINUTE, at - SECOND, at, at + MINUTE)
     status, headers, body = server.request("GET", f"/api/why?{query}&format=html", None, TOKEN)
     assert (status, headers["content-type"]) == (200, "text/html; charset=utf-8")
     (policy,) = headers.get_all("content-security-policy")
-    assert {"default-src 'none'", "style-src 'unsafe-inline'"} < set(policy.split("; "))
+    assert policy == content_policy() + "; frame-ancestors 'none'"
     assert headers["x-content-type-options"] == "nosniff"
     assert b"catalogue" in body
-    assert b"<script" not in body
 
 
 def test_access_is_that_of_the_other_routes(server):
@@ -174,6 +174,29 @@ def test_traces_that_may_still_be_arriving_are_left_out(tmp_path):
         [id_of(1), id_of(2)],
         ["left out 2 traces whose spans may still be arriving"],
     )
+
+
+def test_the_view_has_the_suspect(shop, at):
+    request = Request("GET", "/", {"at": [moment(at)], "window": ["1h"]})
+    answer = WhyRoute(Task(directory=shop), Workers()).answer_view(request)
+    assert json.loads(answer.body)["suspects"][0]["place"].startswith("catalogue")
+
+
+@pytest.mark.parametrize(
+    ("parent", "age", "waits", "words"),
+    [
+        (0, 8, [], "nothing changed"),
+        (0, 2, [5], "nothing changed"),
+        (9, 2, [7], "40 traces may still be arriving; ask again in 51 s"),
+    ],
+)
+def test_the_view_waits_once_for_what_has_just_arrived(tmp_path, parent, age, waits, words):
+    spans = [make_span("web", t, 1, parent, at=NOW + (t - 20) * SECOND) for t in range(1, 41)]
+    with receiving(tmp_path) as writer:
+        store_spans(writer, *spans)
+    slept, now = [], writer.clock() + age * SECOND
+    assert words in describe_periods(Task(directory=tmp_path), PERIODS, now, slept.append).headline
+    assert slept == waits
 
 
 def test_traces_that_may_be_partly_evicted_are_left_out(tmp_path):

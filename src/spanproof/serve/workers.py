@@ -16,8 +16,8 @@ from typing import Any, Final, Literal
 from spanproof.serve.children import start_child
 from spanproof.serve.replies import RETRY_SECONDS
 from spanproof.serve.web import Response, error_response
+from spanproof.serve.why.task import AT_ONCE
 
-AT_ONCE: Final = 2
 _COMMAND: Final = (sys.executable, "-P", "-m", "spanproof.serve.worker")
 
 

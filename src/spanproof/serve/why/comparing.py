@@ -2,73 +2,80 @@
 
 from __future__ import annotations
 
-import sys
+import math
+import time
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
-import numpy as np
+import msgspec
 
 from spanproof.errors import LimitError, TraceError, UsageError
-from spanproof.findings.durations import unread
-from spanproof.formats.how import How
-from spanproof.formats.otlp.wire import Wire
-from spanproof.formats.readers import Reading, read_wires
-from spanproof.formats.source import Source
+from spanproof.findings.durations import plural, unread
 from spanproof.formats.store.reader import StoreReader
-from spanproof.recording import Recording
+from spanproof.report.viewer.documents.why import Why
+from spanproof.report.viewer.standalone import content_policy
+from spanproof.report.viewer.why import describe_why
 from spanproof.report.why.result import WhyReport
 from spanproof.report.why.run import compare_intervals
-from spanproof.serve.web import Response, error_response
-from spanproof.serve.why.excerpt import Excerpt
+from spanproof.serve.web import Response, error_response, json_response
+from spanproof.serve.why.decoding import decode_messages, explain_failure
+from spanproof.serve.why.excerpt import Arriving, Excerpt
 from spanproof.serve.why.task import Periods, Task
-from spanproof.table.copies import drop_items, find_copies
 
-_PAGE_POLICY: Final = (
-    "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; "
-    "frame-ancestors 'none'"
-)
-_HOW: Final = How(max_bytes=sys.maxsize, keep_going=True)  # the excerpt is bounded already
+_ARRIVING_MAX: Final = 0.25  # of the second period's requests, for "nothing changed" to stand
+_WAIT_MAX_NS: Final = 10 * 10**9
 
 
 def answer_question(task: Task, periods: Periods, form: str, now: int) -> Response:
     try:
+        if form == "view":
+            return json_response(describe_periods(task, periods, now))
         report = compare_periods(task, periods, now)
     except LimitError as error:
         return error_response(413, f"{error.found}; choose shorter periods")
-    except UsageError as error:
-        return error_response(500, f"the settings cannot be used: {error.message}")
-    except (TraceError, OSError) as error:
-        cause = error.found if isinstance(error, TraceError) else error.strerror
-        return error_response(500, f"the store cannot be read: {cause}")
+    except (UsageError, TraceError, OSError) as error:
+        return explain_failure(error)
     if form == "html":
-        headers = (("content-security-policy", _PAGE_POLICY),)
+        headers = (("content-security-policy", f"{content_policy()}; frame-ancestors 'none'"),)
         return Response(200, "text/html; charset=utf-8", report.html().encode(), headers)
     return Response(200, "application/json", report.json().encode())
 
 
 def compare_periods(task: Task, periods: Periods, now: int) -> WhyReport:
     """`now` decides which traces are still arriving. Raises TraceError, LimitError, OSError."""
+    return _compare(task, periods, now)[0]
+
+
+def describe_periods(
+    task: Task, periods: Periods, now: int, sleep: Callable[[float], None] = time.sleep
+) -> Why:
+    """For the page. If the answer depends on traces that are still arriving, it waits once."""
+    report, arriving = _compare(task, periods, now)
+    if _is_early(report, arriving):
+        wait_ns = min(arriving.wait_ns, int(task.quiet * 1e9), _WAIT_MAX_NS)
+        sleep(wait_ns / 1e9)
+        report, arriving = _compare(task, periods, now + wait_ns)
+    why = describe_why(report)
+    if not _is_early(report, arriving):
+        return why
+    headline = (
+        f"{plural(arriving.n_traces, 'trace')} may still be arriving; "
+        f"ask again in {math.ceil(arriving.wait_ns / 1e9):,} s"
+    )
+    return msgspec.structs.replace(why, tone="unknown", outcome="Too early", headline=headline)
+
+
+def _is_early(report: WhyReport, arriving: Arriving) -> bool:
+    return not report.changed and arriving.n_traces > _ARRIVING_MAX * report.during.requests
+
+
+def _compare(task: Task, periods: Periods, now: int) -> tuple[WhyReport, Arriving]:
     reader = StoreReader(task.directory)
     excerpt = Excerpt(reader, task, periods, now)
-    reading = _decode(excerpt.read_messages())
-    recording = Recording(
-        drop_items(reading.mixed, find_copies([reading.mixed])[0]),
-        names=task.names,
-        missing="both" if excerpt.is_partial else None,
-    )
-    n_unread = len(reading.left_out) + len(reader.usage().damage)
-    del reading
+    messages = excerpt.read_messages()
+    recording, n_unread = decode_messages(messages, task, is_partial=excerpt.is_partial)
+    n_unread += len(reader.usage().damage)
     report = compare_intervals(recording, *periods, names=task.names)
     notes = [unread(n_unread)] if n_unread else []
-    return replace(report, notes=(*notes, *excerpt.notes, *report.notes))
-
-
-def _decode(messages: list[tuple[str, bytes]]) -> Reading:
-    """Empties the list, to free its memory."""
-    wires = {
-        signal: replace(Wire.of([data for of, data in messages if of == signal]), ours=False)
-        for signal in sorted({"traces", *(signal for signal, _data in messages)})
-    }
-    messages.clear()
-    source = Source(path="store", data=np.zeros(0, np.uint8), compression="", stored_bytes=0)
-    return read_wires(source, "otlp-protobuf", wires, _HOW)
+    return replace(report, notes=(*notes, *excerpt.notes, *report.notes)), excerpt.arriving

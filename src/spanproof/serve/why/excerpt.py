@@ -11,24 +11,31 @@ import heapq
 from collections.abc import Iterator
 from itertools import groupby
 from operator import attrgetter
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int64, Mask
+from spanproof.arrays import Mask
 from spanproof.errors import LimitError
 from spanproof.findings.durations import moment, plural
 from spanproof.formats.otlp.outline import Outline, read_outline, select_items
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.records import Record
 from spanproof.serve.judge.pending import split_ids
-from spanproof.serve.why.samples import Ids, RecordSample, TraceSample, hash_ids
+from spanproof.serve.why.samples import Ids, RecordSample, TraceSample, hash_ids, look_up_ids
 from spanproof.serve.why.task import Periods, Task
 
 _EXPORT_DELAY_NS: Final = 120 * 10**9  # SDKs export metrics every 60 s, and may retry
 _TRACES_MIN: Final = 4  # that fit the limits; a larger trace would crowd out the others
 _NEVER: Final = 2**63 - 1
+
+
+class Arriving(NamedTuple):
+    """The traces that were left out for now, and how soon they are complete if no span follows."""
+
+    n_traces: int = 0
+    wait_ns: int = 0
 
 
 class _Traces:
@@ -41,7 +48,7 @@ class _Traces:
         self.has_spans, self.has_root, self.starts_within = np.zeros((3, n), np.bool_)
 
     def add(self, record: Record, outline: Outline, within: Mask) -> None:
-        rows, is_own = _look_up(self.ids, outline.trace_ids)
+        rows, is_own = look_up_ids(self.ids, outline.trace_ids)
         own = rows[is_own]
         np.add.at(self.items, own, 1)
         np.add.at(self.bytes, own, len(record.data) // max(outline.count, 1))
@@ -53,10 +60,11 @@ class _Traces:
 
 
 class Excerpt:
-    """Sees the store as it was when it was made. `read_messages` fills in the two attributes.
+    """Sees the store as it was when it was made. `read_messages` fills in the attributes.
 
     - `notes`: what belongs to the periods but was left out.
     - `is_partial`: whether the run has other spans too.
+    - `arriving`: of a sample, only its own traces.
     """
 
     def __init__(self, reader: StoreReader, task: Task, periods: Periods, now: int) -> None:
@@ -67,6 +75,7 @@ class Excerpt:
         self._untraced = {s: RecordSample(task.untraced_bytes_max) for s in ("logs", "metrics")}
         self.notes: list[str] = []
         self.is_partial = False
+        self.arriving = Arriving()
 
     def read_messages(self) -> list[tuple[str, bytes]]:
         """The signal and the protobuf of each, oldest first. Raises TraceError, LimitError."""
@@ -118,7 +127,8 @@ class Excerpt:
         task = self._task
         chosen: Mask = traces.starts_within | ~traces.has_root
         patience = np.where(traces.has_root, task.quiet, task.rootless) * 1e9
-        is_arriving = self._now - traces.last_arrival < patience
+        wait_ns = patience - (self._now - traces.last_arrival)
+        is_arriving = chosen & (wait_ns > 0)
         self._leave_out(traces, chosen, is_arriving, "whose spans may still be arriving")
         load = np.stack([traces.items / task.items_max, traces.bytes / task.bytes_max])
         is_large = load.max(axis=0) > 1 / _TRACES_MIN
@@ -127,6 +137,8 @@ class Excerpt:
         while load[:, chosen].sum(axis=1).max() > 1:
             one_in *= 2
             chosen &= hashes % one_in == 0
+        waits = wait_ns[is_arriving & traces.has_spans & (hashes % one_in == 0)]
+        self.arriving = Arriving(waits.size, int(waits.max(initial=0)))
         if one_in > 1:
             self.is_partial = True
             self.notes.append(
@@ -147,7 +159,7 @@ class Excerpt:
         messages = []
         for record in self._find_records(ids):
             outline = read_outline(record.signal, record.data)
-            keep = _look_up(ids, outline.trace_ids)[1]
+            keep = look_up_ids(ids, outline.trace_ids)[1]
             if record.position in self._untraced.get(record.signal, ()):
                 keep |= self._mark_untraced(record.signal, outline)
             if keep.any():
@@ -181,7 +193,7 @@ class Excerpt:
         self._leave_out(traces, chosen, is_cut, "of which spans may have been evicted")
         for at, (signal, data) in enumerate(messages if cut.size else ()):
             outline = read_outline(signal, data)
-            if (is_own := _look_up(cut, outline.trace_ids)[1]).any():
+            if (is_own := look_up_ids(cut, outline.trace_ids)[1]).any():
                 messages[at] = signal, select_items(data, outline, ~is_own)
         return [(signal, data) for signal, data in messages if data]
 
@@ -198,11 +210,3 @@ class Excerpt:
     def _is_within(self, times: npt.NDArray[np.uint64]) -> Mask:
         before, during = ((times >= start) & (times < end) for start, end in self._periods)
         return before | during
-
-
-def _look_up(known: Ids, ids: Ids) -> tuple[Int64, Mask]:
-    """For each id, its row among the sorted ones, and whether it is there at all."""
-    if not known.size:
-        return np.zeros(ids.size, np.int64), np.zeros(ids.size, np.bool_)
-    rows = np.minimum(np.searchsorted(known, ids), known.size - 1)
-    return rows, known[rows] == ids

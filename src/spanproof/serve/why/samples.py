@@ -12,7 +12,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Mask
 from spanproof.table.hashes import hash_columns
 
 Ids = npt.NDArray[np.bytes_]
@@ -21,6 +21,14 @@ _ITEM_BYTES_MIN: Final = 128  # what a smaller item takes once it is decoded
 
 def hash_ids(ids: Ids) -> Int64:
     return hash_columns(*np.ascontiguousarray(ids).view("<i8").reshape(-1, 2).T)
+
+
+def look_up_ids(known: Ids, ids: Ids) -> tuple[Int64, Mask]:
+    """For each id, its row among the sorted ones, and whether it is there at all."""
+    if not known.size:
+        return np.zeros(ids.size, np.int64), np.zeros(ids.size, np.bool_)
+    rows = np.minimum(np.searchsorted(known, ids), known.size - 1)
+    return rows, known[rows] == ids
 
 
 class TraceSample:

@@ -1,4 +1,4 @@
-"""What the comparing process is asked, and its limits."""
+"""What a worker that reads the store is asked, and its limits."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final, Literal, NamedTuple
 
 PATH: Final = "/api/why"
+VIEW_PATH: Final = "/api/view/why"
 FORMATS: Final = ("json", "html")
 WINDOW_MINUTES: Final = 5
 ITEMS_MAX: Final = 200_000
@@ -27,6 +28,7 @@ class Task:
 
     - `items_max`, `bytes_max`: for the spans and log records of traces.
     - `untraced_bytes_max`: for the metrics, and again for the log records without a trace.
+    - `read_bytes_max`: of the records that are searched for a summary of services.
     """
 
     directory: Path
@@ -37,3 +39,4 @@ class Task:
     items_max: int = ITEMS_MAX
     bytes_max: int = 128 * 2**20
     untraced_bytes_max: int = 32 * 2**20
+    read_bytes_max: int = 512 * 2**20
