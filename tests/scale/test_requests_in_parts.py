@@ -179,7 +179,8 @@ def busy_world(n):
     return world
 
 
-def test_the_driver_collects_no_names_or_messages():
+def test_the_driver_collects_no_names_or_messages(monkeypatch):
+    monkeypatch.setattr("spanproof.findings.histogram.BINS_MAX", 10)  # full at both sizes
     collected = []
     for n in (50, 500):
         engine = InProcessEngine()

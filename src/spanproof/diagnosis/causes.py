@@ -69,10 +69,16 @@ def fold_causes(judgements: Sequence[Judgement]) -> Folded:
         )
         explained[code][why.code] += len(free)
         for at in free:
-            findings[at] = replace(findings[at], explained_by=why.code)
-    return Folded(
-        sorted(findings, key=_rank), {code: dict(n) for code, n in explained.items() if n}
-    )
+            findings[at] = replace(findings[at], explained_by=why.code, cause=place)
+    return Folded(_sort(findings), {code: dict(n) for code, n in explained.items() if n})
+
+
+def _sort(findings: list[Finding]) -> list[Finding]:
+    """By rank, with each `cause` as an index into the result."""
+    order = sorted(range(len(findings)), key=lambda at: _rank(findings[at]))
+    moved = {at: nth for nth, at in enumerate(order) if findings[at].explains}
+    ranked = (findings[at] for at in order)
+    return [f if f.cause is None else replace(f, cause=moved[f.cause]) for f in ranked]
 
 
 def _rank(finding: Finding) -> tuple[bool, bool, bool, int]:

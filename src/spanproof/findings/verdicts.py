@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
 from typing import Any, Final, NamedTuple
 
+from spanproof.findings.cases import Cases
 from spanproof.findings.spans import NamedSpan
 
 FINDINGS_MAX: Final = 100  # listed of one code, unless all are asked for
@@ -70,6 +71,8 @@ class Finding:
     - `explained_by`: the code of the finding that is the cause of this one, if any.
     - `subject`: identifies the problem in a later run, if its spans are only examples.
     - `rank`: internal; orders the findings of a check when those of several parts are merged.
+    - `cases`: internal; all cases, if `rows` is only an example.
+    - `cause`: internal; the index of its cause among a report's findings, if two checks showed it.
     """
 
     code: str
@@ -83,6 +86,8 @@ class Finding:
     explained_by: str = ""
     subject: str = ""
     rank: tuple[Any, ...] = field(default=(), compare=False, repr=False)
+    cases: Cases | None = field(default=None, compare=False, repr=False)
+    cause: int | None = field(default=None, compare=False, repr=False)
 
     @property
     def check(self) -> str:

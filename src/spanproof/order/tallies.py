@@ -15,6 +15,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Integers, Mask, Numbers
 from spanproof.findings import ROWS_MAX, Code, Finding
+from spanproof.findings.cases import CaseColumns, Cases, add_cases
 from spanproof.order.requests import Requests
 from spanproof.table.grouping import Groups
 
@@ -37,7 +38,7 @@ class Total(NamedTuple):
     """A group of cases.
 
     `rank` orders worst cases, and ends with the position of the span where the fix
-    belongs. `language` is that of this span's SDK.
+    belongs. `language` is that of this span's SDK. `cases` are what a page counts and marks.
     """
 
     n_cases: int
@@ -46,6 +47,7 @@ class Total(NamedTuple):
     rank: tuple[int, ...]
     worst: Example
     language: str
+    cases: Cases
 
     def plus(self, other: Total) -> Total:
         worse = max(self, other, key=lambda total: (total.rank, total.worst.rows))
@@ -53,6 +55,7 @@ class Total(NamedTuple):
             n_cases=self.n_cases + other.n_cases,
             n_spans=self.n_spans + other.n_spans,
             cost_ns=self.cost_ns + other.cost_ns,
+            cases=add_cases((self.cases, other.cases)),
         )
 
     def finding(
@@ -68,7 +71,9 @@ class Total(NamedTuple):
         rows = tuple(dict.fromkeys(self.worst.rows))
         subject = _ADDRESS.sub("#", " ".join(self.worst.key)).strip()
         evidence = self.worst.facts | evidence | cost
-        return Finding.of(codes, code, message, rows, evidence, subject=subject, **more)
+        return Finding.of(
+            codes, code, message, rows, evidence, subject=subject, cases=self.cases, **more
+        )
 
 
 Tally = dict[tuple[str, ...], Total]
@@ -80,6 +85,7 @@ def tally(
     keys: Sequence[Integers],
     describe: Callable[[int], Example],
     *,
+    marked: tuple[Integers, Integers] | None = None,
     sizes: Sequence[Numbers] = (),
     n_spans: Numbers | None = None,
     cost_ns: Numbers | None = None,
@@ -87,6 +93,7 @@ def tally(
     """Of cases, each with a span where the fix belongs and a value in every other column.
 
     `keys` group them; the worst has the greatest `sizes`, and only it is described, by its place.
+    `marked` has each case's span at fault and a second span, if not just that of `spans`.
     """
     if not spans.size:
         return {}
@@ -98,26 +105,53 @@ def tally(
 
     groups = Groups.by(np.arange(spans.size), *keys)
     ranks = [*sizes, requests.tiebreak[spans], requests.positions[spans]]
-    return sum_cases(groups, ranks, locate, n_spans=n_spans, cost_ns=cost_ns)
+    columns = list_cases(requests, *marked or (spans,))
+    return sum_cases(
+        groups,
+        ranks,
+        locate,
+        lambda members: Cases.of(columns.take(members)),
+        n_spans=n_spans,
+        cost_ns=cost_ns,
+    )
+
+
+def list_cases(requests: Requests, spans: Integers, others: Integers | None = None) -> CaseColumns:
+    """Of the rows of the spans at fault, and of a second span of each case."""
+    own = requests.positions[spans]
+    return CaseColumns(
+        requests.start[spans], own, own if others is None else requests.positions[others]
+    )
 
 
 def sum_cases(
     groups: Groups,
     ranks: Sequence[Numbers],
     describe: Callable[[int], tuple[Example, str]],
+    gather: Callable[[Int32], Cases],
     *,
     n_cases: Numbers | None = None,
     n_spans: Numbers | None = None,
     cost_ns: Numbers | None = None,
 ) -> Tally:
-    """Of grouped cases, each of which may stand for `n_cases`. `describe` also gives a language."""
+    """Of grouped cases, each of which may stand for `n_cases`. `describe` also gives a language.
+
+    `gather` is given the members of a group.
+    """
     if not len(groups):
         return {}
     cases = groups.sizes.tolist() if n_cases is None else _sum_exactly(groups, n_cases)
     spans = cases if n_spans is None else _sum_exactly(groups, n_spans)
     costs = [0] * len(groups) if cost_ns is None else _sum_exactly(groups, cost_ns)
     totals = (
-        Total(cases[k], spans[k], costs[k], tuple(int(r[case]) for r in ranks), *describe(case))
+        Total(
+            cases[k],
+            spans[k],
+            costs[k],
+            tuple(int(r[case]) for r in ranks),
+            *describe(case),
+            gather(groups.members(k)),
+        )
         for k, case in enumerate(find_worst(groups, ranks).tolist())
     )
     return add_tallies({total.worst.key: total} for total in totals)

@@ -16,6 +16,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Numbers
 from spanproof.errors import LimitError
+from spanproof.findings.cases import Cases
 from spanproof.findings.verdicts import total
 from spanproof.order.requests import Requests
 from spanproof.order.tallies import Example, Tally, add_tallies, merge_tallies, sum_cases
@@ -139,6 +140,7 @@ def group_rows(*keys: Integers) -> Groups:
 def tally_rows(
     cases: Columns,
     describe: Callable[[int], tuple[Iterable[int], Facts]],
+    gather: Callable[[Int32], Cases],
     *,
     sizes: Sequence[Numbers] = (),
     **counts: Numbers,
@@ -146,6 +148,7 @@ def tally_rows(
     """As `tally`, of rows with the columns of `identify_spans` and a key, "group".
 
     `describe` gives a case's positions and facts. The groups lack names until `describe_cases`.
+    `gather` is as for `sum_cases`.
     """
 
     def example(case: int) -> tuple[Example, str]:
@@ -153,7 +156,7 @@ def tally_rows(
         return Example((str(cases["group"][case]),), tuple(map(int, positions)), facts), ""
 
     ranks = [*sizes, cases["id"], cases["position"]]
-    return sum_cases(group_rows(cases["group"]), ranks, example, **counts)
+    return sum_cases(group_rows(cases["group"]), ranks, example, gather, **counts)
 
 
 def describe_cases(found: Tally, own: Describe, *others: tuple[int, Describe]) -> Steps[Tally]:

@@ -75,6 +75,9 @@ def _name(spans: Mapping[int, NamedSpan], finding: Finding, *, with_input: bool)
         explains=finding.explains,
         explained_by=finding.explained_by,
         subject=finding.subject,
+        trace_ids=tuple(span.trace_id for span in own),
+        n_cases=finding.cases.n if finding.cases else 1,
+        cause=finding.cause,
     )
 
 

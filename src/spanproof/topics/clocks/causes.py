@@ -9,13 +9,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int64, Integers, Mask
+from spanproof.arrays import Int64, Integers, Mask, is_among
 from spanproof.findings import Finding
+from spanproof.findings.cases import CaseColumns, Cases
 from spanproof.findings.verdicts import CauseKey
 from spanproof.order.relations import Relation
 from spanproof.order.skew.constraints import find_worst_reversed
@@ -99,8 +100,36 @@ class Causes:
             if self._limit is None or told[cause.code] <= self._limit:
                 finding, n = cause.tell(), self._count(cause, self._reversed)
                 rows = tuple(self._positions[list(finding.rows)].tolist())
-                found.append(replace(finding, rows=rows, explains={REVERSED: n} if n else {}))
+                explains, cases = {REVERSED: n} if n else {}, self._list_cases(cause, finding)
+                found.append(replace(finding, rows=rows, explains=explains, cases=cases))
         return found
+
+    def _list_cases(self, cause: Cause, finding: Finding) -> Cases | None:
+        """The reversed edges that it explains, or without any, its other violated constraints.
+
+        The child is at fault, unless the finding blames only the other span's service. The time is
+        that of the span that is not at fault, whose clock is the better one.
+        """
+        found, rows = self._found, cause.rows
+        if found.count(rows) <= (0 if finding.subject else 1):
+            return None
+        identity, is_end = found.identity, found.kind[rows] == Relation.SYNC_END
+        before, after = found.cause[rows], found.effect[rows]
+        child, parent = np.where(is_end, (before, after), (after, before))
+        blamed = tuple(
+            self._service_numbers.get(s, -1) for s in finding.evidence.get("services", ())
+        )
+        of_child, of_parent = (is_among(identity.service[s], blamed) for s in (child, parent))
+        span, other = np.where(of_parent & ~of_child, (parent, child), (child, parent))
+        columns = CaseColumns(self._start[other], self._positions[span], self._positions[other])
+        counted = self._reversed[rows] | ~self._reversed[rows].any()
+        n = found.count(rows[counted])
+        counted &= found.summary_of(rows[counted]) is None  # the times of a few would mislead
+        return Cases(n, (columns.take(counted), columns.take(~counted)._replace(is_counted=False)))
+
+    @cached_property
+    def _service_numbers(self) -> dict[str, int]:
+        return {str(name): k for k, name in enumerate(self._found.identity.service_names)}
 
     @property
     def counts(self) -> dict[str, int]:

@@ -18,6 +18,7 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.findings import Finding, Judgement
+from spanproof.findings.cases import add_cases
 from spanproof.findings.durations import moment, plural
 from spanproof.order.tallies import Tally, merge_tallies
 from spanproof.recording import Recording
@@ -183,6 +184,7 @@ def _finding(cause: list[Origin]) -> Finding:
         details=tuple(details),
         advice=advice,
         subject=_subject(cause[0]),
+        cases=add_cases(one.cases for one in cause),
     )
 
 

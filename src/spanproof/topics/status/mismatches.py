@@ -40,7 +40,8 @@ def tally_mismatches(requests: Requests) -> Tally:
 
     service = requests.identity.service
     keys = service[callers], service[servers], requests.operation.codes[servers]
-    return tally(requests, servers, (*keys, status[servers], status[callers]), describe)
+    statuses = status[servers], status[callers]
+    return tally(requests, servers, (*keys, *statuses), describe, marked=(servers, callers))
 
 
 def describe_mismatch(total: Total) -> Finding:

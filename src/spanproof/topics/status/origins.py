@@ -10,6 +10,7 @@ import numpy as np
 import pyarrow as pa
 
 from spanproof.arrays import Int32, Integers, Mask
+from spanproof.findings.cases import CaseColumns, Cases, add_cases
 from spanproof.order import recorded
 from spanproof.order.names import Names
 from spanproof.order.requests import Requests
@@ -47,6 +48,7 @@ class Origin(NamedTuple):
     last_ns: int
     is_timed: bool
     stack_trace: str
+    cases: Cases
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -61,6 +63,7 @@ class Origin(NamedTuple):
             last_ns=max(self.last_ns, other.last_ns),
             is_timed=early.is_timed,
             stack_trace=early.stack_trace,
+            cases=add_cases((self.cases, other.cases)),
         )
 
 
@@ -188,6 +191,7 @@ def origins(identity: Identity, rows: Int32) -> Iterator[Origin]:
             last_ns=int(start[part].max()),
             is_timed=bool(timed[first]),
             stack_trace=stacks.at(first),
+            cases=Cases.of(CaseColumns(start, positions, positions).take(part)),
         )
 
 

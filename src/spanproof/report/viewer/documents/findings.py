@@ -104,6 +104,7 @@ class Card(Struct, frozen=True):
     instances: list[Instance]
     explains: list[Consequence]
     ignore: str
+    n_instances: int = 0  # of which `instances` has the first
 
 
 class Caveat(Struct, frozen=True):

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int32
 from spanproof.findings import Finding
+from spanproof.findings.cases import CaseColumns, Cases, merge_cases
 from spanproof.findings.durations import plural
 from spanproof.findings.verdicts import total
 from spanproof.recording import Recording
@@ -29,6 +31,7 @@ class Repairs(NamedTuple):
     details: dict[str, dict[str, Any]]
     n_spans: dict[Any, int]  # of each service
     in_microseconds: bool
+    cases: dict[str, Cases]
 
     def plus(self, other: Repairs) -> Repairs:
         spans = {rule: dict(by_service) for rule, by_service in self.spans.items()}
@@ -40,7 +43,8 @@ class Repairs(NamedTuple):
             total([self.details, other.details]),
             total([self.n_spans, other.n_spans]),
         )
-        return Repairs(spans, details, n_spans, self.in_microseconds)
+        cases = merge_cases(dict(self.cases), other.cases)
+        return Repairs(spans, details, n_spans, self.in_microseconds, cases)
 
     def count(self, rule: str) -> int:
         return sum(n for n, _first in self.spans[rule].values())
@@ -64,7 +68,13 @@ def count_repairs(recording: Recording) -> Repairs:
         {rule: {"count": each.count, **each.detail} for rule, each in touched.items()},
         {identity.service_names[k - 1]: n for k, n in enumerate(n_spans) if n},
         all(f.startswith(("jaeger", "zipkin")) and "domain" not in f for f in recording.formats),
+        {rule: _list_cases(recording, chosen) for rule, chosen in rows.items() if rule in _RULES},
     )
+
+
+def _list_cases(recording: Recording, rows: Int32) -> Cases:
+    start, positions = recording.spans.numbers("spans", "start_time_unix_nano"), recording.positions
+    return Cases.of(CaseColumns(start, positions, positions).take(rows))
 
 
 def _count_by_service(recording: Recording, rows: Int32) -> ByService:
@@ -78,7 +88,7 @@ def _count_by_service(recording: Recording, rows: Int32) -> ByService:
 def repair_findings(repairs: Repairs) -> Iterator[Finding]:
     for rule, describe in _RULES.items():
         if rule in repairs.spans:
-            yield describe(repairs, rule)
+            yield replace(describe(repairs, rule), cases=repairs.cases[rule])
 
 
 def _finding(

@@ -12,9 +12,10 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int32, Int64, is_in
+from spanproof.findings.cases import Cases, merge_cases
 from spanproof.order.requests import Requests
-from spanproof.order.tallies import Tally, find_worst, merge_tallies
+from spanproof.order.tallies import Tally, find_worst, list_cases, merge_tallies
 from spanproof.recording import Recording
 from spanproof.recording.cases import (
     Description,
@@ -25,7 +26,16 @@ from spanproof.recording.cases import (
     take_rows,
     tally_rows,
 )
-from spanproof.recording.steps import Columns, Sent, Steps, reduce_groups, regroup, scatter
+from spanproof.recording.steps import (
+    Columns,
+    Sent,
+    Steps,
+    collect,
+    reduce_groups,
+    regroup,
+    scatter,
+    together,
+)
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.table.hashes import hash_columns
 from spanproof.table.texts import MASK
@@ -41,17 +51,44 @@ def search_names() -> Steps[tuple[Tally, dict[str, int]]]:
     if not n_rows:
         return {}, {}
     found = yield from reduce_groups(rows, partial(_tally_names, limits), merge_tallies)
-    return (yield from describe_cases(found, _describe)), {}
+    if not found:
+        return {}, {}
+    groups = np.array([int(group) for (group,) in found], np.int64)
+    listing = collect(partial(_list_spans, groups), merge_cases)
+    named, cases = yield from together([describe_cases(found, _describe), listing])
+    return {key: total._replace(cases=cases[key]) for key, total in named.items()}, {}
+
+
+def _find_spans(requests: Requests) -> Int32:
+    has_id = requests.operation.matches(lambda text: MASK in text)
+    return rows_where(has_id & ~requests.attributes.own)
+
+
+def _hash_groups(requests: Requests, rows: Int32) -> Int64:
+    keys = requests.keys
+    return hash_columns(keys.of_services(rows), keys.of_texts(requests.operation.take(rows)))
+
+
+def _list_spans(groups: Int64, part: Recording) -> dict[tuple[str, ...], Cases]:
+    """Every span of these groups, by the group's names."""
+    requests = part.requests
+    rows = requests.remember(_find_spans)
+    alike = Groups.by(rows, requests.identity.service[rows], requests.operation.codes[rows])
+    cases: dict[tuple[str, ...], Cases] = {}
+    for group in rows_where(is_in(_hash_groups(requests, alike.first), groups)).tolist():
+        members = alike.members(group)
+        key, _facts = _describe(requests, int(members[0]), {})
+        merge_cases(cases, {key: Cases.of(list_cases(requests, members))})
+    return cases
 
 
 def _send_names(part: Recording) -> Sent:
     """A row for each name with an id in each service."""
     requests, keys = part.requests, part.requests.keys
-    name, operation = requests.attributes.name, requests.operation
-    rows = rows_where(operation.matches(lambda text: MASK in text) & ~requests.attributes.own)
+    name, rows = requests.attributes.name, requests.remember(_find_spans)
     named = Groups.by(rows, requests.identity.service[rows], name.codes[rows])
     rows = find_worst(named, [requests.tiebreak])
-    group = hash_columns(keys.of_services(rows), keys.of_texts(operation.take(rows)))
+    group = _hash_groups(requests, rows)
     columns = identify_spans(requests, rows)
     columns |= {"group": group, "n_spans": named.sizes}
     columns["name"] = hash_columns(group, keys.of_texts(name.take(rows)))
@@ -84,7 +121,13 @@ def _tally_names(limits: Thresholds, rows: Columns) -> Tally:
     def describe(case: int) -> tuple[Int64, Facts]:
         return names["position"][alike.members(case)[::-1]], {}
 
-    return tally_rows(cases, describe, n_cases=cases["n_names"], n_spans=cases["n_spans"])
+    return tally_rows(
+        cases,
+        describe,
+        lambda _members: Cases(0),
+        n_cases=cases["n_names"],
+        n_spans=cases["n_spans"],
+    )
 
 
 def _describe(requests: Requests, row: int, _facts: Facts) -> Description:

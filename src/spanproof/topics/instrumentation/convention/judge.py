@@ -88,7 +88,8 @@ def _tally_kinds(requests: Requests) -> Tally:
         return Example((requests.service(caller), requests.service(row)), [caller, row], facts)
 
     faulty = np.where(internal[rows], rows, parent)
-    return tally(requests, faulty, (service[parent], service[rows]), describe)
+    marked = faulty, np.where(internal[rows], parent, rows)
+    return tally(requests, faulty, (service[parent], service[rows]), describe, marked=marked)
 
 
 def _unnamed(total: Total) -> Finding:

@@ -101,4 +101,6 @@ def _tally_groups(requests: Requests, groups: Groups, heads: Int32, sizes: Int32
         return Example((requests.service(head),), [head, *groups.members(case)[:ROWS_MAX]], facts)
 
     keys = (requests.identity.service[heads],)
-    return tally(requests, heads, keys, describe, sizes=(sizes,), n_spans=sizes)
+    return tally(
+        requests, heads, keys, describe, marked=(groups.first, heads), sizes=(sizes,), n_spans=sizes
+    )

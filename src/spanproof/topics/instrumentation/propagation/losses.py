@@ -15,7 +15,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Float64, Int32, Mask
+from spanproof.arrays import Float64, Int32, Int64, Mask
+from spanproof.findings.cases import CaseColumns, Cases, add_cases, merge_cases
 from spanproof.order.requests import Requests
 from spanproof.order.tallies import Tally, find_worst
 from spanproof.order.timeline import Timeline
@@ -66,20 +67,37 @@ class _Fits(NamedTuple):
         return np.asarray((np.bincount(caller)[caller] == 1) & (np.bincount(root)[root] == 1))
 
 
+class _Usual(NamedTuple):
+    """The rows of `_add_cases`, and the pairs that were listed, by `_hash_sides`."""
+
+    cases: Columns
+    pairs: dict[int, Cases]
+
+    def plus(self, other: _Usual) -> _Usual:
+        return _Usual(_add_cases(self.cases, other.cases), merge_cases(self.pairs, other.pairs))
+
+
 def search_calls() -> Steps[tuple[Tally, dict[str, int]]]:
     """SERVER roots that lie within a childless call of another service to their endpoint."""
     stretches = yield from survey_groups(_find_members, _have_foreign_callers)
     if not stretches.wanted:
         return {}, {}
-    rows, n_roots = yield from scatter(partial(_send_spans, stretches), add)
-    rows, n_crowded = yield from regroup(rows, _pair_roots, add)
-    cases, limits = (yield from reduce_groups(rows, _keep_usual, _add_cases)), stretches.limits
+    rows, (n_roots, is_whole) = yield from scatter(partial(_send_spans, stretches), _add_roots)
+    rows, n_crowded = yield from regroup(rows, partial(_pair_roots, lists_pairs=is_whole), add)
+    cases, pairs = yield from reduce_groups(rows, _keep_usual, _Usual.plus)
+    limits = stretches.limits
     of_callee = np.array([n_roots[service] for service in cases["root_service"].tolist()])
     enough = cases["n_pairs"] >= np.maximum(limits.lost_requests, limits.lost_share * of_callee)
     cases = take_rows(cases, rows_where(enough | ~cases["proxy"]))
+    keys = _hash_sides(cases)
+
+    def gather(members: Int32) -> Cases:
+        return add_cases(pairs.get(int(keys[k]), Cases(int(cases["n_pairs"][k]))) for k in members)
+
     found = tally_rows(
         cases | {"group": hash_columns(*(cases[name] for name in _SERVICES))},
         lambda case: ((cases["position"][case], cases["root"][case]), {}),
+        gather,
         sizes=(cases["duration"],),
         n_cases=cases["n_pairs"],
     )
@@ -122,7 +140,7 @@ def _have_foreign_callers(endpoints: Groups, classes: Columns, _limits: Threshol
 
 
 def _send_spans(stretches: Stretches, part: Recording) -> Sent:
-    """Also counts the SERVER roots of each service."""
+    """Also counts the SERVER roots of each service, and says whether the part is the whole."""
     requests = part.requests
     members, stretch = stretches.select(requests.remember(_find_members))
     rows = members.rows
@@ -134,11 +152,20 @@ def _send_spans(stretches: Stretches, part: Recording) -> Sent:
     )
     roots = group_rows(service)
     n_roots = dict(zip(service[roots.first].tolist(), roots.sizes.tolist(), strict=True))
-    return Sent(stretch, columns, Counter(n_roots))
+    return Sent(stretch, columns, (Counter(n_roots), not part.is_part))
 
 
-def _pair_roots(rows: Columns) -> Sent:
-    """Counts of fits, sent by endpoint, and how many roots were crowded. Clients come first."""
+def _add_roots(
+    first: tuple[Counter[int], bool], second: tuple[Counter[int], bool]
+) -> tuple[Counter[int], bool]:
+    return first[0] + second[0], False
+
+
+def _pair_roots(rows: Columns, *, lists_pairs: bool) -> Sent:
+    """Counts of fits, sent by endpoint, and how many roots were crowded. Clients come first.
+
+    Parts list no pairs, since all of an endpoint would have to fit in one task.
+    """
     roots, crowded = rows_where(rows["role"] & _ROOT > 0), np.zeros(rows["role"].size, np.bool_)
     spans, stretch = Timeline(rows["start"], rows["end"], rows["id"]), number_rows(rows["stretch"])
     tables = []
@@ -147,7 +174,8 @@ def _pair_roots(rows: Columns) -> Sent:
         fits = _find_fits(spans, rows, stretch, callers, roots)
         crowded[fits.crowded] = True
         alike, counts = _count_fits(rows, fits, crowded)
-        counts = stack_rows(counts, _count_side(rows, callers, 0), _count_side(rows, roots, 1))
+        sides = _count_side(rows, callers, 0), _count_side(rows, roots, 1)
+        counts = stack_rows(counts, *sides, _list_pairs(rows, fits, fits.are_pairs & lists_pairs))
         counts["proxy"] = np.full(counts["group"].size, role == _PROXY)
         tables.append(counts)
         usual = alike.keep(_are_usual(counts, "stretch")[: len(alike)]).rows
@@ -202,6 +230,19 @@ def _count_fits(rows: Columns, fits: _Fits, crowded: Mask) -> tuple[Groups, Colu
     }
 
 
+def _list_pairs(rows: Columns, fits: _Fits, chosen: Mask) -> Columns:
+    """A row for each of these fits, which adds to no count."""
+    caller, root = fits.caller[chosen], fits.root[chosen]
+    return {
+        **{name: rows[name][caller] for name in ("group", "stretch", "position")},
+        "caller_service": rows["service"][caller],
+        "root_service": rows["service"][root],
+        "root": rows["position"][root],
+        "start": rows["start"][root],
+        "is_listed": np.ones(root.size, np.bool_),
+    }
+
+
 def _count_side(rows: Columns, spans: Int32, side: int) -> Columns:
     """The callers (side 0) or the roots (side 1), by stretch and service."""
     alike = group_rows(rows["stretch"][spans], rows["service"][spans])
@@ -229,9 +270,24 @@ def _are_usual(counts: Columns, place: str) -> Mask:
     return np.asarray((np.minimum(*shares) >= 1 / 3) | several)
 
 
-def _keep_usual(counts: Columns) -> Columns:
-    usual = _are_usual(counts, "group") & (counts["n_pairs"] > 0)
-    return _add_cases(take_rows(counts, rows_where(usual)))
+def _keep_usual(counts: Columns) -> _Usual:
+    usual = _are_usual(counts, "group")
+    pairs = take_rows(counts, rows_where(usual & counts["is_listed"]))
+    columns = CaseColumns(pairs["start"], pairs["root"], pairs["position"])
+    keys = _hash_sides(pairs)
+    alike = group_rows(keys)
+    return _Usual(
+        _add_cases(take_rows(counts, rows_where(usual & (counts["n_pairs"] > 0)))),
+        {
+            key: Cases.of(columns.take(alike.members(k)))
+            for k, key in enumerate(keys[alike.first].tolist())
+        },
+    )
+
+
+def _hash_sides(rows: Columns) -> Int64:
+    """Of the two services and the kind of caller."""
+    return hash_columns(rows["proxy"].view(np.int8), *(rows[name] for name in _SERVICES))
 
 
 def _add_cases(*tables: Columns) -> Columns:

@@ -12,6 +12,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
+from spanproof.findings.cases import CaseColumns, Cases
 from spanproof.order.requests import Requests
 from spanproof.order.tallies import Tally, find_worst, merge_tallies
 from spanproof.recording import Recording
@@ -108,6 +109,7 @@ def _send_consumers(part: Recording, pairs: Columns) -> Sent:
     columns = identify_spans(requests, rows) | {
         "delivery": hash_columns(pairs["producer"], service),
         "producer": pairs["producer"],
+        "start": requests.start[rows],
         "connected": _are_connected(requests, rows, pairs["trace"]),
         "group": hash_columns(service, requests.keys.of_texts(destination.take(rows))),
     }
@@ -130,7 +132,12 @@ def _tally_unconnected(rows: Columns) -> Tally:
     deliveries = group_rows(rows["delivery"])
     lost = deliveries.keep(deliveries.sum(rows["connected"][deliveries.rows]) == 0)
     cases = take_rows(rows, lost.rows)
-    return tally_rows(cases, lambda case: ((cases["producer"][case], cases["position"][case]), {}))
+    columns = CaseColumns(cases["start"], cases["position"], cases["producer"])
+    return tally_rows(
+        cases,
+        lambda case: ((cases["producer"][case], cases["position"][case]), {}),
+        lambda members: Cases.of(columns.take(members)),
+    )
 
 
 def _describe_consumer(requests: Requests, consumer: int, _facts: Facts) -> Description:

@@ -14,6 +14,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.findings import ROWS_MAX
+from spanproof.findings.cases import CaseColumns, Cases
 from spanproof.order.requests import Requests
 from spanproof.order.tallies import Tally, merge_tallies
 from spanproof.recording import Recording
@@ -152,7 +153,14 @@ def _tally_lost(limits: Thresholds, rows: Columns) -> Tally:
         request = int(holder[roots[case]])
         return rows["position"][[request, *in_request.members(request)[: ROWS_MAX - 1]]], {}
 
-    return tally_rows(take_rows(rows, roots), describe, sizes=(spans.duration[roots],))
+    cases = take_rows(rows, roots)
+    columns = CaseColumns(cases["start"], cases["position"], rows["position"][holder[roots]])
+    return tally_rows(
+        cases,
+        describe,
+        lambda members: Cases.of(columns.take(members)),
+        sizes=(spans.duration[roots],),
+    )
 
 
 def _find_holders(spans: Processes, rows: Columns, limits: Thresholds) -> Int32:

@@ -52,7 +52,15 @@ def tally_abandoned(scene: Scene, runs: Groups) -> Tally:
 
     service = requests.identity.service
     keys = service[callers], service[servers], requests.operation.codes[servers]
-    return tally(requests, servers, keys, describe, sizes=(completed, excess), cost_ns=excess)
+    return tally(
+        requests,
+        servers,
+        keys,
+        describe,
+        marked=(servers, callers),
+        sizes=(completed, excess),
+        cost_ns=excess,
+    )
 
 
 def _find_abandoned(scene: Scene) -> tuple[Int32, Int64]:

@@ -83,7 +83,9 @@ def tally_between(scene: Scene) -> Tally:
     service = requests.identity.service
     keys = service[callers], service[servers], requests.operation.codes[servers]
     cost = gap * scene.on_critical_path(callers)
-    return tally(requests, callers, keys, describe, sizes=(gap,), cost_ns=cost)
+    return tally(
+        requests, callers, keys, describe, marked=(callers, servers), sizes=(gap,), cost_ns=cost
+    )
 
 
 def _children_of_slow_spans(scene: Scene) -> Groups:

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.findings.cases import CaseColumns, Cases
 from spanproof.order.requests import Requests, shorten, subtree_maxima
 from spanproof.order.tallies import Example, Tally, find_worst, merge_tallies, tally
 from spanproof.order.timeline import Timeline
@@ -161,8 +162,15 @@ def _measure(servers_of: dict[int, int], rows: Columns) -> _Measured:
             "served_ns": int(np.median(spans.duration[lines.rows[own]] - waits[own])),
         }
 
+    def gather(members: Int32) -> Cases:
+        own = np.concatenate([places.members(line) for line in chosen[members].tolist()])
+        columns = CaseColumns(rows["start"], rows["position"], rows["position"])
+        return Cases.of(columns.take(lines.rows[own[waits[own] > 0]]))
+
     cases, cost = take_rows(rows, lines.rows[longest]), cost[chosen]
-    found = tally_rows(cases, describe, sizes=(cost,), n_spans=n_waiting[chosen], cost_ns=cost)
+    found = tally_rows(
+        cases, describe, gather, sizes=(cost,), n_spans=n_waiting[chosen], cost_ns=cost
+    )
     return _Measured(found, frozenset(keys[idle].tolist()), bool(callers.any()))
 
 
@@ -233,7 +241,16 @@ def tally_pools(scene: Scene) -> Tally:
 
     cost = lost * (tasks.sum(scene.on_critical_path(tasks.rows)) > 0)
     keys = requests.identity.service[first], requests.operation.codes[first]
-    return tally(requests, first, keys, describe, sizes=(lost,), n_spans=tasks.sizes, cost_ns=cost)
+    return tally(
+        requests,
+        first,
+        keys,
+        describe,
+        marked=(first, requests.parent[first]),
+        sizes=(lost,),
+        n_spans=tasks.sizes,
+        cost_ns=cost,
+    )
 
 
 def _wait_at_one_server(spans: Timeline, lines: Groups, limits: Thresholds) -> Mask:

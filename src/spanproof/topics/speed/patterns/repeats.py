@@ -82,6 +82,7 @@ def tally_repeats(scene: Scene) -> Tally:
         entries,
         (*keys, shapes.number[places]),
         describe,
+        marked=(loops.first, entries),
         sizes=(loops.sizes, cost),
         n_spans=loops.sizes,
         cost_ns=cost,

@@ -98,6 +98,7 @@ def tally_storms(scene: Scene, runs: Groups) -> Tally:
         first,
         (requests.identity.service[first], requests.operation.codes[first]),
         describe,
+        marked=(first, last),
         sizes=(nested[storms], sizes),
         n_spans=sizes,
         cost_ns=(requests.end[last] - requests.end[first]) * scene.on_critical_path(last),

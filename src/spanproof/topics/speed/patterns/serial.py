@@ -50,4 +50,12 @@ def tally_serial(scene: Scene) -> Tally:
 
     keys = requests.identity.service[parents], requests.operation.codes[parents]
     cost = saving * scene.on_critical_path(runs.last)
-    return tally(requests, parents, keys, describe, sizes=(saving,), cost_ns=cost)
+    return tally(
+        requests,
+        parents,
+        keys,
+        describe,
+        marked=(runs.first, parents),
+        sizes=(saving,),
+        cost_ns=cost,
+    )

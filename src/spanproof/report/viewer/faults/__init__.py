@@ -1,0 +1,1 @@
+"""Findings as faults with cases and cards, for reports and for the server alike."""

@@ -1,0 +1,51 @@
+"""The lines for `spanproof.toml` that silence a fault, and as little else as the settings allow."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from spanproof.findings.printable import CHARACTERS_MAX
+from spanproof.recording.assumptions import listed
+from spanproof.report.known import services
+from spanproof.report.viewer.faults.grouping import Witness
+from spanproof.topics.registry import check_of
+
+_SERVICES_MAX: Final = 20
+
+
+def choose_services(findings: Sequence[Witness]) -> list[str]:
+    """Those in which the code must be ignored, by the rules of `Known.ignores`; none for all."""
+    chosen: dict[str, None] = {}
+    for one in findings:
+        finding = one.named
+        # Which caller fails first, and so is the example of an origin, changes from run to run.
+        key = "callers" if finding.code == "status.origin" else "services"
+        if key in finding.evidence:
+            chosen |= dict.fromkeys(finding.evidence[key])
+        elif chosen.keys().isdisjoint(names := services(finding)):
+            at_fault = [span.service for span in finding.spans[one.culprit :][:1]]
+            chosen[next(filter(_can_be_named, [*at_fault, *names]), "")] = None
+    return list(chosen) if len(chosen) <= _SERVICES_MAX and all(map(_can_be_named, chosen)) else []
+
+
+def write_ignore(code: str, names: Sequence[str]) -> str:
+    """For the services of `choose_services`. Empty if the settings do not know the code."""
+    check = check_of(code)
+    if check is None or code not in check.codes:
+        return ""
+    entries = [f"{code}:{name}" for name in names] or [code]
+    quoted = (f'"{"".join(map(_escape, entry))}"' for entry in entries)
+    return f"[check]\nignore = [{', '.join(quoted)}]\n"
+
+
+def _can_be_named(service: str) -> bool:
+    """The settings split at commas and strip spaces, and TOML has no surrogates."""
+    is_short = len(service) <= CHARACTERS_MAX
+    return is_short and listed(service) == [service] == [service.encode(errors="ignore").decode()]
+
+
+def _escape(character: str) -> str:
+    if character in '"\\':
+        return "\\" + character
+    return character if character.isprintable() else f"\\U{ord(character):08x}"

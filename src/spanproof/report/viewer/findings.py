@@ -1,0 +1,149 @@
+"""A report → its first screen, the marks in its traces, and those on its service graph."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+from msgspec.structs import replace
+
+from spanproof.arrays import Mask
+from spanproof.findings import ROWS_MAX, Finding
+from spanproof.findings.durations import plural
+from spanproof.findings.histogram import find_extent
+from spanproof.findings.printable import printable
+from spanproof.order.names import Names
+from spanproof.report.groups import causes
+from spanproof.report.model import Report
+from spanproof.report.viewer.documents.findings import Card, Findings, Location, Mark
+from spanproof.report.viewer.faults.cards import describe_any_case, draw_card
+from spanproof.report.viewer.faults.cases import CaseRows, count_cases, find_cases, locate_fault
+from spanproof.report.viewer.faults.diagrams import assign_pictures, draw_diagram
+from spanproof.report.viewer.faults.grouping import Fault, group_faults
+from spanproof.report.viewer.faults.marks import MESSAGE_MAX, name_flag
+from spanproof.report.viewer.faults.outcome import describe_outcome
+from spanproof.report.viewer.faults.spans import RecordedSpans
+from spanproof.report.viewer.faults.timelines import add_timeline
+
+if TYPE_CHECKING:
+    from spanproof.recording import Recording
+
+CARDS_MAX: Final = 200
+MARKED_MAX: Final = 50_000  # cases whose traces are marked, in equal shares for the cards
+_INSTANCES_MAX: Final = 500  # likewise, findings with their evidence
+
+
+class DescribedFindings(NamedTuple):
+    """`marks` is by trace id, worst first."""
+
+    document: Findings
+    marks: dict[str, list[Mark]]
+    locations: list[Location]
+
+
+def describe_findings(
+    report: Report, recording: Recording | None = None, findings: Sequence[Finding] = ()
+) -> DescribedFindings:
+    """`findings` are those of `assemble`. The recording may have only some traces of the input."""
+    every = group_faults(report.findings, findings)
+    faults = _choose_faults(every)
+    recorded = RecordedSpans(recording) if recording and findings and faults else None
+    cases = {fault.id: find_cases(fault, recorded) for fault in faults} if recorded else {}
+    marker = _Marker(recorded, faults, cases) if recorded else None
+    period = find_extent(recorded.start_ns) if recorded else None
+    pictures, other_pictures = assign_pictures(report.threads, faults)
+    unlisted = {group.code: group.n_left_out for group in causes(report) if group.n_left_out}
+    cards, marks = [], dict[str, list[Mark]]()
+    for fault in faults:
+        diagram = draw_diagram(pictures[fault.id]) if fault.id in pictures else None
+        card = draw_card(fault, recorded, diagram, _INSTANCES_MAX // len(faults))
+        spans, n_marked = marker.list_spans(cases[fault.id]) if marker else ([], 0)
+        for trace_id, mark in _make_marks(fault, card, spans):
+            marks.setdefault(trace_id, []).append(mark)
+        notes = _describe_gaps(
+            fault, max(n_marked, len(fault.counted)), unlisted.get(fault.example.code, 0)
+        )
+        cards.append(add_timeline(card, count_cases(fault), period, notes))
+    document = replace(
+        describe_outcome(report, cards),
+        left_out=_describe_left_out(len(every) - len(faults), unlisted),
+        diagrams=list(map(draw_diagram, other_pictures)),
+    )
+    locations = [locate_fault(fault, recorded, cases.get(fault.id)) for fault in faults]
+    return DescribedFindings(document, marks, locations)
+
+
+def _choose_faults(faults: list[Fault]) -> list[Fault]:
+    """Worst first. If they are too many, each code still has its first."""
+    ranked = sorted(faults, key=lambda fault: -fault.severity)
+    firsts = {fault.example.code: fault.id for fault in reversed(ranked)}
+    chosen = sorted(ranked, key=lambda fault: firsts[fault.example.code] != fault.id)[:CARDS_MAX]
+    ids = {fault.id for fault in chosen}
+    return [fault for fault in ranked if fault.id in ids]
+
+
+class _Marker:
+    """Marks all cases in the traces that have some fault's example or first cases."""
+
+    def __init__(
+        self, recorded: RecordedSpans, faults: list[Fault], cases: dict[str, CaseRows]
+    ) -> None:
+        self._names, self._trace = Names(recorded.identity.table), recorded.identity.trace
+        self._is_chosen: Mask = np.zeros(self._trace.max(initial=0) + 2, np.bool_)
+        share = MARKED_MAX // len(faults)
+        for fault in faults:
+            own = cases[fault.id]
+            named = recorded.find_rows(tuple(p for one in fault.counted for p in one.positions))
+            for rows in (named[named >= 0], own.span[:share], own.other[:share]):
+                self._is_chosen[self._trace[rows]] = True
+
+    def list_spans(self, cases: CaseRows) -> tuple[list[tuple[str, str]], int]:
+        """(the ids of trace and span, those at fault first; how many cases they are)."""
+        own, others = (
+            np.flatnonzero(self._is_chosen[self._trace[rows]])[: 2 * MARKED_MAX]
+            for rows in (cases.span, cases.other)
+        )
+        rows = dict.fromkeys([*cases.span[own].tolist(), *cases.other[others].tolist()])
+        spans = [(self._names.id_of(row, "trace_id"), self._names.id_of(row)) for row in rows]
+        return spans, int(cases.is_counted[own].sum())
+
+
+def _make_marks(
+    fault: Fault, card: Card, spans: list[tuple[str, str]]
+) -> Iterator[tuple[str, Mark]]:
+    """By trace, of these spans and of those that its findings name."""
+    culprits, others, messages = [], [], dict[str, str]()
+    for one in (one for one in fault.counted if one.named.spans):
+        own = [*zip(one.trace_ids, (span.span_id for span in one.named.spans), strict=True)]
+        culprits.append(own[one.culprit])
+        others += own[:ROWS_MAX]
+        for trace_id in one.trace_ids:
+            messages.setdefault(trace_id, one.named.message)
+    by_trace: dict[str, list[str]] = {}
+    for trace_id, span_id in dict.fromkeys([*culprits, *spans, *others]):
+        by_trace.setdefault(trace_id, []).append(printable(span_id))
+    flag, general = name_flag(card.code), describe_any_case(fault.example)
+    for trace_id, span_ids in by_trace.items():
+        message = printable(messages[trace_id], MESSAGE_MAX) if trace_id in messages else general
+        yield printable(trace_id), Mark(card.id, card.code, card.severity, flag, message, span_ids)
+
+
+def _describe_gaps(fault: Fault, n_marked: int, n_unlisted: int) -> Iterator[str]:
+    if n_unlisted and not fault.example.subject:
+        yield (
+            f"There may be more cases among {plural(n_unlisted, 'unlisted finding')} of this "
+            "code: --all lists them."
+        )
+    if n_marked < fault.n_cases:
+        yield f"This report knows the traces of {n_marked:,} of the {fault.n_cases:,} cases."
+
+
+def _describe_left_out(n_faults: int, unlisted: dict[str, int]) -> str:
+    sentences = []
+    if n_faults:
+        sentences.append(f"Not shown: {plural(n_faults, 'more fault')}; --format json lists them.")
+    if unlisted:
+        counts = ", ".join(f"{n:,} {printable(code)}" for code, n in unlisted.items())
+        sentences.append(f"Counted but not listed: {counts}; --all lists them.")
+    return " ".join(sentences)

@@ -1,0 +1,23 @@
+"""The findings document of any source, as a report has it."""
+
+from dataclasses import replace
+
+from tests.support.parts import in_parts, plan_of
+
+from spanproof.recording import Recording
+from spanproof.report.assembly import assemble
+from spanproof.report.judging import apply_plan, judge
+from spanproof.report.viewer.findings import describe_findings
+from spanproof.topics.threads.pictures.selection import drawings_of
+
+
+def describe(source, *, n_parts=None, **options):
+    plan = plan_of(**options)
+    opened = in_parts(source, n_parts) if n_parts else Recording(source, names=False)
+    recording = apply_plan(plan, opened)
+    report, findings = assemble(plan, judge(plan, recording))
+    if n_parts:
+        return describe_findings(report, None, findings)
+    if any(finding.check in ("race", "deadlock", "lock") for finding in findings):
+        report = replace(report, threads=drawings_of(recording.executions, findings))
+    return describe_findings(report, recording, findings)
