@@ -31,12 +31,21 @@ _PROBES: Final = ("/healthz", "/readyz")
 _PAGES: Final = ("/", "/api/why")
 _INLINE_BYTES_MAX: Final = 1 << 20  # about 2 ms; a thread would cost a small request more
 # Each kind of work has its own threads, so that it never waits behind a slower kind.
-_THREADS: Final = {"export": 2, "probe": 1, "page": 4, "search": 2, "child": 8, "query": 4}
+_THREADS: Final = {
+    "export": 2,
+    "probe": 1,
+    "page": 4,
+    "search": 2,
+    "child": 8,  # these only wait for a process
+    "import": 1,  # which bounds the memory of converted files
+    "query": 4,
+}
 _POOLS: Final = {
     **dict.fromkeys(_PROBES, "probe"),
     **dict.fromkeys(("/", "/api/status", "/api/view/findings"), "page"),
     "/api/view/search": "search",
-    **dict.fromkeys(("/api/why", "/api/view/why", "/api/view/services", IMPORT_PATH), "child"),
+    **dict.fromkeys(("/api/why", "/api/view/why", "/api/view/services"), "child"),
+    IMPORT_PATH: "import",
 }
 _QUERIES_MAX: Final = 64  # running or waiting, in each pool
 _CLOSE: Final = ("connection", "close")

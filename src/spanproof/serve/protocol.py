@@ -123,6 +123,12 @@ class Receiver:
             reply.set_result(self.refuse(Reason.INTERNAL, self.report_failure(error)))
         return reply
 
+    def store(self, signal: str, data: bytes) -> Reply:
+        """Store and count a valid request that the server has made itself, and wait for that."""
+        reply: Future[Reply] = Future()
+        self._store(signal, data, "", reply)
+        return reply.result()
+
     def _read(
         self, signal: str, body: bytes, reservation: Reservation, media_type: str, compression: str
     ) -> tuple[bytes, str]:

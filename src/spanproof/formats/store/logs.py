@@ -43,12 +43,18 @@ class Log:
             low, high = (bisect_left(self._positions, bound) for bound in (start, stop))
             return self._read(self._offsets[low:high])
 
-    def read_period(self, since: int, until: int) -> Iterator[Record]:
-        """The records that may have a span starting in that time, newest first."""
+    def read_period(
+        self, since: int, until: int, stop: int, keys: np.ndarray | None
+    ) -> Iterator[Record]:
+        """As `StoreReader.newest_spans`, with the sorted keys of the traces."""
         with self._lock:
             self._extend()
-            rows = zip(self._offsets, self._earliest, self._latest, strict=True)
-            chosen = [at for at, low, high in rows if max(low, since) <= min(high, until)]
+            end = bisect_left(self._positions, stop)
+            chosen = [
+                self._offsets[row]
+                for row in (range(end) if keys is None else self._find_rows(keys))
+                if row < end and max(self._earliest[row], since) <= min(self._latest[row], until)
+            ]
             return self._read(chosen[::-1])
 
     def read_spanless(self) -> Iterator[Record]:
@@ -62,10 +68,12 @@ class Log:
         """The records that have one of the sorted keys, of which there is at least one."""
         with self._lock:
             self._extend()
-            known = np.frombuffer(bytes(self._keys), frames.KEY)
-            hits = np.flatnonzero(keys.take(np.searchsorted(keys, known), mode="clip") == known)
-            rows = np.searchsorted(np.array(self._key_ends), hits, "right")
-            return self._read([self._offsets[row] for row in sorted(set(rows.tolist()))])
+            return self._read([self._offsets[row] for row in self._find_rows(keys)])
+
+    def _find_rows(self, keys: np.ndarray) -> list[int]:
+        known = np.frombuffer(bytes(self._keys), frames.KEY)
+        hits = np.flatnonzero(keys.take(np.searchsorted(keys, known), mode="clip") == known)
+        return sorted(set(np.searchsorted(np.array(self._key_ends), hits, "right").tolist()))
 
     def _reset(self) -> None:
         self._summary, self._size, self._end = Summary(), 0, 0

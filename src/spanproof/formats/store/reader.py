@@ -8,6 +8,8 @@ from operator import methodcaller
 from pathlib import Path
 from typing import Final
 
+import numpy as np
+
 from spanproof.formats.store.directory import SEGMENT, list_damage, require_readable
 from spanproof.formats.store.files import StoreFiles
 from spanproof.formats.store.frames import hash_trace_ids
@@ -51,10 +53,38 @@ class StoreReader:
             if start // POSITIONS_PER_FILE <= number <= (end - 1) // POSITIONS_PER_FILE:
                 yield from self._files.read(number, lambda file: file.read_range(start, end))
 
-    def newest_spans(self, since: int, until: int) -> Iterator[Record]:
-        """The records that may have a span starting from `since` through `until`, newest first."""
-        for number in reversed(self._files.refresh().files):
-            yield from self._files.read(number, lambda file: file.read_period(since, until))
+    def newest_spans(
+        self,
+        since: int,
+        until: int,
+        stop: int | None = None,
+        trace_ids: Sequence[bytes] | None = None,
+    ) -> Iterator[Record]:
+        """The records that may have a span starting from `since` through `until`, newest first.
+
+        Optionally only those before the position `stop`, and those that may have these traces.
+        """
+        end = _NO_STOP if stop is None else stop
+        files: Sequence[tuple[int, np.ndarray | None]]
+        if trace_ids is None:
+            files = [(number, None) for number in self._files.refresh().files]
+        else:
+            files = self._choose_files(trace_ids)
+        for number, keys in reversed(files):
+            if number * POSITIONS_PER_FILE < end:
+                question = methodcaller("read_period", since, until, end, keys)
+                yield from self._files.read(number, question)
+
+    def estimate_progress(self, since: int, until: int, position: int) -> float:
+        """The share of its spans that `newest_spans` has given when it is at this position."""
+        done = total = 0.0
+        for number in self._files.refresh().files:
+            summary, _size = self._files.summarize(number)
+            if max(since, summary.earliest_start) <= min(until, summary.latest_start):
+                share = (summary.end - position) / (summary.end - summary.first)
+                done += summary.spans * min(max(share, 0), 1)
+                total += summary.spans
+        return done / total if total else 1.0
 
     def logs_and_metrics(self, arrivals: Sequence[tuple[int, int]]) -> Iterator[Record]:
         """Their records that arrived in any of these ranges, ends included; oldest first."""
@@ -74,10 +104,13 @@ class StoreReader:
 
         An id may lack its trailing zero bytes, as NumPy gives it.
         """
+        for number, keys in self._choose_files(trace_ids):
+            yield from self._files.read(number, methodcaller("read_traces", keys))
+
+    def _choose_files(self, trace_ids: Sequence[bytes]) -> list[tuple[int, np.ndarray]]:
         padded = (one.ljust(_TRACE_ID_BYTES, b"\0") for one in trace_ids if any(one))
         keys = hash_trace_ids(b"".join(one for one in padded if len(one) == _TRACE_ID_BYTES))
-        for number, some in self._files.choose(keys) if len(keys) else ():
-            yield from self._files.read(number, methodcaller("read_traces", some))
+        return self._files.choose(keys) if len(keys) else []
 
     def usage(self) -> Usage:
         """The totals. This reads no payload."""

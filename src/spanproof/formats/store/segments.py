@@ -139,8 +139,10 @@ class Segment:
         chosen = (table["position"] >= start) & (table["position"] < stop)
         return self.read_offsets(table["offset"][chosen].tolist())
 
-    def read_period(self, since: int, until: int) -> Iterator[Record]:
-        """The records that may have a span starting in that time, newest first."""
+    def read_period(
+        self, since: int, until: int, stop: int, keys: np.ndarray | None
+    ) -> Iterator[Record]:
+        """As `StoreReader.newest_spans`, with the sorted keys of the traces."""
         summary = self._header.summary
         since, until = max(since, summary.earliest_start), min(until, summary.latest_start)
         if since > until:
@@ -148,7 +150,10 @@ class Segment:
         table = self.read_table()
         low = np.maximum(table["earliest"], np.uint64(since))
         high = np.minimum(table["latest"], np.uint64(until))
-        return self.read_offsets(table["offset"][low <= high][::-1].tolist())
+        offsets = table["offset"][(low <= high) & (table["position"] < stop)]
+        if keys is not None:
+            offsets = offsets[np.isin(offsets, self._find_offsets(keys))]
+        return self.read_offsets(offsets[::-1].tolist())
 
     def read_spanless(self) -> Iterator[Record]:
         """The records without spans, oldest first."""
@@ -157,19 +162,23 @@ class Segment:
 
     def read_traces(self, keys: np.ndarray) -> Iterator[Record]:
         """The records that have one of the sorted keys."""
+        offsets = self._find_offsets(keys)
+        return self.read_offsets(offsets) if offsets else iter(())
+
+    def _find_offsets(self, keys: np.ndarray) -> list[int]:
         if len(keys) > len(self._fences):
             data = self._read_blocks(range(len(self._fences)))
         else:
             numbers = keys.tolist()
             data = self._read_blocks(self._choose_blocks(numbers))
             if len(numbers) == 1 and numbers[0].to_bytes(8, "little") not in data:
-                return iter(())  # NumPy would take most of the time
+                return []  # NumPy would take most of the time
         entries = np.frombuffer(data, ENTRY)
         known = np.ascontiguousarray(entries["key"])
         lows, highs = np.searchsorted(known, keys), np.searchsorted(known, keys, "right")
         counts = highs - lows
         rows = np.repeat(highs - np.cumsum(counts), counts) + np.arange(counts.sum())
-        return self.read_offsets(sorted(set(entries["offset"][rows].tolist())))
+        return sorted(set(entries["offset"][rows].tolist()))
 
     def read_offsets(self, offsets: Iterable[int]) -> Iterator[Record]:
         """The records at these offsets."""

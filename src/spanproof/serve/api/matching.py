@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from base64 import b64encode
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
@@ -17,6 +17,7 @@ import msgspec
 import numpy as np
 
 from spanproof.arrays import Integers, Mask
+from spanproof.findings.printable import printable
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.serve.api.summary import KINDS, UNKNOWN_SERVICE, number_services, read_kinds
 from spanproof.table import Table, views
@@ -42,38 +43,75 @@ class Query:
     limit: int = 100
 
 
+class Shown(str):
+    """A text as the page shows it. It also matches the texts that `printable` turns into it."""
+
+    __slots__ = ()
+
+    @property
+    def prefix(self) -> str:
+        """What all those texts begin with."""
+        return self.removesuffix("…").partition("\\")[0]
+
+    def matches(self, text: str) -> bool:
+        if not text.startswith(self.prefix):
+            return False
+        spelled = printable(text, len(self) + 1)
+        return self in (text, spelled) or (self.endswith("…") and spelled.startswith(self[:-1]))
+
+
+def list_required_bytes(
+    names: Iterable[str], attributes: Iterable[tuple[str, str | None]]
+) -> list[bytes]:
+    """What a request contains if one of its spans has these names and attributes."""
+    texts = list(names)
+    for key, value in attributes:
+        if key not in _FIELDS:
+            texts.append(key)
+            if value and _parse_number(value) is None and not _MAYBE_NOT_TEXT.fullmatch(value):
+                texts.append(value)
+    return [(text.prefix if isinstance(text, Shown) else text).encode() for text in texts if text]
+
+
 def may_match(query: Query, data: bytes) -> bool:
     """Whether a request is worth decoding: False only if none of its spans matches."""
-    texts = [query.operation, "" if query.service == UNKNOWN_SERVICE else query.service]
-    for key, value in query.attributes.items():
-        if key not in _FIELDS:
-            is_text = _parse_number(value) is None and not _MAYBE_NOT_TEXT.fullmatch(value)
-            texts += [key, value if is_text else ""]
-    if not all(text.encode() in data for text in texts):
+    names = [query.operation, "" if query.service == UNKNOWN_SERVICE else query.service]
+    if not all(text in data for text in list_required_bytes(names, query.attributes.items())):
         return False
     if (query.duration_min, query.duration_max) == (0, TIME_END):
         return True
     outline = read_outline("traces", data)
-    return bool(_match_times(query, outline.starts, outline.ends).any())
+    return bool(match_times(query, outline.starts, outline.ends).any())
 
 
 def match_spans(query: Query, table: Table) -> Mask:
     """bool[spans]"""
     times = (table.numbers("spans", f"{point}_time_unix_nano") for point in ("start", "end"))
-    found = _match_times(query, *times)
+    found = match_times(query, *times)
     if query.service:
         service, services = number_services(table)
         found &= np.array([name == query.service for name in services], np.bool_)[service]
     if query.operation:
-        found &= _match_text(table, "spans", "name", query.operation)
+        found &= match_text(table, "spans", "name", query.operation)
     for key, value in query.attributes.items():
         if found.any():
-            is_field = _FIELDS[key](table, value) if key in _FIELDS else False
-            found &= _match_attribute(table, key, value) | is_field
+            found &= match_tag(table, key, value)
     return found
 
 
-def _match_times(query: Query, starts: Integers, ends: Integers) -> Mask:
+def match_tag(table: Table, key: str, value: str | None) -> Mask:
+    """The spans with this attribute, or with the field that it stands for. None is any value."""
+    found = _match_attribute(table, key, value)
+    if key not in _FIELDS:
+        return found
+    if value is not None:
+        return found | _FIELDS[key](table, value)
+    if key == "event":
+        return found | _find_spans(table, "events", np.ones(table.events.num_rows, np.bool_))
+    return found | ~_FIELDS[key](table, _UNSET.get(key, ""))
+
+
+def match_times(query: Query, starts: Integers, ends: Integers) -> Mask:
     """A span that ends before its start lasts 0 ns. Times from the year 2262 on count as equal."""
     starts, ends = (np.minimum(times, 2**63 - 1).astype(np.int64) for times in (starts, ends))
     durations = np.maximum(ends - starts, 0)
@@ -81,16 +119,16 @@ def _match_times(query: Query, starts: Integers, ends: Integers) -> Mask:
     return started & (durations >= query.duration_min) & (durations <= query.duration_max)
 
 
-def _match_attribute(table: Table, key: str, value: str) -> Mask:
+def _match_attribute(table: Table, key: str, value: str | None) -> Mask:
     """The spans that have it themselves, or whose resource, scope, event or link has it."""
 
     def find_owners(owner: str) -> Mask:
         batch = f"{owner}_attributes"
-        rows = np.flatnonzero(_match_text(table, batch, "key", key))
+        rows = np.flatnonzero(match_text(table, batch, "key", key))
         owners = np.zeros(getattr(table, f"{owner}s").num_rows, np.bool_)
-        if rows.size:
+        if rows.size and value is not None:
             rows = rows[_match_values(table, batch, rows, value)]
-            owners[table.numbers(batch, "parent_id")[rows]] = True
+        owners[table.numbers(batch, "parent_id")[rows]] = True
         return owners
 
     scopes = find_owners("scope") | find_owners("resource")[table.numbers("scopes", "resource")]
@@ -103,7 +141,7 @@ def _match_attribute(table: Table, key: str, value: str) -> Mask:
 def _match_values(table: Table, batch: str, rows: Integers, text: str) -> Mask:
     """Numbers are compared as numbers, bytes as base64, and lists and maps as compact JSON."""
     types = table.numbers(batch, "type")[rows]
-    found: Mask = (types == ValueType.STR) & _match_text(table, batch, "str", text)[rows]
+    found: Mask = (types == ValueType.STR) & match_text(table, batch, "str", text)[rows]
     scalars = [
         (ValueType.INT, "int", int(text) if _INTEGER.fullmatch(text) else None),
         (ValueType.DOUBLE, "double", _parse_number(text)),
@@ -134,8 +172,10 @@ def _parse_number(text: str) -> float | None:
     return None
 
 
-def _match_text(table: Table, batch: str, column: str, text: str) -> Mask:
+def match_text(table: Table, batch: str, column: str, text: str) -> Mask:
     codes, texts = table.codes(batch, column)
+    if isinstance(text, Shown) and text.prefix != text:
+        return np.array([*map(text.matches, texts.to_pylist()), False], np.bool_)[codes]
     code = views.code_of(texts, text)
     return np.asarray((codes == code) & (code >= 0))
 
@@ -162,16 +202,17 @@ def _match_kind(table: Table, name: str) -> Mask:
 
 
 def _match_scope(table: Table, column: str, text: str) -> Mask:
-    return _match_text(table, "scopes", column, text)[table.numbers("spans", "scope")]
+    return match_text(table, "scopes", column, text)[table.numbers("spans", "scope")]
 
 
+_UNSET: Final = {"error": "false", "otel.status_code": "unset"}
 _FIELDS: Final[dict[str, Callable[[Table, str], Mask]]] = {
     "error": _match_error,
     "otel.status_code": _match_status,
-    "otel.status_description": lambda t, text: _match_text(t, "spans", "status_message", text),
+    "otel.status_description": lambda t, text: match_text(t, "spans", "status_message", text),
     "span.kind": _match_kind,
-    "w3c.tracestate": lambda t, text: _match_text(t, "spans", "trace_state", text),
+    "w3c.tracestate": lambda t, text: match_text(t, "spans", "trace_state", text),
     "otel.scope.name": lambda t, text: _match_scope(t, "name", text),
     "otel.scope.version": lambda t, text: _match_scope(t, "version", text),
-    "event": lambda t, text: _find_spans(t, "events", _match_text(t, "events", "name", text)),
+    "event": lambda t, text: _find_spans(t, "events", match_text(t, "events", "name", text)),
 }

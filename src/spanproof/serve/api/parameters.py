@@ -1,4 +1,4 @@
-"""The parameters of both APIs and of `/api/why`, read into queries. A bad one raises UsageError.
+"""The parameters of all routes, read into queries. A bad one raises UsageError.
 
 Source: jaegertracing/jaeger, jaegerquery/internal/query_parser.go (the older API) and
 apiv3/query_parser.go (camel case, and snake case as deprecated aliases). As there, an empty value
@@ -11,14 +11,14 @@ from __future__ import annotations
 import re
 from base64 import b64decode
 from collections.abc import Callable, Mapping
-from typing import Final, TypeVar
+from typing import Final, NamedTuple, TypeVar
 
 import msgspec
 
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings.printable import printable
 from spanproof.formats.timestamps import go_duration_ns, rfc3339_ns
-from spanproof.serve.api.matching import TIME_END, Query
+from spanproof.serve.api.matching import TIME_END, Query, Shown
 from spanproof.serve.api.summary import KINDS
 from spanproof.serve.why.task import FORMATS, WINDOW_MINUTES, Periods
 from spanproof.table.schema import snake_case
@@ -34,10 +34,37 @@ _V3_SEARCH: Final = (
     "query.numTraces", "query.rawTraces",
 )  # fmt: skip
 _BOUNDS: Final = ("before_start", "before_end", "during_start", "during_end")
+_VIEW_SEARCH: Final = (
+    "service", "operation", "min_duration", "max_duration", "status", "attribute", "finding",
+    "start", "end", "cursor",
+)  # fmt: skip
+STATUSES: Final = ("error", "ok")
 _MOMENT_MAX: Final = 2**63 - 1
 
 T = TypeVar("T")
 Parameters = Mapping[str, list[str]]
+
+
+class Search(NamedTuple):
+    """A search of the page. `times` has only the conditions on a span's start and duration."""
+
+    times: Query
+    service: Shown
+    operation: Shown
+    status: str
+    attributes: list[tuple[Shown, Shown | None]]
+    finding: str
+    cursor: int | None
+
+    @property
+    def limits_duration(self) -> bool:
+        return (self.times.duration_min, self.times.duration_max) != (0, TIME_END)
+
+    @property
+    def shows_roots(self) -> bool:
+        """Whether it has no condition on spans."""
+        conditions = self.service, self.operation, self.status, self.attributes
+        return not any(conditions) and not self.limits_duration
 
 
 def parse_trace_id(text: str) -> bytes:
@@ -127,6 +154,44 @@ def read_comparison(given: Parameters, now: int) -> tuple[Periods, str]:
     return _check_periods(Periods((a, b), (c, d))), _read(given, "format", _parse_format, "json")
 
 
+def read_view_search(given: Parameters) -> Search:
+    for name, values in given.items():
+        if name not in _VIEW_SEARCH:
+            raise UsageError(f"the parameter {_quote(name)} is not supported")
+        if name != "attribute" and len(values) > 1:
+            raise UsageError(f"the parameter {name} is given more than once")
+    since, until = _check_times(
+        _read(given, "start", _parse_moment, 0), _read(given, "end", _parse_moment, TIME_END)
+    )
+    times = Query(
+        since=since,
+        until=until,
+        duration_min=_read(given, "min_duration", _parse_typed_duration, 0),
+        duration_max=_read(given, "max_duration", _parse_typed_duration, TIME_END),
+    )
+    return Search(
+        _check(times),
+        Shown(read_text(given, "service")),
+        Shown(read_text(given, "operation")),
+        _read(given, "status", _parse_status, ""),
+        _read_attributes([text for text in given.get("attribute", ()) if text]),
+        read_text(given, "finding"),
+        _read(given, "cursor", _parse_count, None),
+    )
+
+
+def _read_attributes(texts: list[str]) -> list[tuple[Shown, Shown | None]]:
+    if len(texts) > ATTRIBUTES_MAX:
+        raise UsageError(f"a search takes at most {ATTRIBUTES_MAX} attributes")
+    attributes = []
+    for text in texts:
+        key, equals, value = text.partition("=")
+        if not key:
+            raise UsageError(f"malformed parameter attribute {_quote(text)}: the key is missing")
+        attributes.append((Shown(key), Shown(value) if equals else None))
+    return attributes
+
+
 def read_service_and_kind(given: Parameters) -> tuple[str, str]:
     if not (service := read_text(given, "service")):
         raise UsageError("the parameter service is required")
@@ -206,6 +271,18 @@ def _parse_duration(text: str) -> int:
     except TraceError:
         pass
     raise ValueError("expected a duration such as 250ms or 1.5s")
+
+
+def _parse_typed_duration(text: str) -> int:
+    """Also with spaces around its units, and with "min", as the page writes durations."""
+    words = " ".join(text.lower().replace("min", "m").split())
+    return _parse_duration(re.sub(r"(?<=[a-z]) | (?![0-9.])", "", words))
+
+
+def _parse_status(text: str) -> str:
+    if text not in STATUSES:
+        raise ValueError(f"expected {' or '.join(STATUSES)}")
+    return text
 
 
 def _parse_attributes(text: str) -> dict[str, str]:

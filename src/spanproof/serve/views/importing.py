@@ -1,0 +1,51 @@
+"""`/api/import`: a file is converted in a child process, and then stored like any export."""
+
+from __future__ import annotations
+
+import re
+from typing import Final, NamedTuple
+
+from spanproof.findings.printable import printable
+from spanproof.report.viewer.documents.search import Imported
+from spanproof.serve.api.parameters import read_text
+from spanproof.serve.protocol import Receiver
+from spanproof.serve.replies import RefusalError
+from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.workers import WorkerError, Workers
+
+SECONDS_MAX: Final = 120
+_CONVERT: Final = "spanproof.serve.views.import_conversion:convert_file"
+
+
+class Converted(NamedTuple):
+    """`requests` has the signal and the protobuf of each. All are valid."""
+
+    summary: Imported
+    requests: list[tuple[str, bytes]]
+
+
+class ImportRoute:
+    """Thread-safe. The door has checked the method, the media type and the size."""
+
+    def __init__(self, receiver: Receiver, workers: Workers) -> None:
+        self._receiver, self._workers = receiver, workers
+
+    def answer(self, request: Request) -> Response:
+        if unknown := sorted(request.query.keys() - {"name"}):
+            quoted = printable(unknown[0], 80)
+            return error_response(400, f'the parameter "{quoted}" is not supported')
+        name = printable(re.split(r"[/\\]", read_text(request.query, "name"))[-1]) or "file"
+        try:
+            converted: Converted | Response = self._workers.run(
+                _CONVERT, name, request.body, self._receiver.limits, seconds=SECONDS_MAX
+            )
+        except WorkerError as error:
+            return error.to_response("import", "run `spanproof check` on the file")
+        if isinstance(converted, Response):
+            return converted
+        for n_stored, (signal, data) in enumerate(converted.requests):
+            if isinstance(reply := self._receiver.store(signal, data), RefusalError):
+                extent = "a part of the file" if n_stored else "the file"
+                advice = "import it again; copies count once"
+                return error_response(503, f"{extent} was {reply.message}\n  help: {advice}")
+        return json_response(converted.summary)

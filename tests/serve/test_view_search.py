@@ -1,0 +1,225 @@
+"""The page's search against a plain twin, however it is cut into steps."""
+
+import json
+import random
+from itertools import count
+from typing import NamedTuple
+from urllib.parse import parse_qs
+
+import pytest
+from tests.support.queries import NOW, id_of, join, make_span, open_store
+
+from spanproof.findings.printable import printable
+from spanproof.serve.api.parameters import read_view_search
+from spanproof.serve.views import search
+from spanproof.serve.web import Request
+
+SERVICES = ("web", "web2", None, "line\nbreak")
+NAMES = ("get", "", "long\u202e" * 60, "back\\slash")
+FAULTY = range(0, 40, 3)
+
+
+class Faults:
+    def find_faults(self, trace_ids):
+        return {one: ["f"] for one in trace_ids if int(one, 16) >> 8 in FAULTY}
+
+    def list_traces(self, finding_id, _since_ns, _until_ns):
+        return ([id_of(n).hex() for n in FAULTY], "") if finding_id == "f" else ([], "unknown")
+
+
+class Span(NamedTuple):
+    trace: int
+    number: int
+    is_root: bool
+    service: str | None
+    name: str
+    start_us: int
+    lasts: int
+    failed: bool
+    user: str | None
+
+    def encode(self):
+        return make_span(
+            self.service, self.trace, self.number, 0 if self.is_root else 999,
+            at=self.start_us * 1000, lasts=self.lasts, name=self.name,
+            status={"code": 2 if self.failed else 0},
+            attributes=[] if self.user is None else [text_attribute("user", self.user)],
+        )  # fmt: skip
+
+    def as_hit(self):
+        return {
+            "trace_id": id_of(self.trace).hex(),
+            "span_id": id_of(self.number, 8).hex(),
+            "service": printable(self.service or "(no service)"),
+            "name": printable(self.name or "(no name)"),
+            "start_us": self.start_us,
+            "duration_ns": self.lasts,
+            "failed": self.failed,
+            "findings": ["f"] if self.trace in FAULTY else [],
+        }
+
+
+def text_attribute(key, value):
+    return {"key": key, "value": {"string_value": value}}
+
+
+def ask(store, query, clock=float):
+    route = search.SearchRoute(store.reader, Faults(), clock)
+    answer = route.answer(Request("GET", search.PATH, parse_qs(query, keep_blank_values=True)))
+    return answer.status, json.loads(answer.body)
+
+
+def take_steps(store, query="", clock=float):
+    steps, cursor = [], ""
+    while cursor is not None:
+        status, step = ask(store, f"{query}&cursor={cursor}", clock)
+        assert status == 200, step
+        steps.append(step)
+        cursor = step["cursor"]
+    return steps
+
+
+def keep_longest(hits):
+    return {hit["trace_id"]: hit for hit in sorted(hits, key=lambda hit: hit["duration_ns"])}
+
+
+@pytest.fixture(scope="module")
+def world(tmp_path_factory):
+    """Traces that are spread over a segment and a log. Some lack a root, and some are retried."""
+    rng, directory = random.Random(1), tmp_path_factory.mktemp("store")
+    spans = [
+        Span(
+            k // 4 + 1, k + 1, k % 4 == 0 and k % 20 != 0, rng.choice(SERVICES), rng.choice(NAMES),
+            rng.randrange(1, 100), lasts, rng.random() < 0.2, rng.choice([None, "", "a=b", "a\t"]),
+        )
+        for k, lasts in enumerate(rng.sample(range(1, 161), 160))
+    ]  # fmt: skip
+    sent = [span.encode() for span in rng.sample(spans + spans[:20], 180)]
+    requests = [join(*sent[k::8]) for k in range(8)]
+    with open_store(directory) as store:
+        store.send(*requests[:4])
+    with open_store(directory) as store:
+        store.send(*requests[4:])
+        yield store, spans
+
+
+@pytest.fixture
+def store(tmp_path):
+    with open_store(tmp_path) as opened:
+        yield opened
+
+
+BY_ROOT = {
+    "": lambda _: True,
+    "start=20&end=1970-01-01T00:00:00.000060Z": lambda s: 20 <= s.start_us < 60,
+    "finding=f": lambda s: s.trace in FAULTY,
+}
+BY_SPAN = {
+    "service=web": lambda s: s.service == "web",
+    "service=(no service)&status=ok": lambda s: s.service is None and not s.failed,
+    "service=unknown_service&operation=(no name)": lambda s: not s.service and not s.name,
+    r"service=line\nbreak&finding=f": lambda s: s.service == SERVICES[3] and s.trace in FAULTY,
+    r"service=line%0Abreak&operation=back\slash": lambda s: s[3:5] == (SERVICES[3], NAMES[3]),
+    f"operation={printable(NAMES[2])}": lambda s: s.name == NAMES[2],
+    "min_duration=50 ns&max_duration=0.06µs": lambda s: 50 <= s.lasts <= 60,
+    "status=error&start=50": lambda s: s.failed and s.start_us >= 50,
+    "attribute=user&attribute=error": lambda s: s.user is not None and s.failed,
+    "attribute=user=": lambda s: s.user == "",
+    "attribute=user=a=b&attribute=user": lambda s: s.user == "a=b",
+    r"attribute=user=a\t": lambda s: s.user == "a\t",
+}
+
+
+@pytest.mark.parametrize("query", BY_ROOT | BY_SPAN, ids=lambda query: query[:30])
+def test_any_steps_find_what_the_twin_finds(world, monkeypatch, query):
+    store, spans = world
+    if query in BY_ROOT:
+        rooted = {span.trace for span in spans if span.is_root}
+        spans = [span for span in spans if span.is_root or span.trace not in rooted]
+    expected = keep_longest(map(Span.as_hit, filter((BY_ROOT | BY_SPAN)[query], spans)))
+    (whole,) = take_steps(store, query)
+    assert keep_longest(whole["hits"]) == expected
+    assert whole["n_matches"] == len(whole["hits"]) == len(expected) > 0
+    assert whole["hits"] == sorted(whole["hits"], key=lambda hit: -hit["start_us"])
+    monkeypatch.setattr(search, "BATCH_BYTES", 1)
+    for seconds_a_batch in (1, 0.12):
+        steps = take_steps(store, query, count(0, seconds_a_batch).__next__)
+        assert keep_longest(hit for step in steps for hit in step["hits"]) == expected
+        progress = [step["progress"] for step in steps]
+        assert progress == sorted(set(progress))
+        assert 0 < progress[0] < progress[-1] == 1
+        assert not any(step["notes"] for step in steps)
+
+
+def test_limits_are_named(world, monkeypatch):
+    store, _ = world
+    nothing = {"hits": [], "n_matches": 0, "cursor": None, "progress": 1}
+    assert take_steps(store, "finding=other") == [nothing | {"notes": ["unknown"]}]
+    monkeypatch.setattr(search, "BATCH_BYTES", 1)
+    monkeypatch.setattr(search, "ROOT_BATCHES_MAX", 1)
+    assert "roots" in take_steps(store)[0]["notes"][0]
+
+
+def test_damage_is_named(store):
+    assert take_steps(store)[0]["hits"] == []
+    store.send(make_span("broken", 1, 1), make_span("web", 2, 1))
+    (path,) = (p for p in store.directory.iterdir() if p.is_file() and b"broken" in p.read_bytes())
+    path.write_bytes(path.read_bytes().replace(b"broken", b"BROKEN"))
+    (step,) = take_steps(store)
+    assert (step["n_matches"], step["notes"]) == (1, ["not searched: 1 damaged part of the store"])
+
+
+def test_a_sample_is_even_and_keeps_the_outliers(store):
+    def make(n):
+        status = {"code": 2 if n % 500 == 7 else 0}
+        lasts = 10**9 if n % 500 == 9 else n * 7919 % 1000
+        return make_span("web", n, 1, at=NOW + n * 1000, lasts=lasts, status=status)
+
+    store.send(join(*map(make, range(1, 4001))))
+    (step,) = take_steps(store)
+    shown = {int(hit["trace_id"], 16) >> 8 for hit in step["hits"]}
+    assert (step["n_matches"], len(shown)) == (4000, search.HITS_MAX)
+    assert shown > {*range(7, 4000, 500), *range(9, 4000, 500), *range(3901, 4001)}
+    assert all(180 < sum(n // 1000 == part for n in shown) < 280 for part in range(3))
+
+
+def test_unfinished_spans_have_no_duration_and_are_not_ok(store):
+    pending = [text_attribute("logfire.span_type", "pending_span")]
+    store.send(make_span("web", 1, 2, 1, lasts=0, attributes=pending))
+    store.send(make_span("web", 2, 1, lasts=-NOW), make_span("web", 3, 1, at=0, lasts=0))
+    hits = take_steps(store, "service=web")[0]["hits"]
+    assert [hit["start_us"] for hit in hits] == [NOW // 1000, NOW // 1000, None]
+    assert {(hit["span_id"], hit["duration_ns"]) for hit in hits} == {(id_of(1, 8).hex(), None)}
+    for query in ("max_duration=1s", "status=ok", "end=0", f"start={10**16}", "attribute=event"):
+        assert take_steps(store, query)[0]["hits"] == []
+
+
+def test_requests_may_have_more_rows_together_than_one_may(store, monkeypatch):
+    monkeypatch.setattr("spanproof.formats.otlp.outline.ROOM_BYTES", 10_000)
+    store.send(*(make_span("web", n, 1, events=[{}] * 200) for n in range(1, 21)))
+    assert take_steps(store)[0]["n_matches"] == 20
+
+
+@pytest.mark.parametrize(("text", "ms"), [(" 1.5 S ", 1500), ("2 min 3 s", 123_000), ("0", 0)])
+def test_durations_are_read_as_people_type_them(text, ms):
+    assert read_view_search({"max_duration": [text]}).times.duration_max == ms * 10**6
+
+
+@pytest.mark.parametrize(
+    ("query", "cause"),
+    [
+        ("servce=web", "servce"),
+        ("service=a&service=b", "more than once"),
+        ("min_duration=250", "min_duration"),
+        ("min_duration=1 5s", "min_duration"),
+        ("min_duration=2s&max_duration=1s", "greater"),
+        ("status=fine", "error or ok"),
+        ("attribute==x", "key"),
+        ("start=2&end=1", "ends before"),
+        ("cursor=-1", "cursor"),
+    ],
+)
+def test_a_bad_parameter_is_named(world, query, cause):
+    status, body = ask(world[0], query)
+    assert status == 400
+    assert cause in body["error"]["message"]
