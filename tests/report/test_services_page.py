@@ -145,4 +145,4 @@ def test_a_span_without_times_service_or_peer_is_counted(tmp_path):
 
 def test_a_rate_has_three_digits():
     rates = [write_rate(each) for each in (1_234_567, 1.234, 0.05, 0.0001)]
-    assert rates == ["1,230,000/s", "1.23/s", "3/min", "0.36/h"]
+    assert rates == ["1,230,000/s", "1.23/s", "0.05/s", "< 0.001/s"]

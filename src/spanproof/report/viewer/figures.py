@@ -32,10 +32,8 @@ def signed(ns: int) -> str:
 
 
 def write_rate(per_second: float) -> str:
-    """ "1,230/s", "4.5/min", "0.2/h"."""
-    units = ((1, "s"), (60, "min"), (3600, "h"))
-    seconds, unit = next((each for each in units if per_second * each[0] >= 0.1), units[-1])
-    return f"{float(f'{per_second * seconds:.3g}'):,.12g}/{unit}"
+    """ "1,230/s", "0.05/s". One unit keeps the rates of a graph comparable."""
+    return "< 0.001/s" if per_second < 0.001 else f"{float(f'{per_second:.3g}'):,.12g}/s"
 
 
 def describe_traffic(calls: int, errors: int, p50_ns: int | None, p99_ns: int | None) -> str:

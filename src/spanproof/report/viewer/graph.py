@@ -121,17 +121,19 @@ def _fit(network: Network, room: Room) -> GraphLayout:
 
 
 def _choose(network: Network, room: Room) -> tuple[list[Node], list[Arrow]]:
-    """Arrows that bring in a service come before further ones between those already there."""
+    """Arrows that bring in a service, or give it its first caller, come before further ones."""
     arrows = network.arrows
     services = dict.fromkeys([*dict.fromkeys(network.anchors)][: room.services])
     linked: set[str] = set()
+    called: set[str] = set()
     needed: list[int] = []
     for i, arrow in enumerate(arrows):
         ends = dict.fromkeys(arrow.ends)
         fits = len(services | ends) <= room.services and len(needed) < room.links
-        if fits and (arrow.is_marked or not linked.issuperset(ends)):
+        if fits and (arrow.is_marked or arrow.ends[0] not in linked or arrow.ends[1] not in called):
             services |= ends
             linked.update(ends)
+            called.add(arrow.ends[1])
             needed.append(i)
     nodes = {node.service: node for node in network.nodes}
     names = [*(services | dict.fromkeys(nodes))][: room.services]
