@@ -9,6 +9,7 @@ from urllib.parse import parse_qs
 import pytest
 from tests.support.queries import NOW, id_of, join, make_span, open_store
 
+from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
 from spanproof.serve.api.parameters import read_view_search
 from spanproof.serve.views import search
@@ -158,6 +159,17 @@ def test_limits_are_named(world, monkeypatch):
     monkeypatch.setattr(search, "BATCH_BYTES", 1)
     monkeypatch.setattr(search, "ROOT_BATCHES_MAX", 1)
     assert "roots" in take_steps(store)[0]["notes"][0]
+
+
+def test_unreadable_findings_stop_only_a_search_by_finding(world, monkeypatch):
+    def refuse(*_arguments):
+        raise UsageError("damaged")
+
+    monkeypatch.setattr(Faults, "find_faults", refuse)
+    monkeypatch.setattr(Faults, "list_traces", refuse)
+    (step,) = take_steps(world[0])
+    assert (len(step["hits"]), step["notes"]) == (40, ["findings are not marked: damaged"])
+    assert ask(world[0], "finding=f")[0] == 500
 
 
 def test_damage_is_named(store):

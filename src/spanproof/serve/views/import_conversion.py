@@ -29,6 +29,7 @@ from spanproof.formats.source import allowance, source_of
 from spanproof.formats.store.input import read_stored
 from spanproof.formats.store.segments import MAGIC
 from spanproof.report.viewer.documents.search import Imported
+from spanproof.serve.judge.window import WEIGHT_MAX
 from spanproof.serve.limits import Limits
 from spanproof.serve.views.import_ids import make_storable
 from spanproof.serve.views.importing import Converted
@@ -72,6 +73,8 @@ def _convert(name: str, content: bytes, request_bytes_max: int) -> Converted:
     if not any(counts):
         cause = losses[0] if losses else "it has no spans, log records or data points"
         raise TraceError(f"nothing to store: {cause}", hint=_CHECK)
+    if sum(counts) > WEIGHT_MAX:
+        notes.append(f"the server may check a large file in parts; {_CHECK} to check it whole")
     requests, size = [], 0
     for table in filter(len, held.tables):
         signal = table.signal.name

@@ -52,7 +52,7 @@ _ROOTS_NOT_FOUND: Final = (
 
 
 class Faults(Protocol):
-    """Which traces have cases of which findings. Trace ids are in hex."""
+    """Which traces have cases of which findings. Trace ids are in hex. Raises UsageError."""
 
     def find_faults(self, trace_ids: Sequence[str], /) -> dict[str, list[str]]:
         """The ids of the findings, by trace."""
@@ -73,9 +73,13 @@ class SearchRoute:
 
     def answer(self, request: Request) -> Response:
         try:
-            return json_response(self._take_step(read_view_search(request.query)))
+            search = read_view_search(request.query)
         except UsageError as error:
             return error_response(400, error.message)
+        try:
+            return json_response(self._take_step(search))
+        except UsageError as error:
+            return error_response(500, str(error))
         except (TraceError, OSError) as error:
             cause = error.found if isinstance(error, TraceError) else error.strerror
             return error_response(500, f"the store cannot be read: {cause}")
@@ -91,7 +95,7 @@ class SearchRoute:
         if search.shows_roots:
             matches, is_certain = self._drop_rooted_elsewhere(matches)
             notes += [] if is_certain else [_ROOTS_NOT_FOUND]
-        hits = self._describe(_sample(matches))
+        hits = self._describe(_sample(matches), notes)
         if cursor is None:
             return Hits(hits, matches.size, None, 1.0, [*notes, *self._describe_losses(since)])
         progress = self._reader.estimate_progress(since, until, cursor)
@@ -130,8 +134,12 @@ class SearchRoute:
         has_root = find_ids(matches["trace_id"], np.concatenate(roots))
         return matches[matches["is_root"] | ~has_root], is_certain
 
-    def _describe(self, matches: np.ndarray) -> list[Hit]:
-        findings = self._faults.find_faults([one.hex() for one in matches["trace_id"].tolist()])
+    def _describe(self, matches: np.ndarray, notes: list[str]) -> list[Hit]:
+        try:
+            findings = self._faults.find_faults([one.hex() for one in matches["trace_id"].tolist()])
+        except UsageError as error:
+            findings = {}
+            notes.append(f"findings are not marked: {printable(error.message)}")
         return [
             Hit(
                 trace_id=trace.hex(),
