@@ -6,6 +6,13 @@ from tests.support.server import running_server
 
 pytestmark = pytest.mark.thorough
 schemathesis = pytest.importorskip("schemathesis")
+START_A_PROCESS = (
+    "/api/why",
+    "/api/view/why",
+    "/api/view/services",
+    "/api/view/traces",
+    "/api/import",
+)
 
 
 @pytest.fixture(
@@ -31,17 +38,39 @@ def schema(server):
 def test_the_document_is_valid_and_has_every_route(schema):
     schema.validate()
     own = {"/api/findings", "/api/status", "/metrics", "/healthz", "/readyz", "/api/openapi.json"}
+    own |= {f"/api/view/{view}" for view in ("findings", "services", "search", "why")}
+    own |= {"/api/import", "/api/view/traces/{trace_id}", "/api/view/traces/{trace_id}/otlp"}
     assert own < set(schema.raw_schema["paths"])
 
 
+def list_quick_paths(schema):
+    return [path for path in schema.raw_schema["paths"] if not path.startswith(START_A_PROCESS)]
+
+
 def test_answers_with_data_keep_to_the_document(server, schema):
+    ask_for_data(server, schema, [*list_quick_paths(schema), "/api/why"])
+
+
+@pytest.mark.long
+def test_all_answers_with_data_keep_to_the_document(server, schema):
+    ask_for_data(server, schema, schema.raw_schema["paths"])
+
+
+def ask_for_data(server, schema, paths):
     trace_id = list_spans(*read_shop("crash"))[0][2].trace_id.hex()
-    for path in schema.raw_schema["paths"]:
-        case = schema[path]["GET"].Case(
+    file = {"body": make_span("web", 2, 1).SerializeToString()}
+    for path in paths:
+        case = get_operation(schema, path).Case(
             path_parameters={"trace_id": trace_id, "service": "web"},
             query={"service": "web"} if path.endswith("/operations") else {},
+            **(file if path == "/api/import" else {}),
         )
         assert call_and_validate(server, case).status_code == 200, path
+
+
+def get_operation(schema, path):
+    (method,) = schema.raw_schema["paths"][path]
+    return schema[path][method]
 
 
 def call_and_validate(server, case):
@@ -55,14 +84,14 @@ def call_and_validate(server, case):
     )
 
 
-def try_drawn_requests(server, schema, n_examples):
+def try_drawn_requests(server, schema, paths, n_examples):
     from hypothesis import HealthCheck, Phase, given, settings
 
-    for path in schema.raw_schema["paths"]:
-        operation = schema[path]["GET"]
+    for path in paths:
+        operation = get_operation(schema, path)
         for mode in schemathesis.GenerationMode if operation.definition.raw["parameters"] else ():
-            if mode.is_negative and path == "/api/services/{service}/operations":
-                continue  # any text is a service's name
+            if mode.is_negative and path in ("/api/services/{service}/operations", "/api/import"):
+                continue  # any text is a name
 
             @settings(
                 max_examples=n_examples,
@@ -80,9 +109,9 @@ def try_drawn_requests(server, schema, n_examples):
 
 
 def test_drawn_requests_are_answered_as_the_document_says(server, schema):
-    try_drawn_requests(server, schema, 2)
+    try_drawn_requests(server, schema, list_quick_paths(schema), 2)
 
 
 @pytest.mark.long
 def test_many_drawn_requests_are_answered_as_the_document_says(server, schema):
-    try_drawn_requests(server, schema, 150)
+    try_drawn_requests(server, schema, schema.raw_schema["paths"], 150)

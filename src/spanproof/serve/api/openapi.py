@@ -1,11 +1,11 @@
-"""The OpenAPI 3.1 document of everything that the HTTP port answers to GET, except the page."""
+"""The OpenAPI 3.1 document of everything that the HTTP port answers, except OTLP and the page."""
 
 from __future__ import annotations
 
 from functools import cache
 from typing import Any, Final
 
-from spanproof.serve.api.parameters import LIMIT_DEFAULT
+from spanproof.serve.api.parameters import LIMIT_DEFAULT, STATUSES
 from spanproof.serve.api.schemas import (
     KIND,
     TEXT,
@@ -17,6 +17,7 @@ from spanproof.serve.api.schemas import (
     refer,
     wrap_older,
 )
+from spanproof.serve.web import FILE_TYPE, IMPORT_PATH
 from spanproof.serve.why import task
 from spanproof.version import VERSION
 
@@ -24,7 +25,8 @@ _DESCRIPTION: Final = """\
 Stored traces in Jaeger's API v3 and in its older API, and the findings and state of the server.
 OTLP itself is sent by POST to /v1/traces, /v1/metrics and /v1/logs, as its specification says.
 
-A search returns whole traces that have one span which meets every condition, the last to arrive
+The paths below /api/view give the documents that the page shows. A search in Jaeger's APIs
+returns whole traces that have one span which meets every condition, the last to arrive
 first. An answer that ran out of time or room has `error` (in the older API, `errors`) beside its
 data; if it has no data, its status is 503."""
 _ATTRIBUTES: Final = (
@@ -43,6 +45,8 @@ _TRACE_ID: Final[Schema] = {
     "type": "string",
     "pattern": "^([0-9a-fA-F]{1,32}|[A-Za-z0-9+/_-]{22}(==)?)$",
 }
+_DIGITS: Final[Schema] = {"type": "string", "pattern": "^[0-9]{1,19}$"}
+_MOMENT: Final[Schema] = {"type": "string", "anyOf": [TIME, _DIGITS]}
 _PAIRS: Final[Schema] = {
     "type": "string",
     "contentMediaType": "application/json",
@@ -60,11 +64,12 @@ _ERRORS: Final = {
 
 @cache
 def describe_api() -> dict[str, Any]:
-    paths = _describe_v3() | _describe_older() | _describe_server()
+    queries = _describe_v3() | _describe_older() | _describe_server() | _describe_views()
+    paths = {path: {"get": operation} for path, operation in queries.items()}
     return {
         "openapi": "3.1.0",
         "info": {"title": "spanproof serve", "version": VERSION, "description": _DESCRIPTION},
-        "paths": {path: {"get": operation} for path, operation in paths.items()},
+        "paths": paths | {IMPORT_PATH: {"post": _describe_import()}},
         "security": [{}, {"token": []}],
         "components": {
             "schemas": describe_components(),
@@ -193,17 +198,15 @@ def _describe_why() -> Schema:
         500: _ERRORS[500],
         503: f"{task.AT_ONCE} comparisons are running, or this one took {task.SECONDS_MAX} s.",
     }
-    refusal = object_of({"error": refer("Error")})
-    time = {"type": "string", "anyOf": [TIME, {"pattern": "^[0-9]{1,19}$"}]}
     window = f"The length of each period; by default {task.WINDOW_MINUTES}m."
     operation = _operation(
         "What changed between two periods, and where it began",
-        {200: report} | {status: _json(text, refusal) for status, text in errors.items()},
-        _in_query("before_start", time, "The start of the good period."),
-        _in_query("before_end", time, "Its end, which is not included."),
-        _in_query("during_start", time, "The start of the bad period, which is the later one."),
-        _in_query("during_end", time, "Its end, which is not included."),
-        _in_query("at", time, "When the bad period began; by default one window ago."),
+        {200: report} | _refusals(errors),
+        _in_query("before_start", _MOMENT, "The start of the good period."),
+        _in_query("before_end", _MOMENT, "Its end, which is not included."),
+        _in_query("during_start", _MOMENT, "The start of the bad period, which is the later one."),
+        _in_query("during_end", _MOMENT, "Its end, which is not included."),
+        _in_query("at", _MOMENT, "When the bad period began; by default one window ago."),
         _in_query("window", _DURATION, window),
         _in_query("format", TEXT | {"enum": list(task.FORMATS)}, "By default json."),
     )
@@ -213,6 +216,102 @@ def _describe_why() -> Schema:
         " id. `notes` says so, and counts the traces that were left out as incomplete."
     )
     return operation | {"description": description}
+
+
+def _describe_views() -> dict[str, Schema]:
+    why = _describe_why()
+    why["responses"]["200"] = _json("The comparison.", refer("ViewWhy"))
+    why["parameters"] = [each for each in why["parameters"] if each["name"] != "format"]
+    busy = {503: "The server is busy, or ran out of time."}
+    of_trace = _refusals({status: _ERRORS[status] for status in (400, 404, 413, 500)} | busy)
+    of_period = _refusals(
+        {400: _ERRORS[400], 413: "The spans are too large.", 500: _ERRORS[500]} | busy
+    )
+    download = {
+        "description": "OTLP/JSON lines, with the spans and the log records.",
+        "content": {"application/x-ndjson": {}},
+    }
+    lookback = {"type": "string", "anyOf": [_DURATION, {"const": "all"}]}
+    trace_id = _in_path("trace_id", _TRACE_ID)
+    return {
+        "/api/view/findings": _operation(
+            "The findings, with pictures and advice",
+            {200: _json("The worst first.", refer("ViewFindings"))},
+        ),
+        "/api/view/services": _operation(
+            "The call graph, the operations and the critical paths of a period",
+            {200: _json("The summary.", refer("ViewServices"))} | of_period,
+            *_of_period(),
+            _in_query("lookback", lookback, "Instead: this long, up to the newest request."),
+        ),
+        "/api/view/search": _describe_search(),
+        "/api/view/why": why,
+        "/api/view/traces/{trace_id}": _operation(
+            "One trace, with its order, clocks, findings and log records",
+            {200: _json("The trace.", refer("ViewTraces"))} | of_trace,
+            trace_id,
+        ),
+        "/api/view/traces/{trace_id}/otlp": _operation(
+            "Download one trace", {200: download} | of_trace, trace_id
+        ),
+    }
+
+
+def _describe_search() -> Schema:
+    duration = TEXT | {"examples": ["250ms", "1.5 s", "300\u00b5s"]}
+    attribute = "key=value, or a key that is present. The keys are those of /api/v3/traces."
+    operation = _operation(
+        "One step of a search of the whole store",
+        {200: _json("The traces of this step, newest first.", refer("ViewHits"))}
+        | _refusals({400: "A parameter is unknown or malformed.", 500: _ERRORS[500]}),
+        _in_query("service", TEXT, "The span's service."),
+        _in_query("operation", TEXT, "The span's name."),
+        _in_query("min_duration", duration, "The span lasts at least this long."),
+        _in_query("max_duration", duration, "The span lasts at most this long."),
+        _in_query("status", TEXT | {"enum": list(STATUSES)}, "It failed, or ended without error."),
+        _in_query("attribute", list_of(TEXT | {"pattern": "^[^=]"}), attribute),
+        _in_query("finding", TEXT, "The id of a finding that has a case in the trace."),
+        *_of_period(),
+        _in_query("cursor", _DIGITS, "From the previous step, which had the same conditions."),
+    )
+    description = (
+        "One span must meet every condition, and start in the period. Without conditions on spans,"
+        " that span is the root, or the longest span of a trace without one. Names match as they"
+        " were sent, and as the page shows them. Steps go from the last spans to arrive to the"
+        " first, and take about half a second each."
+    )
+    return operation | {"description": description}
+
+
+def _describe_import() -> Schema:
+    errors = {
+        400: "The file cannot be read, or has no telemetry. Nothing was stored.",
+        408: "The file arrived too slowly.",
+        413: "The file is too large. Nothing was stored.",
+        415: f"The Content-Type is not {FILE_TYPE}.",
+        500: "The conversion crashed. Nothing was stored.",
+        503: "The server is busy, ran out of time or cannot store. It is safe to send it again.",
+    }
+    operation = _operation(
+        "Store a file in any format that `spanproof check` reads, or a history",
+        {200: _json("It is on disk, and will be checked.", refer("ViewImported"))}
+        | _refusals(errors),
+        _in_query("name", TEXT, "The file's name, for messages. The content decides the format."),
+    )
+    file = {"schema": {"type": "string", "format": "binary"}}
+    return operation | {"requestBody": {"required": True, "content": {FILE_TYPE: file}}}
+
+
+def _refusals(errors: dict[int, str]) -> dict[int, Schema]:
+    refusal = object_of({"error": refer("Error")})
+    return {status: _json(text, refusal) for status, text in errors.items()}
+
+
+def _of_period() -> tuple[Schema, Schema]:
+    return (
+        _in_query("start", _MOMENT, "The period's start, in RFC 3339 or microseconds since 1970."),
+        _in_query("end", _MOMENT, "Its end, which is not included."),
+    )
 
 
 def _of_operations() -> tuple[Schema, Schema]:

@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import msgspec
 
+from spanproof.report.viewer.documents import findings, search, services, trace, why
 from spanproof.serve.api.summary import KINDS
 from spanproof.serve.judge.findings import StoredFinding
 from spanproof.serve.status import Status
@@ -68,7 +69,18 @@ def describe_components() -> dict[str, Schema]:
         **_describe_otlp(),
         **_describe_jaeger(),
         **_describe_server(),
+        **_describe_views(),
     }
+
+
+def _describe_views() -> dict[str, Schema]:
+    """The page's documents. Their names begin with "View", since some are taken."""
+    documents = (
+        findings.Findings, search.Hits, search.Imported, services.Services, trace.Traces, why.Why,
+    )  # fmt: skip
+    template = _REFERENCE.format(name="View{name}")
+    schemas = msgspec.json.schema_components(documents, ref_template=template)[1]
+    return {f"View{name}": schema for name, schema in schemas.items()}
 
 
 def _describe_why() -> Schema:
