@@ -301,7 +301,7 @@ def test_a_newer_database_is_refused_untouched(quick):
     quick.judge.close()
     path = locate_database(quick.directory)
     with closing(sqlite3.connect(path)) as connection:
-        connection.execute("PRAGMA user_version = 2")
+        connection.execute("PRAGMA user_version = 99")
     before = path.read_bytes()
     for read in (read_findings, database.Database):
         with pytest.raises(UsageError, match="newer spanproof"):

@@ -20,7 +20,7 @@ from spanproof.report.viewer.documents.findings import Card, Findings, Location,
 from spanproof.report.viewer.faults.cards import describe_any_case, draw_card
 from spanproof.report.viewer.faults.cases import CaseRows, count_cases, find_cases, locate_fault
 from spanproof.report.viewer.faults.diagrams import assign_pictures, draw_diagram
-from spanproof.report.viewer.faults.grouping import Fault, group_faults
+from spanproof.report.viewer.faults.grouping import Fault, choose_faults, group_faults
 from spanproof.report.viewer.faults.marks import MESSAGE_MAX, name_flag
 from spanproof.report.viewer.faults.outcome import describe_outcome
 from spanproof.report.viewer.faults.spans import RecordedSpans
@@ -47,7 +47,7 @@ def describe_findings(
 ) -> DescribedFindings:
     """`findings` are those of `assemble`. The recording may have only some traces of the input."""
     every = group_faults(report.findings, findings)
-    faults = _choose_faults(every)
+    faults = choose_faults(every, CARDS_MAX)
     recorded = RecordedSpans(recording) if recording and findings and faults else None
     cases = {fault.id: find_cases(fault, recorded) for fault in faults} if recorded else {}
     marker = _Marker(recorded, faults, cases) if recorded else None
@@ -72,15 +72,6 @@ def describe_findings(
     )
     locations = [locate_fault(fault, recorded, cases.get(fault.id)) for fault in faults]
     return DescribedFindings(document, marks, locations)
-
-
-def _choose_faults(faults: list[Fault]) -> list[Fault]:
-    """Worst first. If they are too many, each code still has its first."""
-    ranked = sorted(faults, key=lambda fault: -fault.severity)
-    firsts = {fault.example.code: fault.id for fault in reversed(ranked)}
-    chosen = sorted(ranked, key=lambda fault: firsts[fault.example.code] != fault.id)[:CARDS_MAX]
-    ids = {fault.id for fault in chosen}
-    return [fault for fault in ranked if fault.id in ids]
 
 
 class _Marker:
@@ -118,6 +109,7 @@ def _make_marks(
         own = [*zip(one.trace_ids, (span.span_id for span in one.named.spans), strict=True)]
         culprits.append(own[one.culprit])
         others += own[:ROWS_MAX]
+    for one in fault.own:
         for trace_id in one.trace_ids:
             messages.setdefault(trace_id, one.named.message)
     by_trace: dict[str, list[str]] = {}

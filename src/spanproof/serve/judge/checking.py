@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -10,6 +11,8 @@ from spanproof.report.assembly import assemble
 from spanproof.report.failures import concerns
 from spanproof.report.judging import NEED_WHOLE_RUN, apply_plan, judge
 from spanproof.report.model import NamedFinding
+from spanproof.report.viewer.faults.grouping import Fault, group_faults
+from spanproof.serve.judge.contributions import identify_fault
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.table import Table
 from spanproof.topics.registry import CHECKS
@@ -31,6 +34,7 @@ class Answer(NamedTuple):
 
     findings: list[NamedFinding]
     unknown: list[tuple[str, str]]
+    faults: Sequence[Fault] = ()
 
 
 def choose_checks(options: JudgeOptions, recording: Recording, among: tuple[str, ...]) -> list[str]:
@@ -65,14 +69,15 @@ def run_checks(options: JudgeOptions, recording: Recording, checks: list[str]) -
         usual_clocks=(*options.plan.vouched.same_clock, *options.plan.usual_clocks),
     )
     judged = judge(plan, apply_plan(plan, recording))
-    report, _findings = assemble(plan, judged)
+    report, originals = assemble(plan, judged)
     unknown += dict.fromkeys(
         (each.check, one.lacking)
         for each in judged.judgements
         for one in each.properties or [each]
         if one.lacking
     )
-    return Answer([finding for finding in report.findings if finding.code != _RETRIED], unknown)
+    findings = [finding for finding in report.findings if finding.code != _RETRIED]
+    return Answer(findings, unknown, group_faults(report.findings, originals, identify_fault))
 
 
 def _may_be_rounded(spans: Table) -> bool:

@@ -13,7 +13,7 @@ import msgspec
 from spanproof.findings.printable import printable
 from spanproof.report.known import fingerprint, services
 from spanproof.report.model import NamedFinding
-from spanproof.serve.judge.findings import Example
+from spanproof.serve.judge.findings import Description, Example
 from spanproof.topics.registry import about
 
 _TEXT_MAX: Final = 2000
@@ -23,15 +23,6 @@ _LISTED_MAX: Final = 40
 _OF_ABSENCE: Final = ("status.origin", "status.mismatch", "pattern.gap")
 _OF_PROCESS: Final = ("location", "lock", "locks", "channel")
 _PROCESS: Final = re.compile(r"#\d+(?: of .*)?\Z", re.DOTALL)  # as in "revenue#4 of checkout"
-
-
-class Description(msgspec.Struct, array_like=True):
-    code: str
-    severity: str
-    message: str
-    advice: str
-    services: list[str]
-    example: Example | None
 
 
 class Contribution(msgspec.Struct):
@@ -62,7 +53,7 @@ def list_contributions(
     """`arrivals` has those of the window's own traces by id, and its last one under ""."""
     found: dict[tuple[str, str], Contribution] = {}
     for finding in findings:
-        is_group = bool(finding.subject) or finding.check == "skew"
+        is_group = _is_group(finding)
         is_digested = is_group or not finding.trace_id
         digest = _digest(finding.message, finding.evidence) if is_digested else ""
         key = identify_fault(finding), finding.trace_id or _identify_series(finding) or digest
@@ -74,12 +65,21 @@ def list_contributions(
                 arrivals.get(finding.trace_id, arrivals[""]),
                 digest,
                 is_group=is_group,
-                is_of_trace=not of_histories and (not is_group or finding.code in _OF_ABSENCE),
+                is_of_trace=not of_histories and is_of_trace(finding),
                 may_repeat=not is_own,
             )
         found[key].count += 1
         found[key].n_explained += bool(finding.explained_by)
     return list(found.values())
+
+
+def is_of_trace(finding: NamedFinding) -> bool:
+    """For the checks of traces: whether checking its trace again replaces it."""
+    return not _is_group(finding) or finding.code in _OF_ABSENCE
+
+
+def _is_group(finding: NamedFinding) -> bool:
+    return bool(finding.subject) or finding.check == "skew"
 
 
 def identify_fault(finding: NamedFinding) -> str:

@@ -47,6 +47,7 @@ class Judge:
         self._waits_ns = {True: int(options.quiet * 1e9), False: int(options.rootless * 1e9)}
         reader = StoreReader(directory)
         self._database, self._catalog = Database(directory), Catalog(directory)
+        self._database.hide_known(options.plan.known)
         saved = self._database.read_state()
         self._state = State() if saved is None else msgspec.msgpack.decode(saved, type=State)
         self._intake = Intake(reader, options, self._state)

@@ -1,6 +1,6 @@
-"""The judge's SQLite file: what each window contributes, the faults, and where the judge is.
+"""The judge's SQLite file: what each window contributes, the faults, their cards, and its state.
 
-One transaction changes all three, so after a kill the judge goes on from a state that it was in.
+One transaction changes them all, so after a kill the judge goes on from a state that it was in.
 """
 
 from __future__ import annotations
@@ -12,19 +12,24 @@ from typing import Final
 
 import msgspec
 
-from spanproof.serve.judge.contributions import Contribution, Description
+from spanproof.report.known import Known
+from spanproof.serve.judge.card_store import CardStore
+from spanproof.serve.judge.contributions import Contribution
 from spanproof.serve.judge.findings import (
     SCHEMA_VERSION,
+    Description,
+    Example,
     StoredFinding,
     locate_database,
     read_version,
 )
+from spanproof.serve.judge.upgrading import add_cards
 
 CONTRIBUTIONS_MAX: Final = 50_000
 FAULTS_MAX: Final = 10_000
 _EXAMPLES_MAX: Final = 5
 _MERGED: Final = -1  # the window of contributions that can no longer be replaced
-_SCHEMA: Final = f"""
+_SCHEMA: Final = """
 BEGIN;
 CREATE TABLE contributions (
     window INTEGER, part TEXT, fingerprint TEXT, place TEXT, is_group INTEGER, is_of_trace INTEGER,
@@ -37,7 +42,7 @@ CREATE INDEX by_place ON contributions (place);
 CREATE TABLE findings (fingerprint TEXT PRIMARY KEY, last_seen INTEGER, finding BLOB);
 CREATE TABLE announced (fingerprint TEXT PRIMARY KEY);
 CREATE TABLE state (id INTEGER PRIMARY KEY, state BLOB);
-PRAGMA user_version = {SCHEMA_VERSION};
+PRAGMA user_version = 1;
 COMMIT;
 """
 _INSERT: Final = "INSERT INTO contributions VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
@@ -52,12 +57,15 @@ class Database:
         self._connection = sqlite3.connect(path)
         self._execute = self._connection.execute
         self._changed: set[str] = set()
+        self.cards = CardStore(self._connection)
         try:
             version = read_version(self._connection, path)
             self._execute("PRAGMA journal_mode = WAL")
             self._execute("PRAGMA synchronous = NORMAL")  # what a power cut loses is done again
             if not version:
                 self._connection.executescript(_SCHEMA)
+            if version < SCHEMA_VERSION:
+                add_cards(self._connection)
         except BaseException:
             self.close()
             raise
@@ -65,21 +73,38 @@ class Database:
     def close(self) -> None:
         self._connection.close()
 
+    def hide_known(self, known: Known) -> None:
+        """Apply the settings to the stored cards, and commit that."""
+        self.cards.hide_known(known)
+        self._connection.commit()
+
     def read_state(self) -> bytes | None:
         row = self._execute("SELECT state FROM state").fetchone()
         return None if row is None else bytes(row[0])
 
     def withdraw(self, trace_ids: Iterable[str], window: int) -> None:
-        """Remove what other windows found in these traces, which this one has in full."""
+        """Remove what other windows found in these traces, which this one has in full.
+
+        Call it after their cases were withdrawn. A group whose example goes while other cases
+        stand gets one of those as its example.
+        """
         rows = self._execute(
-            "SELECT rowid, fingerprint FROM contributions INDEXED BY by_place "
+            "SELECT rowid, fingerprint, is_group, description "
+            "FROM contributions INDEXED BY by_place "
             "WHERE place IN (SELECT value FROM json_each(?)) AND is_of_trace AND window != ?",
             (msgspec.json.encode(list(trace_ids)).decode(), window),
         ).fetchall()
-        self._changed.update(fingerprint for _row, fingerprint in rows)
-        self._connection.executemany(
-            "DELETE FROM contributions WHERE rowid = ?", [row[:1] for row in rows]
-        )
+        for row, fingerprint, is_group, data in rows:
+            self._changed.add(fingerprint)
+            if is_group and (ids := self.cards.cases.find_newest(fingerprint, but_window=window)):
+                description = msgspec.json.decode(data, type=Description)
+                description.example = Example(ids[0], [ids[1]])
+                self._execute(
+                    "UPDATE contributions SET place = ?, description = ? WHERE rowid = ?",
+                    (ids[0], msgspec.json.encode(description), row),
+                )
+            else:
+                self._execute("DELETE FROM contributions WHERE rowid = ?", (row,))
 
     def replace(
         self, window: int, part: str, contributions: Iterable[Contribution], arrival: int
@@ -110,6 +135,7 @@ class Database:
     def commit(self, state: bytes) -> list[StoredFinding]:
         """Commit the changes with this state. Return the faults that are to be announced."""
         findings = [self._update_finding(fingerprint) for fingerprint in sorted(self._changed)]
+        self.cards.update(self._changed)
         self._changed.clear()
         announce = "INSERT OR IGNORE INTO announced VALUES (?)"
         new = [
@@ -149,6 +175,7 @@ class Database:
             "AND fingerprint NOT IN (SELECT fingerprint FROM findings)",
             (FAULTS_MAX,),
         )
+        self.cards.compact((fingerprint for (fingerprint,) in dropped), FAULTS_MAX)
         return len(dropped)
 
     def _is_elsewhere(self, one: Contribution, window: int) -> bool:
@@ -221,6 +248,12 @@ class Database:
             examples=list(examples.values()),
             explained=n_explained == count,
         )
-        values = (fingerprint, last_seen, msgspec.json.encode(finding))
-        self._execute("REPLACE INTO findings VALUES (?, ?, ?)", values)
+        values = (
+            fingerprint,
+            last_seen,
+            msgspec.json.encode(finding),
+            first_seen,
+            count - n_explained,
+        )
+        self._execute("REPLACE INTO findings VALUES (?, ?, ?, ?, ?)", values)
         return finding

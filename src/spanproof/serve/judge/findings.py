@@ -12,7 +12,7 @@ import msgspec
 from spanproof.errors import UsageError
 from spanproof.findings import Severity
 
-SCHEMA_VERSION: Final = 1
+SCHEMA_VERSION: Final = 2
 
 
 class Example(msgspec.Struct, frozen=True):
@@ -20,6 +20,15 @@ class Example(msgspec.Struct, frozen=True):
 
     trace_id: str
     span_ids: list[str]
+
+
+class Description(msgspec.Struct, array_like=True):
+    code: str
+    severity: str
+    message: str
+    advice: str
+    services: list[str]
+    example: Example | None
 
 
 class StoredFinding(msgspec.Struct, frozen=True):

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from itertools import chain
 from typing import Final
 
+from spanproof.findings.histogram import find_extent
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording import Recording
 from spanproof.report.model import NamedFinding
@@ -23,6 +24,7 @@ from spanproof.serve.judge.fetching import fetch_tables
 from spanproof.serve.judge.messages import Unchecked
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.pending import Entry
+from spanproof.serve.judge.sightings import Sighting, list_sightings
 from spanproof.serve.judge.state import State
 from spanproof.serve.judge.window import WEIGHT_MAX, count_spans
 from spanproof.vocabulary.windows import Missing
@@ -46,6 +48,9 @@ _MISSING: Final[dict[tuple[bool, bool], Missing | None]] = {  # by (has a past, 
 }
 
 
+_History = tuple[Answer, dict[str, Sighting]]
+
+
 class EvictedError(Exception):
     """Records of the window were evicted while they were fetched."""
 
@@ -63,7 +68,7 @@ class Inspection:
     ) -> None:
         self._reader, self._database, self._catalog = reader, database, catalog
         self._options, self._state = options, state
-        self._final: tuple[tuple[int, int], Answer] | None = None  # by window and size
+        self._final: tuple[tuple[int, int], _History] | None = None  # by window and size
 
     def check_traces(self, *, is_full: bool) -> None:
         """Run the checks for which whole traces suffice."""
@@ -84,9 +89,13 @@ class Inspection:
                 n_doubted += len(finding.spans) * (finding.trace_id in arrivals)
             else:
                 findings.append(finding)
+        sightings = list_sightings(answer.faults, findings, recording, arrivals[""])
+        self._database.cards.replace(window.number, TRACES, sightings, arrivals)
         self._database.withdraw(filter(None, arrivals), window.number)
         contributions = list_contributions(findings, arrivals)
         self._database.replace(window.number, TRACES, contributions, arrivals[""])
+        starts = recording.spans.numbers("spans", "start_time_unix_nano")
+        self._database.cards.extend_period(find_extent(starts))
         self._note_unknown(TRACES, answer.unknown)
         if window.lacks_points and "metric" in checks:
             state.open_unchecked[TRACES].append(Unchecked("metric", _TOO_MANY_SERIES, 0))
@@ -105,19 +114,24 @@ class Inspection:
         if self._state.count_history_credit(window.arrival) < WEIGHT_MAX:
             checks = choose_checks(self._options, self._open(entries), HISTORY_CHECKS)
             answer = Answer([], [(check, _TOO_FAST) for check in checks])
+            sightings: dict[str, Sighting] = {}
         else:
             if self._final is None or self._final[0] != (window.number, n_final):
                 final = self._check_history(entries[:n_final], has_future=False)
                 self._final = (window.number, n_final), final
-            answer = self._final[1]
+            answer, sightings = self._final[1]
             if any(entry.is_trace for entry in entries[n_final:]):
-                cut = self._check_history(entries, has_future=True)
+                cut, newer = self._check_history(entries, has_future=True)
                 known = set(map(identify_fault, cut.findings))
                 earlier = [one for one in answer.findings if identify_fault(one) not in known]
                 answer = Answer(cut.findings + earlier, cut.unknown)
+                sightings = {key: one for key, one in sightings.items() if key not in known} | newer
         arrivals = self._list_arrivals()
         contributions = list_contributions(answer.findings, arrivals, of_histories=True)
         self._database.replace(window.number, HISTORIES, contributions, arrivals[""])
+        self._database.cards.replace(
+            window.number, HISTORIES, sightings, arrivals, of_histories=True
+        )
         self._note_unknown(HISTORIES, answer.unknown)
         window.n_in_histories = len(entries)
 
@@ -140,12 +154,13 @@ class Inspection:
             window.is_withholding = False
         return others if window.is_withholding else findings
 
-    def _check_history(self, entries: list[Entry], *, has_future: bool) -> Answer:
+    def _check_history(self, entries: list[Entry], *, has_future: bool) -> _History:
         if not (traces := [entry for entry in entries if entry.is_trace]):
-            return Answer([], [])
+            return Answer([], []), {}
         recording = self._open(traces, _MISSING[self._state.window.has_past, has_future])
         checks = choose_checks(self._options, recording, HISTORY_CHECKS)
-        return run_checks(self._options, recording, checks)
+        answer, arrival = run_checks(self._options, recording, checks), self._state.window.arrival
+        return answer, list_sightings(answer.faults, answer.findings, recording, arrival)
 
     def _open(self, entries: Sequence[Entry], missing: Missing | None = None) -> Recording:
         tables = fetch_tables(self._reader, entries)

@@ -4,22 +4,21 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import islice
-from typing import Any, Final, cast
+from typing import Any, Final
 
 from msgspec.structs import replace
 
 from spanproof.drawing.waterfall.figure import service_name
-from spanproof.findings import Severity
 from spanproof.findings.durations import roughly
 from spanproof.findings.printable import label, printable, words
 from spanproof.report.groups import Group, advice
 from spanproof.report.known import services
 from spanproof.report.model import NamedFinding
-from spanproof.report.viewer.documents.findings import Card, Consequence, Instance, Level
+from spanproof.report.viewer.documents.findings import Card, Consequence, Instance
 from spanproof.report.viewer.documents.pictures import Diagram
 from spanproof.report.viewer.faults.grouping import Fault, Witness
 from spanproof.report.viewer.faults.ignoring import choose_services, write_ignore
-from spanproof.report.viewer.faults.marks import MESSAGE_MAX
+from spanproof.report.viewer.faults.marks import MESSAGE_MAX, name_level
 from spanproof.report.viewer.faults.sketches import draw_sketches
 from spanproof.report.viewer.faults.spans import RecordedSpans, list_spans
 from spanproof.topics.registry import about
@@ -28,10 +27,6 @@ _SPANS_MAX: Final = 20
 _ITEMS_MAX: Final = 40  # services, details, and entries of evidence
 _DEPTH_MAX: Final = 9
 _MOMENT_NS: Final = 10**18  # as in `words`, anything greater is no duration
-
-
-def name_level(severity: Severity) -> Level:
-    return cast("Level", severity.label)
 
 
 def outline_card(fault: Fault) -> Card:
@@ -95,9 +90,10 @@ def draw_card(
 def describe_any_case(finding: NamedFinding) -> str:
     """A sentence that also holds in the other traces of its fault.
 
-    That of a single case does not, nor that of a pattern, which has the figures of its worst case.
+    That of a single case does not, nor that of a pattern with the figures of its worst case.
     """
-    is_general = (finding.subject or finding.n_cases > 1) and finding.check != "pattern"
+    is_of_worst = finding.check == "pattern" and "waiting" not in finding.evidence
+    is_general = (finding.subject or finding.n_cases > 1) and not is_of_worst
     return printable(finding.message if is_general else about(finding.code).title, MESSAGE_MAX)
 
 

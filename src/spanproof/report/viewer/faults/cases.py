@@ -12,8 +12,8 @@ from spanproof.findings import ROWS_MAX
 from spanproof.findings.histogram import Histogram, add_histograms, count_times
 from spanproof.report.known import services
 from spanproof.report.viewer.documents.findings import Location
-from spanproof.report.viewer.faults.cards import name_level
 from spanproof.report.viewer.faults.grouping import Fault, Witness
+from spanproof.report.viewer.faults.marks import name_level
 from spanproof.report.viewer.faults.spans import RecordedSpans
 
 _PLACES_MAX: Final = 40

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from spanproof.findings import Finding, Severity
+from spanproof.findings import FINDINGS_MAX, Finding, Severity
 from spanproof.findings.cases import Cases
 from spanproof.report.known import fingerprint, services
 from spanproof.report.model import NamedFinding
@@ -116,6 +116,15 @@ def group_faults(
     return list(faults.values())
 
 
+def choose_faults(faults: Sequence[Fault], n_max: int) -> list[Fault]:
+    """Worst first. If they are too many, each code still has its first."""
+    ranked = sorted(faults, key=lambda fault: -fault.severity)
+    firsts = {fault.example.code: fault.id for fault in reversed(ranked)}
+    chosen = sorted(ranked, key=lambda fault: firsts[fault.example.code] != fault.id)[:n_max]
+    ids = {fault.id for fault in chosen}
+    return [fault for fault in ranked if fault.id in ids]
+
+
 def _find_causes(witnesses: list[Witness]) -> dict[int, int]:
     """For each explained finding, the index of its cause, where that can be told."""
     codes = {one.named.explained_by for one in witnesses}
@@ -131,7 +140,7 @@ def _find_causes(witnesses: list[Witness]) -> dict[int, int]:
             cause = one.named.cause
             if cause is None and one.original:
                 cause = by_edge.get((one.named.explained_by, *sorted(one.positions)))
-            elif cause is None:
+            if cause is None and len(candidates) <= FINDINGS_MAX:  # as after work in parts
                 cause = _find_by_service(one.named, witnesses, candidates)
             if cause is not None:
                 causes[at] = cause
@@ -161,11 +170,8 @@ def _index_edges(
 def _find_by_service(
     effect: NamedFinding, witnesses: list[Witness], candidates: list[int]
 ) -> int | None:
-    """The only candidate, or the only one that blames a service of the effect."""
+    """The only candidate that blames a service of the effect, or blames none."""
     own = set(services(effect))
-    fitting = [
-        at
-        for at in candidates
-        if own.intersection(witnesses[at].named.evidence.get("services", ()))
-    ]
-    return next((some[0] for some in (candidates, fitting) if len(some) == 1), None)
+    blamed = {at: witnesses[at].named.evidence.get("services") for at in candidates}
+    fitting = [at for at, names in blamed.items() if not names or own.intersection(names)]
+    return fitting[0] if len(fitting) == 1 else None

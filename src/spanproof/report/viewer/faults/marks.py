@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, cast
 
+from spanproof.findings import Severity
 from spanproof.findings.printable import label, printable
+from spanproof.report.viewer.documents.findings import Level
 
 MESSAGE_MAX: Final = 1000
 _FLAGS: Final = {  # by code or check; otherwise the second half of a code is its flag
@@ -25,6 +27,10 @@ _FLAGS: Final = {  # by code or check; otherwise the second half of a code is it
     "race": "data race",
     "consistency": "consistency",
 }
+
+
+def name_level(severity: Severity) -> Level:
+    return cast("Level", severity.label)
 
 
 def name_flag(code: str) -> str:

@@ -1,0 +1,141 @@
+"""The server's banner: what was found in how much, and all that was not stored or not checked."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from spanproof.findings.durations import plural, roughly
+from spanproof.findings.printable import label, printable
+from spanproof.report.viewer.documents.findings import Card, Caveat, Findings
+from spanproof.report.viewer.documents.pictures import Tone
+from spanproof.report.viewer.faults.marks import MESSAGE_MAX
+from spanproof.serve.status import Status
+
+_LAG_S_MAX: Final = 10
+_DAMAGE_MAX: Final = 20
+_Row = tuple[Tone, str, str]
+
+
+class Listing(NamedTuple):
+    """The worst of `n_faults` cards. The other counts are of faults that are not among those."""
+
+    cards: list[Card]
+    n_faults: int = 0
+    n_ignored: int = 0
+    n_explained: int = 0
+    problem: str = ""  # why they cannot be read
+
+
+def describe_outcome(listing: Listing, status: Status) -> Findings:
+    rows = [*_list_unlisted(listing), *_list_unstored(status), *_list_unchecked(status)]
+    stored, checking = status.stored, status.checking
+    has_data = any(
+        (*listing, stored.bytes, stored.evicted_until, *status.received.accepted.values())
+    )
+    n_spans = checking.spans_checked if checking else 0
+    tone: Tone = "passed"
+    if listing.cards:
+        tone = "error" if listing.cards[0].severity == "error" else "warning"
+    elif not has_data:
+        tone = "plain"
+    elif not n_spans or any(row[0] != "plain" for row in rows):
+        tone = "unknown"
+    return Findings(
+        tone=tone,
+        title=_write_title(listing, status),
+        summary=_write_summary(status),
+        caveats=[Caveat(own, word, printable(text, MESSAGE_MAX)) for own, word, text in rows],
+        cards=listing.cards,
+        left_out=_describe_left_out(listing),
+        is_empty=not has_data,
+    )
+
+
+def _write_title(listing: Listing, status: Status) -> str:
+    checking = status.checking
+    amount = plural(listing.n_faults, "finding") if listing.n_faults else "No findings"
+    if listing.problem:
+        return "The findings cannot be read"
+    if checking is None:
+        return "This server stores telemetry, but does not check it"
+    if checking.spans_checked:
+        return f"{amount} in {plural(checking.spans_checked, 'checked span')}"
+    if listing.n_faults:
+        return amount
+    if checking.spans_waiting:
+        return "Waiting for traces to be complete"
+    return "No spans checked yet"
+
+
+def _write_summary(status: Status) -> str:
+    nouns = {"traces": "span", "metrics": "data point", "logs": "log record"}
+    spans, points, records = (
+        plural(status.received.accepted.get(signal, 0), noun) for signal, noun in nouns.items()
+    )
+    summary = f"Since the start: {spans}, {points} and {records} received."
+    if status.checking and (n := status.checking.spans_waiting):
+        summary += f" Not yet checked: {plural(n, 'span')}."
+    return summary
+
+
+def _describe_left_out(listing: Listing) -> str:
+    parts = []
+    if n := listing.n_faults - len(listing.cards):
+        parts.append(plural(n, "more finding"))
+    if listing.n_explained and not any(card.explains for card in listing.cards):
+        parts.append(f"{plural(listing.n_explained, 'finding')} that others explain")
+    return f"Not shown: {' and '.join(parts)}; /api/findings lists them." if parts else ""
+
+
+def _list_unlisted(listing: Listing) -> Iterator[_Row]:
+    if listing.problem:
+        yield "error", "unreadable", listing.problem
+    if listing.n_ignored:
+        yield "plain", "ignored", f"the settings hide {plural(listing.n_ignored, 'stored finding')}"
+    elif listing.n_explained and not listing.n_faults:
+        yield (
+            "unknown",
+            "unknown",
+            f"the cause of {plural(listing.n_explained, 'finding')} is not decided",
+        )
+
+
+def _list_unstored(status: Status) -> Iterator[_Row]:
+    stored, received = status.stored, status.received
+    if stored.problem:
+        yield "error", "not stored", f"telemetry cannot be stored: {stored.problem}"
+    for line in stored.damage[:_DAMAGE_MAX]:
+        yield "warning", "damaged", line
+    if rest := stored.damage[_DAMAGE_MAX:]:
+        yield "warning", "damaged", f"{plural(len(rest), 'more place')}; /api/status lists them"
+    if n := sum(received.rejected.values()):
+        yield "warning", "rejected", f"{plural(n, 'item')} with an invalid id"
+    for reason, n in sorted(received.refused_requests.items()):
+        if n:
+            yield "warning", "refused", f"{plural(n, 'request')}: {label(reason)}"
+    if stored.evicted_until:
+        spans = plural(stored.evicted_spans, "span")
+        yield (
+            "plain",
+            "evicted",
+            f"retention deleted {spans}, received until {stored.evicted_until}",
+        )
+
+
+def _list_unchecked(status: Status) -> Iterator[_Row]:
+    checking = status.checking
+    if checking is None or not checking.running:
+        yield "unknown", "not checked", "the checks are not running"
+    if checking is None:
+        return
+    if checking.lag_seconds >= _LAG_S_MAX:
+        yield (
+            "unknown",
+            "not checked",
+            f"the checks are {roughly(round(checking.lag_seconds) * 10**9)} behind",
+        )
+    for gap in checking.unchecked:
+        check = "all checks" if gap.check == "all" else gap.check
+        spans = f" on {plural(gap.spans, 'span')}" if gap.spans else ""
+        yield "unknown", "unknown", f"{check}{spans}: {gap.reason}"
