@@ -58,7 +58,7 @@ def files_with(pattern, *suffixes):
     return {
         path.as_posix()
         for path in paths
-        if "markup" not in path.parts and re.search(pattern, (SOURCE / path).read_text("utf-8"))
+        if re.search(pattern, (SOURCE / path).read_text("utf-8"))
     }
 
 

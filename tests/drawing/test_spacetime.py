@@ -21,7 +21,7 @@ from tests.support.traces import EARLY_CONSUMERS, LATE_CLOCK
 import spanproof
 from spanproof.drawing.spacetime import text
 from spanproof.drawing.spacetime.axis import axis
-from spanproof.drawing.spacetime.edges import _reduced
+from spanproof.drawing.spacetime.edges import drop_implied
 from spanproof.drawing.spacetime.layout import layout
 from spanproof.drawing.spacetime.model import (
     FOLD_MEDIANS,
@@ -312,12 +312,12 @@ def test_the_reduction_is_the_definition(pairs):
     causes: dict[int, list[int]] = {}
     for a, b in dict.fromkeys((min(pair), max(pair)) for pair in pairs if pair[0] != pair[1]):
         causes.setdefault(b, []).append(a)
-    found = {(a, b) for b, direct in _reduced(causes).items() for a in direct}
+    found = {(a, b) for b, direct in drop_implied(causes).items() for a in direct}
     assert found == oracle.reduced(causes)
 
 
 def test_a_circle_of_clocks_keeps_its_edges():
-    assert _reduced({1: [2], 2: [1], 3: [1, 2]}) == {1: [2], 2: [1], 3: [1, 2]}
+    assert drop_implied({1: [2], 2: [1], 3: [1, 2]}) == {1: [2], 2: [1], 3: [1, 2]}
 
 
 def test_wrong_arguments_are_told():

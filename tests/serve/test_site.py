@@ -2,14 +2,13 @@
 
 import json
 import re
-from html.parser import HTMLParser
 
 import msgspec
 import pytest
 
 from spanproof.serve.judge.findings import Example, StoredFinding
-from spanproof.serve.site import FINDINGS_SHOWN, Routes
-from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
+from spanproof.serve.site import Routes
+from spanproof.serve.status import Checking, Received, Status, Stored
 from spanproof.serve.web import Request
 
 HOSTILE = '"><script>alert(1)</script>\\\n{{ 7 * 7 }}'
@@ -38,19 +37,6 @@ def get(path, findings=(FINDING,), stored=STORED, checking=CHECKING, method="GET
     return routes.answer(Request(method, path))
 
 
-class Page(HTMLParser):
-    def __init__(self, response):
-        super().__init__()
-        self.tags, self.text = [], ""
-        self.feed(response.body.decode())
-
-    def handle_starttag(self, tag, _attributes):
-        self.tags.append(tag)
-
-    def handle_data(self, data):
-        self.text += data
-
-
 def read_samples(response):
     lines = response.body.decode().split("\n")[:-1]
     return dict(line.rsplit(" ", 1) for line in lines if not line.startswith("#"))
@@ -62,32 +48,12 @@ def test_findings_have_exact_times_as_text():
     assert (finding["code"], finding["count"]) == ("status.origin", 3)
 
 
-def test_telemetry_stays_text_on_the_page():
-    finding = change(FINDING, message=HOSTILE, advice=HOSTILE, examples=[Example(HOSTILE, [])])
-    checking = change(CHECKING, unchecked=[Unchecked("race", HOSTILE, 5)])
-    page = Page(get("/", [finding], change(STORED, damage=[HOSTILE]), checking))
-    assert "script" not in page.tags
-    assert page.text.count(HOSTILE) == 5
-
-
-def test_the_page_names_all_that_was_not_stored_or_checked():
-    stored = change(STORED, evicted_spans=7, evicted_until="noon", problem="the disk is full")
-    checking = Checking(False, 1, 42.0, 0, 100, [Unchecked("race", "over its budget", 5)])
-    text = Page(get("/", [], stored, checking)).text
-    for part in (
-        "the disk is full", "invalid id: 2 items", "(too large): 1 request", "deleted 7 spans",
-        "not running", "42 s behind", "race on 5 spans: over its budget",
-    ):  # fmt: skip
-        assert part in text
-    assert "0 findings in" not in text
-    assert "does not check" in Page(get("/", [], checking=None)).text
-
-
-def test_the_page_is_bounded_and_counts_what_it_leaves_out():
-    page = Page(get("/", [FINDING] * (FINDINGS_SHOWN + 2) + [change(FINDING, explained=True)]))
-    assert page.tags.count("article") == FINDINGS_SHOWN
-    assert "lists 2 more" in page.text
-    assert "explain them: 1 finding" in page.text
+def test_the_page_names_only_files_that_are_served_and_no_other_file_is():
+    named = re.findall(r'(?:href|src)="(?!data:)(.*?)"', get("/").body.decode())
+    types = {get(f"/{path}").content_type.partition(";")[0] for path in named}
+    assert types == {"text/css", "text/javascript"}
+    for path in ("frame.html", "../assets.py", "%2e%2e/assets.py", "kit", ""):
+        assert get(f"/static/{path}").status == 404
 
 
 def test_metrics_add_up_findings_by_code_and_service():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from html.parser import HTMLParser
 
-VOID = {"meta", "br", "input"}  # elements of SVG close themselves, or are closed
+VOID = {"meta", "link", "br", "input"}  # elements of SVG close themselves, or are closed
 
 
 class Page(HTMLParser):

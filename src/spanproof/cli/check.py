@@ -187,7 +187,7 @@ def run(args: argparse.Namespace) -> int:
     if output.format == "ndjson":
         return _check_each_file(args, output)
     try:
-        report = _checked(args, args.paths, draw=output.format == "html")
+        report = _checked(args, args.paths, is_page=output.format == "html")
     except SpanproofError as error:
         *inputs, last = args.paths
         is_report = last.endswith((".html", ".sarif", ".xml")) and last in str(error)
@@ -244,7 +244,7 @@ def _write_baseline(args: argparse.Namespace, output: Output) -> int:
     return 0
 
 
-def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) -> Report:
+def _checked(args: argparse.Namespace, paths: list[str], *, is_page: bool = False) -> Report:
     from spanproof.errors import UsageError
     from spanproof.report.results import add_losses
     from spanproof.report.run import check
@@ -261,7 +261,9 @@ def _checked(args: argparse.Namespace, paths: list[str], *, draw: bool = False) 
             how["monitor"] = loaded(args.monitor, Monitor, "a monitor")
             stack.enter_context(owned(args.monitor))
         chosen: dict[str, Any] = {**read_plan_options(args), **read_scaling(args)}
-        report = check(paths, names=args.config, trace=args.trace, draw=draw, **chosen, **how)
+        report = check(
+            paths, names=args.config, trace=args.trace, draw=is_page and "html", **chosen, **how
+        )
     return add_losses(report, args.losses)
 
 

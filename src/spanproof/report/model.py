@@ -13,6 +13,7 @@ from spanproof.findings.spans import SpanLine
 if TYPE_CHECKING:  # they know the order's relations, and with them NumPy
     from spanproof.drawing.waterfall.model import Drawing
     from spanproof.recording.inputs import Input
+    from spanproof.report.viewer.documents.embedded import Embedded
     from spanproof.topics.speed.critical.overview import Overview
     from spanproof.topics.threads.pictures.model import Picture
 
@@ -107,6 +108,7 @@ class Report:
     pictures: Pictures = field(default_factory=Pictures, compare=False)
     most_time: LazyText = field(default_factory=LazyText, compare=False)  # if no finding says it
     overview: Overview | None = None  # the operations of the page; filled like `drawings`
+    documents: Embedded | None = field(default=None, compare=False)  # all that the page shows
 
     def text(self, *, every: bool = False, verbose: bool = False) -> str:
         """Return the report as `spanproof check` prints it. `every` corresponds to `--all`."""
@@ -130,9 +132,10 @@ class Report:
 
     def _repr_html_(self) -> str:
         """In a frame: the page's style and script must not reach the notebook's."""
-        style = "width:100%;height:40em;border:1px solid #8884"
+        style = "width:100%;height:40em;border:1px solid"
         page = escaped(self.html())
-        return f'<iframe sandbox="allow-scripts" style="{style}" srcdoc="{page}"></iframe>'
+        allowed = "allow-scripts allow-downloads"
+        return f'<iframe sandbox="{allowed}" style="{style}" srcdoc="{page}"></iframe>'
 
     def __bool__(self) -> NoReturn:
         raise TypeError(

@@ -1,4 +1,4 @@
-"""What a page has room for: which traces it draws, as waterfalls and as space-time diagrams."""
+"""`Report.drawings`: which traces it has room for, as waterfalls and as space-time diagrams."""
 
 from __future__ import annotations
 

@@ -25,18 +25,21 @@ _EXAMPLES_MAX: Final = 5  # findings of each code whose traces are fetched from 
 _TRACE_SPANS_MAX: Final = 5000
 
 
-def draw_recording(recording: Recording, findings: Sequence[Finding], report: Report) -> Report:
-    """The report with the pictures of its page."""
+def draw_recording(
+    recording: Recording, findings: Sequence[Finding], report: Report, *, with_drawings: bool
+) -> Report:
+    """The report with all that its page shows."""
+    from spanproof.report.html import describe_report
     from spanproof.topics.registry import CHECKS
     from spanproof.topics.threads.pictures.selection import drawings_of
 
     recording.how.progress("drawing")
     of_threads = {name for name, check in CHECKS.items() if check.home.startswith("threads.")}
-    has_threads = any(finding.check in of_threads for finding in findings)
-    return replace(
-        add_overview(recording, _draw_traces(recording, findings, report)),
-        threads=drawings_of(recording.executions, findings) if has_threads else (),
-    )
+    if any(finding.check in of_threads for finding in findings):
+        report = replace(report, threads=drawings_of(recording.executions, findings))
+    report = add_overview(recording, report)
+    report = replace(report, documents=describe_report(report, recording, findings))
+    return _draw_traces(recording, findings, report) if with_drawings else report
 
 
 def add_overview(recording: Recording | Parted, report: Report) -> Report:
@@ -58,9 +61,16 @@ def fetch_examples(parted: Parted, findings: Sequence[Finding]) -> Table:
     return merged_by_position(parted.run(collect(partial(_keep_traces, positions), add)))
 
 
-def draw_examples(spans: Table, findings: Sequence[Finding], report: Report) -> Report:
-    """The report with the traces of `fetch_examples` drawn."""
+def draw_examples(
+    spans: Table, findings: Sequence[Finding], report: Report, *, with_drawings: bool
+) -> Report:
+    """The same, with only the traces of `fetch_examples`."""
+    from spanproof.report.html import describe_report
+
     recording = Recording(build(spans), names=False)
+    report = replace(report, documents=describe_report(report, recording, findings))
+    if not with_drawings:
+        return report
     rows = ((f, recording.find_rows(np.array(f.rows, np.int64))) for f in findings)
     inside = [replace(f, rows=tuple(at.tolist())) for f, at in rows if (at >= 0).all()]
     return _draw_traces(recording, inside, report)

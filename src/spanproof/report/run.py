@@ -38,7 +38,7 @@ def check(
     threads: Threads = NOTHING_KNOWN,
     fail_on: Severity | None = None,
     limit: int | None = FINDINGS_MAX,
-    draw: bool = False,
+    draw: bool | Literal["html"] = False,
     budget: float | None = None,
     **options: Unpack[ScalingOptions],
 ) -> Report:
@@ -56,7 +56,7 @@ def check(
     - `threads`: what you know about the recorded threads.
     - `fail_on`: the lowest severity that fails a check. The default is error.
     - `limit`: how many findings of each code are listed, or None for all. Counts are not limited.
-    - `draw`: fill the report's `drawings`.
+    - `draw`: fill the report's `drawings`, and prepare `html()`. With "html", only the latter.
     - `budget`: the seconds that each check may take. One that takes longer is stopped, and unknown.
     - `names`: the settings file to use instead of the project's. Arguments override its `[check]`.
     - `trace`: a prefix of the id of the only trace to check.
@@ -83,7 +83,9 @@ def check(
     return run_opened(work, source, names=names, trace=trace, scaling=scaling, **reading)
 
 
-def follow_plan(plan: Plan, recording: Recording | Parted, *, draw: bool = False) -> Report:
+def follow_plan(
+    plan: Plan, recording: Recording | Parted, *, draw: bool | Literal["html"] = False
+) -> Report:
     """The report of a recording, with what its page needs."""
     recording = apply_plan(plan, recording)  # type: ignore[type-var] # either kind stays itself
     report, findings = assemble(plan, judge(plan, recording))
@@ -101,7 +103,7 @@ def follow_plan(plan: Plan, recording: Recording | Parted, *, draw: bool = False
     else:
         add_pictures = partial(pictures.draw_examples, pictures.fetch_examples(recording, findings))
         report = pictures.add_overview(recording, report) if draw else report
-    drawn = partial(add_pictures, findings)
+    drawn = partial(add_pictures, findings, with_drawings=bool(draw) and draw != "html")
     return drawn(report) if draw else replace(report, pictures=Pictures(drawn))
 
 

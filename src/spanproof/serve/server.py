@@ -25,6 +25,12 @@ from spanproof.serve.listening import listen
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.site import Routes
 from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
+from spanproof.serve.views.findings import StoredFaults
+from spanproof.serve.views.importing import ImportRoute
+from spanproof.serve.views.search import SearchRoute
+from spanproof.serve.views.services import ServicesRoute
+from spanproof.serve.views.trace import TRACE_PATH, TraceRoute
+from spanproof.serve.web import IMPORT_PATH, Site, json_response
 from spanproof.serve.why.route import WhyRoute
 from spanproof.serve.why.task import PATH, Task
 from spanproof.serve.workers import Workers
@@ -75,12 +81,8 @@ class Server:
             stack.callback(self._writer.close)
             self._reader = StoreReader(directory)
             self._receiver = Receiver(self._writer.append, options.limits, self._notify)
-            query = QueryApi(directory, self._reader)
             workers = Workers()
-            why = WhyRoute(self._describe_comparisons(), workers)
-            routes = Routes(
-                self.read_status, lambda: read_findings(directory), query.answer, {PATH: why.answer}
-            )
+            routes = self._build_routes(workers)
             self.http = HttpDoor(options.http, self._receiver, routes.answer, options.access)
             stack.callback(self.http.stop)
             stack.callback(workers.close)  # before the door waits for its requests
@@ -98,6 +100,22 @@ class Server:
 
     def __exit__(self, *_error: object) -> None:
         self._stack.close()
+
+    def _build_routes(self, workers: Workers) -> Routes:
+        directory, judging, reader = self.options.directory, self.options.judging, self._reader
+        task, faults = self._describe_comparisons(), StoredFaults(directory)
+        why, plan = WhyRoute(task, workers), judging.plan if judging else None
+        others: dict[str, Site] = {
+            PATH: why.answer,
+            IMPORT_PATH: ImportRoute(self._receiver, workers).answer,
+            "/api/view/findings": lambda _: json_response(faults.describe(self.read_status())),
+            "/api/view/search": SearchRoute(reader, faults).answer,
+            "/api/view/services": ServicesRoute(task, workers, faults.list_locations).answer,
+            "/api/view/why": why.answer_view,
+            TRACE_PATH: TraceRoute(reader, task, plan, faults.find_marks).answer,
+        }
+        query = QueryApi(directory, reader)
+        return Routes(self.read_status, lambda: read_findings(directory), query.answer, others)
 
     def _describe_comparisons(self) -> Task:
         task = Task(directory=self.options.directory.absolute(), names=self.options.names)

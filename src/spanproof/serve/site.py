@@ -2,30 +2,29 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
-from functools import cache
-from importlib.resources import files
+from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from jinja2 import Environment, StrictUndefined, Template
-
-from spanproof.findings.durations import moment, plural
+from spanproof.report.viewer import assets
 from spanproof.serve import prometheus
 from spanproof.serve.announcing import to_json
 from spanproof.serve.status import Status
-from spanproof.serve.web import Request, Response, Site, error_response, json_response
+from spanproof.serve.web import IMPORT_PATH, Request, Response, Site, error_response, json_response
 
 if TYPE_CHECKING:
     from spanproof.serve.judge.findings import StoredFinding
 
-FINDINGS_SHOWN: Final = 200
+_WITHOUT_SCRIPT: Final = "This page needs JavaScript. The findings are also at /api/findings."
 _TEXT: Final = "text/plain; charset=utf-8"
 
 
 class Routes:
     """`query` answers the paths of Jaeger's API, and gives None for others.
 
-    `others` has further paths of the server's own, which take parameters.
+    `others` has further paths of the server's own, as regular expressions.
     """
 
     def __init__(
@@ -38,8 +37,9 @@ class Routes:
         self._read_status, self._read_findings, self._query = read_status, read_findings, query
         self._others = others or {}
         self._routes: dict[str, Callable[[], Response]] = {
-            "/": self._render_page,
-            "/style.css": _read_style,
+            "/": _render_page,
+            "/static/style.css": _read_style,
+            **{f"/static/{path}": partial(_read_module, path) for path in assets.read_modules()},
             "/api/findings": self._list_findings,
             "/api/status": lambda: json_response(read_status()),
             "/metrics": self._render_metrics,
@@ -48,13 +48,15 @@ class Routes:
         }
 
     def answer(self, request: Request) -> Response:
-        route = self._routes.get(request.path)
-        if route is None and request.path not in self._others:
+        path, route = request.path, self._routes.get(request.path)
+        other = next((key for key in self._others if re.fullmatch(key, path)), "")
+        if not (route or other):
             return self._query(request) or error_response(404, "there is nothing at this path")
-        if request.method not in ("GET", "HEAD"):
-            refusal = error_response(405, "only GET is allowed here")
-            return Response(405, refusal.content_type, refusal.body, (("Allow", "GET, HEAD"),))
-        return route() if route else self._others[request.path](request)
+        allowed = ("POST",) if path == IMPORT_PATH else ("GET", "HEAD")
+        if request.method not in allowed:
+            refusal = error_response(405, f"only {allowed[0]} is allowed here")
+            return replace(refusal, headers=(("Allow", ", ".join(allowed)),))
+        return route() if route else self._others[other](request)
 
     def _list_findings(self) -> Response:
         status = self._read_status()  # first, so that it promises no more than the findings hold
@@ -70,29 +72,19 @@ class Routes:
             return Response(503, _TEXT, f"{problem}\n".encode())
         return Response(200, _TEXT, b"ready\n")
 
-    def _render_page(self) -> Response:
-        status, findings = self._read_status(), self._read_findings()
-        causes = [finding for finding in findings if not finding.explained]
-        page = _load_template().render(
-            status=status,
-            findings=causes[:FINDINGS_SHOWN],
-            n_findings=len(causes),
-            n_explained=len(findings) - len(causes),
-        )
-        return Response(200, "text/html; charset=utf-8", page.encode())
 
-
-@cache
-def _load_template() -> Template:
-    environment = Environment(
-        autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True
-    )
-    environment.filters["plural"] = plural
-    environment.filters["moment"] = lambda ns: moment(ns - ns % 10**9)
-    return environment.from_string((files(__package__) / "page.html.j2").read_text("utf-8"))
+def _render_page() -> Response:
+    """All modules are announced at once, since a browser would find them import by import."""
+    head = ['<link rel="stylesheet" href="static/style.css">']
+    head += [f'<link rel="modulepreload" href="static/{path}">' for path in assets.read_modules()]
+    script = f'<script type="module" src="static/{assets.ENTRY}"></script>'
+    page = assets.fill_frame("spanproof", _WITHOUT_SCRIPT, "\n".join(head), script)
+    return Response(200, "text/html; charset=utf-8", page.encode())
 
 
 def _read_style() -> Response:
-    """The style of the HTML report."""
-    style = (files("spanproof.report") / "markup" / "page.css").read_bytes()
-    return Response(200, "text/css; charset=utf-8", style)
+    return Response(200, "text/css; charset=utf-8", assets.read_style().encode())
+
+
+def _read_module(path: str) -> Response:
+    return Response(200, "text/javascript; charset=utf-8", assets.read_modules()[path].encode())

@@ -116,13 +116,13 @@ def _clock_edges(places: Places, drawn: Sequence[Edge]) -> list[Edge]:
     joined = {(int(span[edge.cause]), int(span[edge.effect])) for edge in drawn}
     return [
         Edge(Relation.CLOCK, cause, effect)
-        for effect, direct in _reduced(causes).items()
+        for effect, direct in drop_implied(causes).items()
         for cause in direct
         if (int(span[cause]), int(span[effect])) not in joined
     ]
 
 
-def _reduced(causes: dict[int, list[int]]) -> dict[int, list[int]]:
+def drop_implied(causes: dict[int, list[int]]) -> dict[int, list[int]]:
     """Each point's direct causes without those that another of them implies.
 
     Points on a circle, and after one, keep all of theirs. O(edges · points / 64).

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.drawing.spacetime.model import LOGICAL, TIME
 from spanproof.order import Order, recorded
 from spanproof.order.clock_edges import clock
@@ -88,6 +88,11 @@ class Columns:
         service, detail = self._resources[int(self.identity.resource[row])]
         task, tasks = self._tasks
         return ProcessName(service, tasks[task[row]] if task[row] >= 0 else detail)
+
+    def group_by_process(self) -> tuple[Int64, Int64]:
+        """(one row of each group; each row's group). The rows of a group have one `process`."""
+        key = self.identity.resource.astype(np.int64) << 32 | (self._tasks[0] + 1)
+        return np.unique(key, return_index=True, return_inverse=True)[1:]
 
     @cached_property
     def _tasks(self) -> tuple[Int32, list[str]]:

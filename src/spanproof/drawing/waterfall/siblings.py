@@ -24,7 +24,7 @@ def group_siblings(parent: Int32, key: Int64) -> Int32:
     key is equal to no other, and so neither are the spans above it. Roots are never grouped.
     """
     parents = parent.tolist()
-    shapes = _shapes(parents, key.tolist())
+    shapes = number_shapes(parents, key.tolist())
     n_equal = Counter(zip(parents, shapes, strict=True))
     first = list(range(len(parents)))
     grouped = [False] * len(parents)
@@ -35,7 +35,7 @@ def group_siblings(parent: Int32, key: Int64) -> Int32:
     return np.array(first, np.int32)
 
 
-def _shapes(parents: list[int], keys: list[int]) -> list[int]:
+def number_shapes(parents: list[int], keys: list[int]) -> list[int]:
     """A number for each subtree, the same for equal ones (Aho, Hopcroft and Ullman 1974, 3.2)."""
     shapes = [0] * len(parents)
     numbers: dict[tuple[int, ...], int] = {}

@@ -18,12 +18,12 @@ def place_name(service: str, operation: str) -> str:
 
 
 def percent(share: float) -> str:
-    """ "94 %", "2.5 %". Only none reads as 0 %, and only all as 100 %."""
+    """ "94.1 %", "2.53 %". Only none reads as 0 %, and only all as 100 %."""
     if 0 < share < 0.001:
         return "< 0.1 %"
-    if 0.995 <= share < 1:
-        return "> 99 %"
-    return f"{round(100 * share, 1 if share < 0.1 else 0):g} %"
+    if 0.999 < share < 1:
+        return "> 99.9 %"
+    return f"{100 * share:.3g} %"
 
 
 def signed(ns: int) -> str:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, is_dataclass
+from dataclasses import dataclass, field, fields, is_dataclass
 from typing import Any, Final, NoReturn
 
 from spanproof.diagnosis.why.model import Diagnosis
+from spanproof.table.mixed import Mixed
 
 SCHEMA: Final = "spanproof.why/1"
 
@@ -24,6 +25,8 @@ class WhyReport(Diagnosis):
 
     It has no truth value. In a test, write `assert report.exit_status == 0, report`.
     """
+
+    _examples: Mixed = field(default_factory=Mixed, compare=False)  # their traces, for the page
 
     @property
     def exit_status(self) -> int:
@@ -44,9 +47,9 @@ class WhyReport(Diagnosis):
 
     def html(self) -> str:
         """Return the HTML report. It needs no network access."""
-        from spanproof.report.why.page import render
+        from spanproof.report.why.html import render
 
-        return render(self)
+        return render(self, self.text(), self._examples)
 
     def __str__(self) -> str:
         return self.text().rstrip("\n")
@@ -63,7 +66,8 @@ class WhyReport(Diagnosis):
 
 def _to_plain(value: Any) -> Any:
     if is_dataclass(value):
-        return {each.name: _to_plain(getattr(value, each.name)) for each in fields(value)}
+        names = [each.name for each in fields(value) if not each.name.startswith("_")]
+        return {name: _to_plain(getattr(value, name)) for name in names}
     if hasattr(value, "_asdict"):
         return {key: _to_plain(each) for key, each in value._asdict().items()}
     return [*map(_to_plain, value)] if isinstance(value, tuple) else value

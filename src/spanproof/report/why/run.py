@@ -7,6 +7,8 @@ from dataclasses import fields
 from datetime import datetime, timedelta
 from typing import Any, Final, Literal, Unpack
 
+import numpy as np
+
 from spanproof.diagnosis.why.changes import BEFORE, Change
 from spanproof.diagnosis.why.comparison import choose_division, find_changes, find_moment
 from spanproof.diagnosis.why.groups import divide_by_attribute
@@ -18,9 +20,11 @@ from spanproof.findings.durations import moment
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import plainly_paths
 from spanproof.report.plan import Plan
+from spanproof.report.viewer.trace.selection import find_spans, select_traces
 from spanproof.report.why.checks import find_new, read_plan
 from spanproof.report.why.result import WhyReport
 from spanproof.report.why.times import parse_duration, parse_moment
+from spanproof.table.mixed import Mixed
 
 _PEAK_RATIO: Final = 1.25  # of its memory to that of `check`
 _SMALL_BYTES: Final = 32 * 10**6
@@ -160,7 +164,7 @@ def _compare_inputs(plan: Plan, first: Recording, second: Recording) -> WhyRepor
         telemetry = _prepare(first, second)
         division = telemetry.divide_by_input()
         changes = find_changes(telemetry, division)
-        return _report(diagnose(telemetry, division, changes, *checking.result()))
+        return _report(diagnose(telemetry, division, changes, *checking.result()), first, second)
     finally:
         pool.shutdown(wait=False)
 
@@ -177,8 +181,21 @@ def _compare_parts(
     def open_before() -> Recording:
         return recording.with_spans(recording.spans.keep(division.split.side == BEFORE))
 
-    return _report(diagnose(telemetry, division, changes, *find_new(plan, recording, open_before)))
+    diagnosis = diagnose(telemetry, division, changes, *find_new(plan, recording, open_before))
+    return _report(diagnosis, recording)
 
 
-def _report(diagnosis: Diagnosis) -> WhyReport:
-    return WhyReport(**{each.name: getattr(diagnosis, each.name) for each in fields(diagnosis)})
+def _report(diagnosis: Diagnosis, *recordings: Recording) -> WhyReport:
+    """It keeps the traces of its examples, but no recording."""
+    bad = {each.bad.trace_id for each in diagnosis.suspects if each.bad}
+    good = {each.good.trace_id for each in diagnosis.suspects if each.good}
+    chosen = [np.zeros(len(each.spans), np.bool_) for each in recordings]
+    for trace_id in bad | good:  # two inputs may both have an id, as seeded runs do
+        for side in (-1, 0) if trace_id in bad else (0, -1):
+            if (spans := find_spans(recordings[side].spans, "trace_id", [trace_id])).any():
+                chosen[side] |= spans
+                break
+    tables = map(select_traces, recordings, chosen) if bad | good else ()
+    examples = Mixed.concat(Mixed(traces=spans, logs=logs) for spans, logs in tables)
+    values = {each.name: getattr(diagnosis, each.name) for each in fields(diagnosis)}
+    return WhyReport(**values, _examples=examples)

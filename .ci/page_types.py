@@ -1,0 +1,48 @@
+"""Prints the page's documents as TypeScript types, so that tsc checks the page against the API."""
+
+import json
+from typing import get_args
+
+from msgspec import inspect
+
+from spanproof.report.viewer.documents.embedded import Embedded
+from spanproof.report.viewer.documents.pictures import Tone
+from spanproof.report.viewer.documents.search import Hits, Imported
+from spanproof.serve.status import Status
+
+SCALARS = {
+    inspect.IntType: "number",
+    inspect.FloatType: "number",
+    inspect.StrType: "string",
+    inspect.BytesType: "string",
+    inspect.BoolType: "boolean",
+    inspect.NoneType: "null",
+}
+declared = {"Tone": " | ".join(map(json.dumps, get_args(Tone)))}
+
+
+def spell(kind: inspect.Type) -> str:
+    """The type's name in TypeScript. Each struct is declared when it is first met."""
+    match kind:
+        case inspect.StructType(cls=struct, fields=fields):
+            if (name := struct.__name__) not in declared:
+                declared[name] = ""  # it may contain itself
+                declared[name] = f"{{ {'; '.join(f'{f.name}: {spell(f.type)}' for f in fields)} }}"
+            return name
+        case inspect.ListType(item_type=item):
+            return f"({spell(item)})[]"
+        case inspect.TupleType(item_types=items):
+            return f"[{', '.join(map(spell, items))}]"
+        case inspect.DictType(value_type=value):
+            return f"Record<string, {spell(value)}>"
+        case inspect.UnionType(types=members):
+            return " | ".join(map(spell, members))
+        case inspect.LiteralType(values=values):
+            return " | ".join(map(json.dumps, values))
+    return SCALARS[type(kind)]
+
+
+for document in inspect.multi_type_info([Embedded, Hits, Imported, Status]):
+    spell(document)
+lines = (f"  type {name} = {definition};" for name, definition in declared.items())
+print("declare namespace Doc {", *lines, "}", sep="\n")

@@ -1,0 +1,96 @@
+// Numbers to three significant digits, counts, and times in UTC, as findings/durations.py has them.
+
+/** @type {Record<string, number>} */
+const UNITS_NS = { d: 864e11, h: 36e11, min: 6e10, s: 1e9, ms: 1e6, µs: 1e3, ns: 1 };
+const UNITS = Object.entries(UNITS_NS);
+const WHOLE = new Intl.NumberFormat("en-US");
+const ROUNDED = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
+
+/** @param {number | null} value */
+export function formatNumber(value) {
+  return value === null ? "–" : ROUNDED.format(value);
+}
+
+/** Exact below a million. @param {number} n */
+export function formatCount(n) {
+  return n < 1e6 ? WHOLE.format(n) : `${formatNumber(n / 1e6)} M`;
+}
+
+/**
+ * @param {number} n
+ * @param {string} noun
+ */
+export function plural(n, noun) {
+  return `${formatCount(n)} ${noun}${n === 1 ? "" : noun.endsWith("s") ? "es" : "s"}`;
+}
+
+/** Only none reads as 0 %, and only all as 100 %. @param {number} share */
+export function formatShare(share) {
+  if (share > 0 && share < 0.001) return "< 0.1 %";
+  return share < 1 && share > 0.999 ? "> 99.9 %" : `${formatNumber(100 * share)} %`;
+}
+
+/** @param {number} bytes */
+export function formatBytes(bytes) {
+  const power = Math.min(Math.floor(Math.log10(Number(bytes.toPrecision(3)) || 1) / 3), 4);
+  return `${formatNumber(bytes / 1000 ** power)} ${["B", "kB", "MB", "GB", "TB"][power]}`;
+}
+
+/**
+ * "149 ms", and from a minute on "2 min 3 s".
+ * @param {number | null} ns
+ * @returns {string}
+ */
+export function formatDuration(ns) {
+  if (ns === null) return "–";
+  if (ns < 0) return `−${formatDuration(-ns)}`;
+  const findUnit = (/** @type {number} */ time) => UNITS.findIndex(([, size]) => time >= size);
+  const step = ns < UNITS_NS.min ? 0 : UNITS[findUnit(ns) + 1][1];
+  const rounded = step ? Math.round(ns / step) * step : Math.round(Number(ns.toPrecision(3)));
+  if (!rounded) return "0 s";
+  const [name, size] = UNITS[findUnit(rounded)];
+  if (size < UNITS_NS.min) return `${rounded / size} ${name}`;
+  const [lesser, part] = UNITS[findUnit(rounded) + 1];
+  const rest = Math.round((rounded % size) / part);
+  return `${formatCount(Math.floor(rounded / size))} ${name}${rest ? ` ${rest} ${lesser}` : ""}`;
+}
+
+/** @param {number} ns */
+export function formatChange(ns) {
+  return `${ns > 0 ? "+" : ""}${formatDuration(ns)}`;
+}
+
+/** "250ms" or "1,5 s" in nanoseconds. Throws for anything else. @param {string} text */
+export function parseDuration(text) {
+  const match = /^(\d+(?:\.\d*|,\d\d?)?|\.\d+) *([a-zµμ]+)$/.exec(text.trim().toLowerCase());
+  const unit = match?.[2].replace(/^[uμ]s$/, "µs").replace(/^m$/, "min") ?? "";
+  if (!match || !Object.hasOwn(UNITS_NS, unit)) {
+    throw new Error(`“${text}” is not a duration such as 250ms or 1.5s`);
+  }
+  return Math.round(Number(match[1].replace(",", ".")) * UNITS_NS[unit]);
+}
+
+/** "2026-03-01T14:05:00.000". @param {number} us */
+export function formatIso(us) {
+  return new Date(Math.floor(us / 1000)).toISOString().slice(0, -1);
+}
+
+/** "14:05:00.000". @param {number} us */
+export function formatClock(us) {
+  return formatIso(us).slice(11);
+}
+
+/** "2026-03-01 14:05:00 UTC". @param {number} us */
+export function formatMoment(us) {
+  return `${formatIso(us).slice(0, 19).replace("T", " ")} UTC`;
+}
+
+/**
+ * @param {number} startUs
+ * @param {number} endUs
+ */
+export function formatPeriod(startUs, endUs) {
+  const [start, end] = [startUs, endUs].map(formatMoment);
+  if (start === end) return start;
+  return `${start.slice(0, 19)} to ${end.slice(start.slice(0, 10) === end.slice(0, 10) ? 11 : 0)}`;
+}

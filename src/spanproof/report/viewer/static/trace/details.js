@@ -1,0 +1,180 @@
+// The panel of the chosen span; without one, the trace's log records and the keys.
+
+import { addressOf, addressOfSpan } from "../kit/address.js";
+import { fill, h } from "../kit/dom.js";
+import { formatChange, formatClock, formatCount, plural } from "../kit/format.js";
+import { findExtent } from "../kit/lists.js";
+import { drawChip, drawDisclosure, drawFacts, drawName } from "../kit/parts.js";
+import { listAttributes, listLogs, listOwned } from "./contents.js";
+
+/** @import { Children } from "../kit/dom.js" */
+/** @import { Span, Trace } from "./model.js" */
+/** @import { TraceState } from "./state.js" */
+
+const ITEMS_AT_ONCE = 100;
+const KEYS = {
+  "↑ ↓": "choose a span",
+  "← →": "collapse, expand",
+  "+ − 0": "zoom in, out, reset; or drag over an axis, or Ctrl and the wheel",
+  "a d": "move earlier, later",
+  z: "zoom to the span; or double-click",
+  "/": "find; Enter goes to the next match",
+  Esc: "choose nothing",
+};
+
+/** @param {TraceState} state */
+export function createDetails(state) {
+  const { trace } = state;
+  const element = h("section", {
+    class: "card pad details",
+    "aria-label": "The chosen span",
+    tabindex: 0,
+  });
+  const logs = listLogs(trace);
+  const draw = () => {
+    const help = [h("h2", "", "Choose a span"), drawFacts(Object.entries(KEYS))];
+    const content = state.selected
+      ? drawSpan(state, state.selected, logs)
+      : [help, drawLogs(trace, logs)];
+    fill(element, ...content).scrollTop = 0;
+  };
+  state.listeners.push((change) => (change === "selection" || change === "clocks") && draw());
+  draw();
+  return element;
+}
+
+/**
+ * @param {TraceState} state
+ * @param {Span} span
+ * @param {number[]} logs those of the trace
+ * @returns {Children[]}
+ */
+function drawSpan(state, span, logs) {
+  const { trace } = state;
+  const { texts, spans, scopes, resources, events, links } = trace.data;
+  const { row } = span;
+  const [scope, message] = [spans.scope[row], texts[spans.status_message[row]]];
+  const critical = span.critical.reduce((sum, [from, to]) => sum + to - from, 0);
+  const shift = state.isCorrected ? trace.measureShift(span) : 0;
+  const clock = span.startUs === null ? "" : `, at ${formatClock(span.startUs + shift / 1000)} UTC`;
+  const repeats = state.rows[state.findCursor()]?.repeats;
+  const durations = repeats && findExtent(repeats.map((one) => one.duration)).map(trace.format);
+  const drawEvent = (/** @type {number} */ i) => {
+    const after = events.after_ns[i];
+    const time = h(
+      "span",
+      "soft",
+      after === null ? " no time" : ` ${trace.format(after)} into the span`,
+    );
+    return [h("b", "", texts[events.name[i]]), time, drawAttributes(trace, events.attributes, i)];
+  };
+  const drawLink = (/** @type {number} */ i) => {
+    const target = { trace_id: texts[links.trace_id[i]], span_id: texts[links.span_id[i]] };
+    const text = `span ${target.span_id} of ${target.trace_id === trace.head.id ? "this trace" : `trace ${target.trace_id}`}`;
+    return [
+      h("a", { href: addressOfSpan(target) }, text),
+      drawAttributes(trace, links.attributes, i),
+    ];
+  };
+  const attributes = drawAttributes(trace, spans.attributes, row);
+  return [
+    h("h2", "", drawName(span.service, span.name)),
+    span.failed && h("p", "notice error", message || "The span failed."),
+    span.marks.map(({ severity, finding, code, message }) =>
+      h(
+        "p",
+        `notice ${severity}`,
+        h("a", { href: addressOf("findings", { id: finding }) }, code),
+        `: ${message}`,
+      ),
+    ),
+    drawFacts([
+      [
+        "repeats",
+        repeats &&
+          `the first of ${formatCount(repeats.length)}, which take ${durations?.join(" to ")}`,
+      ],
+      [
+        "duration",
+        trace.formatSpan(span) +
+          (critical ? `; own time on the critical path ${trace.format(critical)}` : ""),
+      ],
+      ["start", span.start !== null && `${trace.format(span.start)} into the trace${clock}`],
+      ["corrected by", shift !== 0 && formatChange(shift)],
+      ["kind", span.kind],
+      ["status", !span.failed && message],
+      ["span", span.id],
+      ["parent", texts[spans.parent_id[row]] + (span.isOrphan ? " (missing)" : "")],
+      ["scope", `${texts[scopes.name[scope]]} ${texts[scopes.version[scope]]}`.trim()],
+      [
+        "dropped by the SDK",
+        spans.n_dropped[row] > 0 &&
+          `${formatCount(spans.n_dropped[row])} of its attributes, events and links`,
+      ],
+    ]),
+    attributes && [h("h3", "", "Attributes"), attributes],
+    drawItems("event", listOwned(events, span), drawEvent),
+    drawItems("link", listOwned(links, span), drawLink),
+    drawLogs(
+      trace,
+      logs.filter((i) => trace.data.logs.span_id[i] === spans.id[row]),
+    ),
+    drawDisclosure("Resource", drawAttributes(trace, resources, scopes.resource[scope])),
+  ];
+}
+
+/**
+ * @param {Trace} trace
+ * @param {Doc.Attributes} attributes
+ * @param {number} owner
+ */
+function drawAttributes(trace, attributes, owner) {
+  const pairs = listAttributes(trace, attributes, owner);
+  return drawFacts(
+    pairs.map(([key, value]) => [
+      key,
+      value.includes("\n") ? h("pre", "", value) : value || h("i", "soft", "empty"),
+    ]),
+  );
+}
+
+/**
+ * @param {Trace} trace
+ * @param {number[]} numbers
+ */
+function drawLogs(trace, numbers) {
+  const { logs, texts } = trace.data;
+  return drawItems("log record", numbers, (i) => {
+    const severity = texts[logs.severity[i]];
+    const tone = /^(err|fatal|crit)/i.test(severity)
+      ? "error"
+      : /^warn/i.test(severity)
+        ? "warning"
+        : "plain";
+    const attributes = drawAttributes(trace, logs.attributes, i);
+    return [
+      severity && drawChip(tone, severity),
+      h("span", "soft", logs.time_us[i] ? ` ${formatClock(logs.time_us[i])} ` : " "),
+      texts[logs.body[i]],
+      attributes && drawDisclosure("attributes", attributes),
+    ];
+  });
+}
+
+/**
+ * A heading with the count, the first items, and a button for the next ones.
+ * @param {string} noun
+ * @param {number[]} numbers
+ * @param {(number: number) => Children} draw
+ */
+function drawItems(noun, numbers, draw) {
+  const list = h("ul", "items");
+  const click = () => {
+    const n = list.childElementCount;
+    list.append(...numbers.slice(n, n + ITEMS_AT_ONCE).map((number) => h("li", "", draw(number))));
+    more.hidden = list.childElementCount === numbers.length;
+  };
+  const more = h("button", { click }, "Show more");
+  click();
+  return numbers.length > 0 && [h("h3", "", plural(numbers.length, noun)), list, more];
+}

@@ -1,0 +1,130 @@
+// What was received, stored and checked: by the server, or for a report.
+
+import { poll, Server } from "../data/server.js";
+import { fill, h, patch } from "../kit/dom.js";
+import { formatBytes, formatCount, formatDuration, formatMoment, plural } from "../kit/format.js";
+import { drawChip, drawError, drawFacts, drawSection } from "../kit/parts.js";
+
+const SIGNALS = Object.entries({ traces: "spans", logs: "log records", metrics: "data points" });
+
+/** @param {import("../main.js").Context} context */
+export async function showStatus({ source, root, signal }) {
+  const title = h("div", "tools", h("h1", "", "Status"));
+  if (source instanceof Server) {
+    const status = await source.readStatus(signal);
+    const page = drawStatus(status, null);
+    fill(root, title, page);
+    poll(status, source.readStatus, (...latest) => patch(page, drawStatus(...latest)), signal);
+  } else {
+    fill(root, title, source.documents.coverage && drawCoverage(source.documents.coverage));
+  }
+}
+
+/**
+ * @param {string} label
+ * @param {string} value
+ * @param {unknown} [isBad]
+ */
+function drawFigure(label, value, isBad) {
+  return h("div", "", h("b", isBad ? "toned warning" : "", value), h("span", "soft small", label));
+}
+
+/**
+ * @param {Doc.Status} status
+ * @param {unknown} error
+ */
+function drawStatus({ received, stored, checking }, error) {
+  /** @type {(label: string, n?: number) => HTMLElement} */
+  const drawLoss = (label, n = 0) => drawFigure(label, formatCount(n), n);
+  const refused = Object.entries(received.refused_requests).filter(([, n]) => n);
+  const evicted = stored.evicted_until && formatMoment(1000 * Date.parse(stored.evicted_until));
+  return h(
+    "div",
+    "",
+    Boolean(error) && drawError(error),
+    stored.problem && drawError(`Telemetry cannot be stored: ${stored.problem}`),
+    stored.damage.map((line) => h("p", "notice warning", line)),
+    drawSection(
+      "Received",
+      "since the server started",
+      h(
+        "div",
+        "figures",
+        SIGNALS.map(([signal, noun]) =>
+          drawFigure(noun, formatCount(received.accepted[signal] ?? 0)),
+        ),
+      ),
+    ),
+    drawSection(
+      "Rejected",
+      "items with an invalid id, and whole requests",
+      h(
+        "div",
+        "figures",
+        SIGNALS.map(([signal, noun]) => drawLoss(noun, received.rejected[signal])),
+        refused.length
+          ? refused.map(([reason, n]) => drawLoss(`requests: ${reason.replaceAll("_", " ")}`, n))
+          : drawLoss("requests"),
+      ),
+    ),
+    drawSection(
+      "Checks",
+      "",
+      checking
+        ? drawChecking(checking)
+        : h("p", "pad", "This server stores telemetry, but does not check it."),
+    ),
+    drawSection(
+      "Disk",
+      evicted ? `what arrived until ${evicted} was evicted` : "",
+      h(
+        "div",
+        "figures",
+        drawFigure("stored", formatBytes(stored.bytes)),
+        drawFigure("free", formatBytes(stored.free_bytes)),
+        drawFigure("segments", formatCount(stored.segments)),
+        drawLoss("spans evicted", stored.evicted_spans),
+        drawFigure("evicted", formatBytes(stored.evicted_bytes), stored.evicted_bytes),
+      ),
+    ),
+    h(
+      "p",
+      "more",
+      h("a", { href: "metrics" }, "Metrics for Prometheus"),
+      " · ",
+      h("a", { href: "api/openapi.json" }, "The API"),
+    ),
+  );
+}
+
+/** @param {Doc.Checking} checking */
+function drawChecking({ running, restarts, lag_seconds, spans_checked, spans_waiting, unchecked }) {
+  const figures = [
+    drawFigure("state", running ? "running" : "stopped", !running),
+    drawFigure("lag", formatDuration(1e9 * lag_seconds)),
+    drawFigure("spans checked", formatCount(spans_checked)),
+    drawFigure("spans waiting", formatCount(spans_waiting)),
+    drawFigure("restarts", formatCount(restarts), restarts),
+  ];
+  const gaps = unchecked.map(({ check, reason, spans }) =>
+    h(
+      "p",
+      "sheet small",
+      drawChip("unknown", "unknown"),
+      ` ${check}${spans ? `, ${plural(spans, "span")}` : ""}: ${reason}`,
+    ),
+  );
+  return [h("div", "figures", figures), gaps];
+}
+
+/** @param {Doc.Coverage} coverage */
+function drawCoverage({ checks, inputs, figures }) {
+  const drawSheet = (/** @type {Doc.FactSheet} */ { name, tone, result, facts }) =>
+    h("div", "sheet", h("h3", "", name, " ", drawChip(tone, result)), drawFacts(facts));
+  return [
+    drawSection("Checks", "how sure is this report?", checks.map(drawSheet)),
+    drawSection("Inputs", "", inputs.map(drawSheet)),
+    figures.length > 0 &&
+      drawSection("Normalisation and figures", "", h("div", "sheet", drawFacts(figures))),
+  ];
+}

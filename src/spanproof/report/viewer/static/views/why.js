@@ -1,0 +1,281 @@
+// The answer of `why`: what changed between two periods, and where it began.
+
+import { addressOf, addressOfSpan } from "../kit/address.js";
+import { drawTicks, listLogTicks, logScale } from "../kit/charts.js";
+import { fill, h, svg, watchWidth } from "../kit/dom.js";
+import { formatChange, formatCount, formatDuration, formatShare, plural } from "../kit/format.js";
+import { findExtent } from "../kit/lists.js";
+import {
+  drawChip,
+  drawDisclosure,
+  drawName,
+  drawNotes,
+  drawSection,
+  drawWaiting,
+} from "../kit/parts.js";
+import { createTable } from "../kit/table.js";
+import { drawFlame, drawGraph, shadeOf } from "./graph.js";
+
+/** @import { Column } from "../kit/table.js" */
+/** @import { Content } from "../kit/dom.js" */
+
+/** @param {import("../main.js").Context} context */
+export async function showWhy({ source, parameters, root, signal }) {
+  fill(root, drawWaiting("Comparing the two periods"));
+  const asked = [...parameters].filter(([name]) => !name.startsWith("sort-"));
+  const why = await source.readWhy(Object.fromEntries(asked), signal);
+  const { before, during, graph, durations, flames } = why;
+  const direction = `${before.name} → ${during.name}`;
+  const periods = [before, during].map(({ name, times, counts }) =>
+    h("p", "small", h("b", "", name), ` ${counts} `, h("span", "soft", times)),
+  );
+  const links =
+    why.links.length > 0 && drawDisclosure("As a table", drawCompared("call", why.links));
+  fill(
+    root,
+    h(
+      "div",
+      `banner ${why.tone}`,
+      drawChip(why.tone, why.outcome),
+      h("h1", "", why.headline || why.outcome),
+      why.too_few && h("p", "", why.too_few),
+      periods,
+    ),
+    why.suspects.map(drawSuspect),
+    why.notes.length > 0 && h("div", "more", drawNotes(why.notes)),
+    graph &&
+      drawSection(
+        "Calls",
+        "",
+        drawGraph(graph),
+        h("div", "pad", drawNotes([why.graph_caption])),
+        links,
+      ),
+    durations &&
+      drawSection(
+        "Durations",
+        durations.name,
+        h(
+          "div",
+          "pad",
+          [before, during].map(({ name }, side) => drawHistogram(name, durations, side)),
+        ),
+      ),
+    flames && drawFlames(flames),
+    why.operations.length > 0 &&
+      drawSection("Operations", direction, drawCompared("operation", why.operations)),
+  );
+}
+
+/**
+ * @param {Doc.SuspectCard} suspect
+ * @param {number} rank
+ */
+function drawSuspect(suspect, rank) {
+  const { bad, good, evidence } = suspect;
+  const tone = rank ? "warning" : "error";
+  /** @type {(title: string, tag: "ul" | "ol", items: (Content | Content[])[]) => Content | Content[]} */
+  const drawList = (title, tag, items) =>
+    items.length > 0 && [
+      h("h3", "", title),
+      h(
+        tag,
+        "",
+        items.map((item) => h("li", "", item)),
+      ),
+    ];
+  const harm = suspect.shares.map(([share, of]) => `${formatShare(share)} ${of}`);
+  if (suspect.n_requests) harm.push(`${plural(suspect.n_requests, "request")} affected`);
+  const text = h(
+    "div",
+    "",
+    h("div", "", drawChip(tone, `suspect ${rank + 1}`), " ", drawChip("plain", suspect.kind)),
+    h("h2", "", suspect.place, suspect.instance && h("span", "soft", ` on ${suspect.instance}`)),
+    h("p", "", harm.join(" · ")),
+    !evidence.length && h("p", "", suspect.summary),
+    drawList(
+      "Evidence",
+      "ul",
+      evidence.map(([sentence, support]) => [sentence, h("span", "soft small", ` (${support})`)]),
+    ),
+    drawList("Consequences", "ul", suspect.consequences),
+    suspect.advice && h("p", "", h("b", "", "help: "), suspect.advice),
+  );
+  const side = h(
+    "div",
+    "",
+    drawList(
+      "Path from the symptom",
+      "ol",
+      suspect.path.map((step) => drawName(...step)),
+    ),
+    suspect.attribute && [
+      h("h3", "", "What sets the bad requests apart"),
+      h("p", "", suspect.attribute),
+    ],
+  );
+  /** @type {(word: string, example: Doc.ExampleRequest, name: string) => HTMLElement} */
+  const drawExample = (word, example, name) =>
+    h(
+      "a",
+      { class: name, href: addressOfSpan(example) },
+      `A ${word} request: ${formatDuration(example.duration_ns)}${example.failed ? ", failed" : ""}`,
+    );
+  const actions = h(
+    "div",
+    "actions",
+    bad && drawExample("bad", bad, "button primary"),
+    good && drawExample("good", good, "button"),
+    bad &&
+      good &&
+      h(
+        "a",
+        { class: "button", href: addressOf("compare", { a: good.trace_id, b: bad.trace_id }) },
+        "Both side by side",
+      ),
+  );
+  return h(
+    "article",
+    `card finding ${tone}`,
+    h("div", "pad halves", text, side),
+    (bad || good) && actions,
+  );
+}
+
+/**
+ * One period's shares of requests by duration, at the scale of both.
+ * @param {string} name
+ * @param {Doc.Durations} durations
+ * @param {number} side
+ */
+function drawHistogram(name, { bounds_ns: bounds, counts, figures }, side) {
+  const shares = counts.map((own) => {
+    const total = own.reduce((a, b) => a + b, 0) || 1;
+    return own.map((n) => n / total);
+  });
+  const tallest = findExtent(shares.flat())[1] || 1;
+  const low = Math.max(bounds[0], 1);
+  const high = Math.max(bounds[bounds.length - 1], 1.01 * low);
+  const { calls, p50_ns, p99_ns } = figures[side];
+  const about = `${plural(calls, "request")}, p50 ${formatDuration(p50_ns)}, p99 ${formatDuration(p99_ns)}`;
+  const chart = h("div", "histogram");
+  watchWidth(chart, (width) => {
+    const x = logScale([low, high], [0, width]);
+    const bars = shares[side].map((share, i) => {
+      const height = Math.max((80 * share) / tallest, 2);
+      const box = {
+        x: x(bounds[i]),
+        y: 84 - height,
+        width: Math.max(x(bounds[i + 1]) - x(bounds[i]) - 1, 2),
+        height,
+      };
+      const title = `${formatDuration(bounds[i])} to ${formatDuration(bounds[i + 1])}: ${formatShare(share)}`;
+      return share > 0 && svg("rect", { class: `bar c${side}`, ...box }, svg("title", "", title));
+    });
+    const ticks = drawTicks(listLogTicks([low, high], width / 70), x, {
+      top: 0,
+      bottom: 84,
+      label: 100,
+      width,
+    });
+    const axis = svg("path", { class: "axis", d: `M0 84.5H${width}` });
+    fill(
+      chart,
+      svg(
+        "svg",
+        { class: "chart", role: "img", "aria-label": about, height: 110 },
+        ticks,
+        bars,
+        axis,
+      ),
+    );
+  });
+  return h(
+    "figure",
+    "",
+    h("figcaption", "small", h("b", "", name), " ", h("span", "soft", about)),
+    chart,
+  );
+}
+
+/** @param {Doc.ComparedFlames} flames */
+function drawFlames({ before, during, legend, changes }) {
+  const keys = legend.map(([shade, text]) => h("span", "", h("i", `key ${shadeOf(shade)}`), text));
+  const changeOf = (/** @type {Doc.FrameChange} */ row) => row.during_ns - row.before_ns;
+  /** @type {Column<Doc.FrameChange>[]} */
+  const columns = [
+    {
+      name: "largest changes",
+      draw: ({ name, caller, state }) => [
+        h(
+          "span",
+          { class: "name", title: name },
+          name,
+          caller && h("span", "soft", ` under ${caller}`),
+        ),
+        state && drawChip("note", state),
+      ],
+    },
+    {
+      name: "own time",
+      width: 5.4,
+      draw: (row) => drawPair(formatDuration(row.before_ns), formatDuration(row.during_ns)),
+    },
+    { name: "change", width: 5.4, key: changeOf, draw: (row) => formatChange(changeOf(row)) },
+  ];
+  return drawSection(
+    "Critical paths",
+    during.caption,
+    h(
+      "div",
+      "legend",
+      "Change of own time:",
+      keys,
+      h("span", "", h("i", "key dashed"), "in one period only"),
+    ),
+    drawFlame(during),
+    changes.length > 0 && createTable("changes", columns, changes, { rowHeight: 42 }).element,
+    drawDisclosure(before.caption, drawFlame(before)),
+  );
+}
+
+/**
+ * @param {string} before
+ * @param {string} during
+ */
+function drawPair(before, during) {
+  return [h("div", "soft", before), h("div", "", `→ ${during}`)];
+}
+
+/**
+ * @param {string} name
+ * @param {Doc.ComparedRow[]} rows
+ */
+function drawCompared(name, rows) {
+  /** @type {(field: keyof Doc.PeriodFigures) => Column<Doc.ComparedRow>} */
+  const compare = (field) => {
+    const isTime = field.endsWith("_ns");
+    const format = (/** @type {number | null} */ value) =>
+      isTime ? formatDuration(value) : formatCount(value ?? 0);
+    return {
+      name: field.replace("_ns", ""),
+      width: isTime ? 5.4 : 4,
+      isOptional: field === "p99_ns",
+      key: (row) => (row.during[field] ?? 0) - (row.before[field] ?? 0),
+      draw: (row) => drawPair(format(row.before[field]), format(row.during[field])),
+    };
+  };
+  const draw = (/** @type {Doc.ComparedRow} */ row) => [
+    name === "call"
+      ? h("span", "name", `${row.service} ${row.name}`)
+      : drawName(row.service, row.name),
+    row.change && drawChip(row.tone, row.change),
+  ];
+  const figures = [compare("calls"), compare("errors"), compare("p50_ns"), compare("p99_ns")];
+  return createTable(
+    `${name}s`,
+    [{ name, key: (row) => row.service + row.name, draw }, ...figures],
+    rows,
+    { rowHeight: 42 },
+  ).element;
+}

@@ -1,0 +1,1 @@
+"""Spans and log records → the document from which the page draws traces."""

@@ -1,0 +1,22 @@
+"""The report of `why` as one self-contained page, with the traces of its examples."""
+
+from __future__ import annotations
+
+from spanproof.diagnosis.why.model import Diagnosis
+from spanproof.recording import Recording
+from spanproof.report.viewer.documents.embedded import Embedded
+from spanproof.report.viewer.standalone import render_page
+from spanproof.report.viewer.trace.excerpt import choose_excerpt
+from spanproof.report.viewer.why import describe_why
+from spanproof.table.mixed import Mixed
+
+
+def render(diagnosis: Diagnosis, text: str, examples: Mixed) -> str:
+    why = describe_why(diagnosis)
+    ids = [one.trace_id for each in why.suspects for one in (each.bad, each.good) if one]
+    documents = Embedded(
+        why=why,
+        excerpt=choose_excerpt(Recording(examples, names=False), ids, {}),
+        n_traces=diagnosis.before.requests + diagnosis.during.requests,
+    )
+    return render_page(why.headline or why.outcome, text, documents)

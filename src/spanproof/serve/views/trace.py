@@ -1,0 +1,127 @@
+"""`/api/view/traces/ID`: one trace with its log records, to draw or to download."""
+
+from __future__ import annotations
+
+import io
+import re
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from threading import Semaphore
+from typing import TYPE_CHECKING, Final
+from urllib.parse import unquote
+
+import numpy as np
+
+from spanproof.errors import LimitError, TraceError, UsageError
+from spanproof.findings.durations import unread
+from spanproof.formats.otlp.json_writer import write_json
+from spanproof.formats.otlp.outline import read_outline, select_items
+from spanproof.formats.store.reader import StoreReader
+from spanproof.recording import Recording
+from spanproof.report.viewer.documents.findings import Mark
+from spanproof.serve.api.parameters import parse_trace_id
+from spanproof.serve.api.traces import FETCH_BYTES_MAX
+from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.why.decoding import decode_messages, explain_failure
+from spanproof.serve.why.task import Task
+from spanproof.table.mixed import Mixed
+
+if TYPE_CHECKING:
+    from spanproof.report.plan import Plan
+
+TRACE_PATH: Final = "/api/view/traces/([^/]*)(/otlp)?"
+ITEMS_MAX: Final = 500_000  # more rows make an element higher than browsers allow
+_AT_ONCE: Final = 2  # which bounds the memory
+
+
+class TraceRoute:
+    """Thread-safe. `plan` has what the user knows of the clocks."""
+
+    def __init__(
+        self,
+        reader: StoreReader,
+        task: Task,
+        plan: Plan | None,
+        find_marks: Callable[[str], list[Mark]],
+    ) -> None:
+        self._reader, self._task, self._plan, self._find_marks = reader, task, plan, find_marks
+        self._turns = Semaphore(_AT_ONCE)
+
+    def answer(self, request: Request) -> Response:
+        match = re.fullmatch(TRACE_PATH, request.path)
+        assert match
+        try:
+            trace_id = parse_trace_id(unquote(match[1]))
+        except UsageError as error:
+            return error_response(400, error.message)
+        try:
+            with self._turns:
+                messages, arrivals = self._fetch(trace_id)
+                if not any(signal == "traces" for signal, _data in messages):
+                    return error_response(404, self._explain_absence(trace_id))
+                recording, n_unread = decode_messages(messages, self._task, is_partial=False)
+                if match[2]:
+                    return _download(recording, trace_id)
+                return self._describe(recording, trace_id, self._list_doubts(arrivals, n_unread))
+        except LimitError as error:
+            return error_response(413, error.found)
+        except (UsageError, TraceError, OSError) as error:
+            return explain_failure(error)
+
+    def _fetch(self, trace_id: bytes) -> tuple[list[tuple[str, bytes]], list[int]]:
+        """(its items as messages with their signals, when they arrived). Raises LimitError."""
+        messages, arrivals, n_bytes, n_items = [], [], 0, 0
+        for record in self._reader.find([trace_id]):
+            outline = read_outline(record.signal, record.data)
+            if (keep := outline.trace_ids == np.array(trace_id, "S16")).any():
+                data = record.data if keep.all() else select_items(record.data, outline, keep)
+                messages.append((record.signal, data))
+                arrivals.append(record.arrival)
+                n_bytes, n_items = n_bytes + len(data), n_items + int(keep.sum())
+            if n_bytes > FETCH_BYTES_MAX or n_items > ITEMS_MAX:
+                raise LimitError(
+                    f"the trace has over {FETCH_BYTES_MAX >> 20} MiB or {ITEMS_MAX:,} spans and "
+                    f"log records; run spanproof show DIR --trace {trace_id.hex()}"
+                )
+        return messages, arrivals
+
+    def _explain_absence(self, trace_id: bytes) -> str:
+        has_evicted = self._reader.usage().evicted_until is not None
+        reason = "retention may have deleted it" if has_evicted else "is that its whole id?"
+        return f"the trace {trace_id.hex()} is not stored; {reason}"
+
+    def _list_doubts(self, arrivals: list[int], n_unread: int) -> list[str]:
+        notes = [unread(n_unread)] if n_unread else []
+        if time.time_ns() - max(arrivals) < self._task.quiet * 1e9:
+            notes.append(
+                "This trace has just arrived. It may lack spans and findings; reload soon."
+            )
+        if min(arrivals) - (self._reader.usage().evicted_until or 0) < self._task.quiet * 1e9:
+            notes.append("Retention may have deleted the first spans of this trace.")
+        return notes
+
+    def _describe(self, recording: Recording, trace_id: bytes, notes: list[str]) -> Response:
+        from spanproof.report.judging import apply_plan
+        from spanproof.report.viewer.trace.document import describe_traces
+
+        if plan := self._plan:  # a clock that the user named need not occur in this trace
+            usual = (*plan.vouched.same_clock, *plan.usual_clocks)
+            plan = replace(plan, vouched=replace(plan.vouched, same_clock=()), usual_clocks=usual)
+            recording = apply_plan(plan, recording)
+        try:
+            marks = {trace_id.hex(): self._find_marks(trace_id.hex())}
+        except UsageError as error:
+            marks, notes = {}, [*notes, error.message]
+        return json_response(describe_traces(recording, recording.logs, marks, notes))
+
+
+def _download(recording: Recording, trace_id: bytes) -> Response:
+    """As it was sent, without copies: a line of spans, and one of log records."""
+    assert isinstance(recording.source, Mixed)
+    lines = io.BytesIO()
+    for table in recording.source.tables:
+        write_json(table, lines)
+        lines.write(b"\n")
+    headers = (("content-disposition", f'attachment; filename="{trace_id.hex()}.jsonl"'),)
+    return Response(200, "application/x-ndjson", lines.getvalue(), headers)

@@ -1,0 +1,173 @@
+"""The page of a running server, as a user goes through it."""
+
+import json
+import random
+import re
+import subprocess
+import sys
+import time
+import tomllib
+from contextlib import closing
+from urllib.parse import parse_qsl, urlsplit
+
+import pytest
+from playwright.sync_api import expect
+from tests.support.browser import open_page, settle
+from tests.support.paths import ROOT
+from tests.support.server import clean_environment, running_server
+from tests.support.viewer import assert_markup_stays_text, audit, drag, follow, write_markup
+
+import spanproof
+from spanproof.findings.durations import roughly, ticks
+
+pytestmark = pytest.mark.thorough
+DROP = """([name, text]) => {
+  const dataTransfer = new DataTransfer();
+  dataTransfer.items.add(new File([text], name));
+  document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true }));
+}"""
+SHOP = """import sys, pathlib
+from examples.shop.__main__ import hosts_for, parser, run_shop
+args = parser("").parse_args(["--faults", sys.argv[1], "--seed", sys.argv[1]])
+run_shop(args, hosts_for(args), pathlib.Path(sys.argv[2]), sys.argv[3])"""
+
+
+def run_shop(faults, folder, endpoint):
+    """The spans in which each fault struck, by the shop's own account."""
+    folder.mkdir()
+    command = [sys.executable, "-c", SHOP, faults, folder, endpoint]
+    subprocess.run(command, cwd=ROOT, env=clean_environment(), check=True)
+    return {
+        path.stem: [json.loads(line) for line in path.read_text().splitlines()]
+        for path in folder.glob("*.struck")
+    }
+
+
+def read_address(address):
+    return dict(parse_qsl(address.partition("?")[2]))
+
+
+def test_the_live_shop_leads_to_the_span_at_fault_and_from_a_stretch_to_its_cause(page, tmp_path):
+    requests = []
+    page.on("request", lambda request: requests.append(request.url))
+    with running_server(tmp_path / "store", "--quiet-time", "3") as server, closing(page):
+        address = f"http://127.0.0.1:{server.http}"
+        page.goto(address)
+        expect(page.locator("main")).to_contain_text(f"OTLP_ENDPOINT={address}")
+        audit(page)
+        run_shop("none", tmp_path / "healthy", address)
+        turn_us = time.time_ns() // 1000
+        truth = run_shop("slow=0.4,n-plus-one", tmp_path / "faulty", address)
+
+        card = "article:has-text('pattern.n_plus_one')"
+        expect(page.locator(card)).to_contain_text(f"{len(truth['n-plus-one'])} cases")  # no reload
+        page.locator(card).get_by_text("Ignore", exact=True).click()
+        settings = tomllib.loads(page.locator(f"{card} pre").inner_text())
+        assert settings == {"check": {"ignore": ["pattern.n_plus_one:catalogue"]}}
+        audit(page)
+        follow(page, "Show the span", card)
+        expect(page.get_by_role("treeitem", selected=True)).to_contain_text("SELECT stars")
+        parent = page.inner_text(".details dt:text-is('parent') + dd")
+        struck = [(one["trace_id"], one["span_id"]) for one in truth["n-plus-one"]]
+        assert (read_address(page.url)["id"], parent) in struck
+        audit(page)
+        page.go_back()
+        follow(page, "All its traces", card)
+        listed = [box.get_attribute("value") for box in page.get_by_role("checkbox").all()]
+        assert sorted(listed) == sorted(trace_id for trace_id, _ in struck)
+
+        follow(page, "Search", "nav")
+        drag(page, ".scatter", 0.5, 0.999)
+        middle, end = map(int, read_address(page.url)["stretch"].split("_"))
+        drag(page, ".scatter", 0.5 + 0.499 * (turn_us - middle) / (end - middle), 0.999)
+        audit(page)
+        follow(page, "Why?")
+        suspect = "article:has-text('suspect 1')"
+        assert "catalogue · ask price service" in page.inner_text(f"{suspect} h2")
+        audit(page)
+        follow(page, "A bad request", suspect)
+        expect(page.get_by_role("treeitem", selected=True)).to_contain_text("ask price service")
+        assert read_address(page.url)["id"] in [one["trace_id"] for one in truth["slow"]]
+
+        follow(page, "Services", "nav")
+        audit(page)
+        page.locator(".if-wide .node:has(text:text-is('catalogue'))").click()
+        expect(page.locator(card)).to_be_visible()
+        follow(page, "Status", "nav")
+        n_spans = server.get_json("/api/status")["received"]["accepted"]["traces"]
+        assert page.locator(".figures b").first.inner_text() == f"{n_spans:,}"
+        audit(page)
+
+        documented = {*server.get_json("/api/openapi.json")["paths"], "/"}
+        assert all(url.startswith(f"{address}/") for url in requests)
+        paths = {re.sub("[0-9a-f]{32}", "{trace_id}", urlsplit(url).path) for url in requests}
+        assert {path for path in paths if not path.startswith("/static/")} <= documented
+
+
+@pytest.fixture(scope="module")
+def guarded(tmp_path_factory):
+    token = {"SPANPROOF_TOKEN": "sesame"}
+    folder = tmp_path_factory.mktemp("guarded")
+    with running_server(folder, "--quiet-time", "0.1", environment=token) as server:
+        yield server
+
+
+@pytest.fixture
+def admitted(browser, guarded):
+    credentials = {"username": "any", "password": "sesame"}
+    with closing(open_page(browser, http_credentials=credentials)) as page:
+        page.goto(f"http://127.0.0.1:{guarded.http}")
+        settle(page)
+        yield page
+
+
+def test_a_dropped_file_is_checked_and_stays_text_behind_a_token(guarded, admitted):
+    page, trace = admitted, f"/api/view/traces/{1:032x}"
+    for path in ("/", "/static/main.js", "/api/view/findings", trace, f"{trace}/otlp"):
+        assert guarded.get(path)[0] == 401
+    page.evaluate(DROP, ["<u>.jsonl", write_markup().decode()])
+    expect(page.locator("header")).to_contain_text("Stored 2 spans, 1 log record from <u>.jsonl")
+    expect(page.locator("article").first).to_be_visible()
+    assert_markup_stays_text(page)
+    with page.expect_download() as download:
+        page.get_by_text("Download OTLP").click()
+    saved, sent = map(spanproof.Recording, (download.value.path(), write_markup()))
+    assert saved.spans.equals(sent.spans)
+    assert saved.logs.equals(sent.logs)
+    assert page.errors == []
+
+    page.evaluate(DROP, ["notes.txt", "no trace"])
+    expect(page.get_by_role("alert")).to_contain_text("Not imported")
+    assert "TrustedHTML" in page.evaluate(
+        "() => { try { document.body.innerHTML = '<u>' } catch (error) { return error.message } }"
+    )
+
+
+def test_durations_and_ticks_are_those_of_the_svg_files(admitted):
+    draw = random.Random(35)
+    lengths = [int(10 ** draw.uniform(0, 15.5)) for _ in range(500)]
+    lengths += [999, 999_500, 59_960_000_000, 3_599_700_000_000]
+    answers = admitted.evaluate(
+        """async (lengths) => {
+          const { formatDuration } = await import("/static/kit/format.js");
+          const { listDurationTicks } = await import("/static/kit/charts.js");
+          const listTicks = (ns) => listDurationTicks([0, ns], 6).map(([at]) => at);
+          return lengths.map((ns) => [formatDuration(ns), listTicks(ns)]);
+        }""",
+        lengths,
+    )
+    assert answers == [[roughly(ns), ticks(ns, 6)] for ns in lengths]
+
+
+def test_an_update_keeps_what_the_user_opened_and_focused(admitted):
+    assert admitted.evaluate(
+        """async () => {
+          const { h, patch } = await import("/static/kit/dom.js");
+          const card = (id, text) => h("details", { id }, h("summary", "", text));
+          const old = document.body.appendChild(h("div", "", card("a", "1"), card("b", "2")));
+          old.lastChild.open = true;
+          old.lastChild.firstChild.focus();
+          patch(old, h("div", "", card("c", "3"), card("d", "4"), card("b", "5")));
+          return [old.textContent, old.lastChild.open, document.activeElement.textContent];
+        }"""
+    ) == ["345", True, "5"]
