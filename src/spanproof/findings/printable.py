@@ -30,7 +30,7 @@ def printable(text: str, n_characters_max: int = CHARACTERS_MAX) -> str:
     """The text in one line without anything invisible; cut with "…" beyond the limit."""
     if len(text) > n_characters_max:
         text = text[: n_characters_max - 1] + "…"
-    if text.isascii() and text.isprintable():
+    if text.isprintable():
         return text
     return "".join(map(_visible, text))
 

@@ -74,7 +74,8 @@ class StoredFaults:
     ) -> tuple[list[str], str]:
         """(those with a case in that period, newest first; a note if there may be more)."""
         return self._read(
-            partial(_list_traces, printable(finding_id), _clip(since_ns, until_ns)), ([], "")
+            partial(_list_traces, printable(finding_id), _clip(since_ns, until_ns)),
+            (list[str](), ""),
         )
 
     def list_locations(self, since_ns: int | None, until_ns: int | None) -> list[Location]:

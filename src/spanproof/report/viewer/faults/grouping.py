@@ -97,7 +97,7 @@ def group_faults(
     identify: Callable[[NamedFinding], str] = fingerprint,
 ) -> list[Fault]:
     """Of a report's findings, in their order. One whose cause is not listed is in no fault."""
-    witnesses = list(map(Witness, named, originals or [None] * len(named)))
+    witnesses = list(map(Witness, named, originals) if originals else map(Witness, named))
     faults: dict[str, Fault] = {}
     fault_at: dict[int, Fault] = {}
     for at, one in enumerate(witnesses):
