@@ -123,7 +123,7 @@ def test_laws_of_any_events(listed, answers, cut):
     )
     certain, complete = first_rows(journal, complete=False), first_rows(journal)
     assert all(complete[code] <= row for code, row in certain.items())
-    for one in properties(journal, complete=True, limit=None):
+    for one in properties(journal, complete=True, limit=10**12):  # no room is reserved for it
         assert len(judgement(journal, one).findings) == one.n
     in_prefix = first_rows(journal.taken(slice(cut)), complete=False)
     of_raft = {code: row for code, row in certain.items() if code in raft.NEEDS and row < cut}

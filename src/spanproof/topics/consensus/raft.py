@@ -91,7 +91,7 @@ def searched(journal: Journal, options: int, limit: int | None) -> tuple[Int64, 
     halves = [half for value in distinct for half in [*journal.halves(value), [], []][:2]]
     offsets = np.array([0, *accumulate(map(len, halves))], np.int64)
     members = np.fromiter(chain(*halves), np.int64)
-    most = max(limit or 100, 1)
+    most = max(min(limit or 100, 100), 1)
     while True:
         shape = (kernel.N_PROPERTIES, kernel.N_GRADES)
         found = np.empty((*shape, most, 3), np.int64)
@@ -105,9 +105,10 @@ def searched(journal: Journal, options: int, limit: int | None) -> tuple[Int64, 
             found.reshape(-1), counts,
         )  # fmt: skip
         counts = counts[kernel.N_COUNTS :].reshape(shape)
-        if limit is not None or counts.max() <= most:
+        needed = int(counts.max()) if limit is None else min(int(counts.max()), limit)
+        if needed <= most:
             return counts, found
-        most = int(counts.max())
+        most = needed
 
 
 def _options(journal: Journal) -> int:
