@@ -1,4 +1,4 @@
-"""Makes the manual's pictures of HTML reports, as Chromium shows them.
+"""Makes the manual's pictures of the page: a server with the shop's spans, as Chromium shows it.
 
 It is separate from generate.py because the pixels depend on the browser and its fonts.
 """
@@ -6,9 +6,6 @@ It is separate from generate.py because the pixels depend on the browser and its
 from __future__ import annotations
 
 import argparse
-import contextlib
-import shutil
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -17,41 +14,46 @@ from typing import Final
 import spanproof
 
 ROOT: Final = Path(__file__).resolve().parents[1]
-RECORDED: Final = "examples/shop/recorded/{}.jsonl.gz"
-PICTURES: Final = {  # name: the size of the window, and the report
-    "report": ("1280,746", lambda: spanproof.check(RECORDED.format("demo"))),
-    "why": (
-        "1280,1060",
-        lambda: spanproof.why(before=RECORDED.format("healthy"), during=RECORDED.format("slow")),
-    ),
-}
-BROWSERS: Final = ("chromium", "chromium-browser", "google-chrome")
+RECORDED: Final = ROOT / "examples/shop/recorded"
 
 
 def main() -> None:
+    sys.path.insert(0, str(ROOT))
+    from tests.support.browser import CHROMIUM, NAMES, open_page, running_browser, settle
+    from tests.support.server import running_server
+
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("output", nargs="?", type=Path, help="default: in docs/images")
-    parser.add_argument("--of", choices=PICTURES, default="report")
-    args = parser.parse_args()
-    output = (args.output or ROOT / f"docs/images/{args.of}.png").resolve()
-    window, make_report = PICTURES[args.of]
-    browser = next(filter(None, map(shutil.which, BROWSERS)), None)
-    if browser is None:
-        sys.exit(f"screenshot.py needs one of these on the PATH: {', '.join(BROWSERS)}")
-    with tempfile.TemporaryDirectory() as folder, contextlib.chdir(ROOT):
-        report, picture = Path(folder, "report.html"), Path(folder, "report.png")
-        report.write_text(make_report().html(), "utf-8")
-        options = (
-            *("--headless", "--hide-scrollbars", "--disable-background-networking"),
-            "--no-sandbox",  # which fails in containers; the page is our own
-            f"--user-data-dir={folder}/profile",
-            f"--window-size={window}",
-            f"--screenshot={picture}",
-        )
-        command = [browser, *options, report.as_uri()]
-        subprocess.run(command, check=True, capture_output=True, timeout=120)  # noqa: S603 - our own arguments
-        shutil.copyfile(picture, output)
-    print(f"wrote {output}")
+    parser.add_argument("folder", nargs="?", type=Path, default=ROOT / "docs/images")
+    output = parser.parse_args().folder
+    if CHROMIUM is None:
+        sys.exit(f"screenshot.py needs one of these on the PATH: {', '.join(NAMES)}")
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        running_server(Path(folder, "store"), "--quiet-time", "1") as server,
+        running_browser() as browser,
+    ):
+        page = open_page(browser)
+
+        def take_picture(name: str, height: int) -> None:
+            page.set_viewport_size({"width": 1280, "height": height})
+            page.mouse.move(0, 0)
+            settle(page)
+            page.screenshot(path=output / name)
+            print(f"wrote {output / name}")
+
+        page.goto(f"http://127.0.0.1:{server.http}")
+        page.set_input_files("input[type=file]", RECORDED / "demo.jsonl.gz")
+        page.get_by_text("Dismiss").click()
+        storm = page.locator("article", has_text="pattern.retry_storm")
+        storm.wait_for()
+        take_picture("page.png", 636)
+        storm.get_by_text("Show the span").click()
+        page.locator("[aria-level='4']").nth(1).click()
+        take_picture("trace.png", 560)
+        why = spanproof.why(before=RECORDED / "healthy.jsonl.gz", during=RECORDED / "slow.jsonl.gz")
+        (report := Path(folder, "why.html")).write_text(why.html(), "utf-8")
+        page.goto(report.as_uri())
+        take_picture("why.png", 940)
 
 
 if __name__ == "__main__":

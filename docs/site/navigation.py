@@ -20,6 +20,7 @@ GROUPS: Final = {
         "docs/first-check": "Your first check",
         "docs/get-traces": "Get your traces",
         "docs/serve": "The server",
+        "docs/page": "The page",
         "docs/verdicts": "Verdicts",
         "docs/faq": "FAQ and glossary",
     },

@@ -13,10 +13,9 @@ from hypothesis import strategies as st
 from tests.oracles import spacetime as oracle
 from tests.support import samples
 from tests.support.few_ids import tables
-from tests.support.html_page import Page
 from tests.support.notation import parse, table_of
 from tests.support.shared import data_file
-from tests.support.traces import EARLY_CONSUMERS, LATE_CLOCK
+from tests.support.traces import EARLY_CONSUMERS
 
 import spanproof
 from spanproof.drawing.spacetime import text
@@ -33,7 +32,7 @@ from spanproof.drawing.spacetime.model import (
 )
 from spanproof.drawing.spacetime.picture import Picture
 from spanproof.errors import UsageError
-from spanproof.report import html, page
+from spanproof.report import page
 
 SVG = "{http://www.w3.org/2000/svg}"
 NOW = 1_780_000_000 * 10**9
@@ -328,21 +327,6 @@ def test_wrong_arguments_are_told():
 
 
 # -- in the report
-
-
-def test_the_page_has_the_diagrams_of_traces_with_findings():
-    report = spanproof.check(LATE_CLOCK, draw=True)
-    shown = html.render(report)
-    read = Page(shown)
-    (diagram,) = read.all("svg", "spacetime")
-    assert "xmlns" not in diagram
-    assert shown.count("<style>") == 1
-    assert "39.25 ms early" in [data for tag, data in read.said if tag == "text"]
-    assert not re.search(r"https?:|@import", shown)
-    ids = [attributes["id"] for _, attributes in read.elements if "id" in attributes]
-    assert len(ids) == len(set(ids))
-    quiet = html.render(samples.holding())
-    assert "spacetime" not in re.sub(r"\.spacetimes[^\n]*", "", quiet)
 
 
 def test_the_first_spans_fill_the_room_that_findings_and_the_path_leave(monkeypatch):

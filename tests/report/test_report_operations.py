@@ -10,6 +10,7 @@ import pytest
 from tests.support.html_page import Page
 from tests.support.paths import ROOT
 from tests.support.span_worlds import Span, traced
+from tests.support.viewer import read_documents
 
 from spanproof import check, critical_path
 from spanproof.report import json_report, junit, sarif
@@ -29,7 +30,7 @@ def test_a_report_without_findings_says_where_most_time_goes():
     assert report.text().splitlines()[1] == (
         f"most time: {LINE}; details: spanproof critical-path FILE"
     )
-    assert f"<b>Most time:</b> {LINE}" in report.html()
+    assert read_documents(report.html()).findings.most_time == LINE
     assert pickle.loads(pickle.dumps(check(traced(REQUEST)))).text() == report.text()
 
 
@@ -39,7 +40,8 @@ def test_findings_and_formats_for_programs_do_not_pay_for_the_line(monkeypatch):
         assert "most time" not in form.render(check(traced(REQUEST)))
     assert "most time" not in check(traced(REQUEST), only="skew").text()
     orphans = check(traced(REQUEST[1:]))
-    assert "most time" not in (orphans.text() + orphans.html()).lower()
+    assert "most time" not in orphans.text()
+    assert not read_documents(orphans.html()).findings.most_time
 
 
 def test_a_failed_call_does_not_hide_where_most_time_goes():
@@ -65,7 +67,7 @@ def test_odd_spans_are_counted_and_raise_nothing(spans):
     assert sum(row.calls for row in report.overview.rows) == len(spans)
     assert report.overview.total_ns == critical_path(traced(spans)).total_ns
     assert bool(report.most_time()) <= bool(report.overview.total_ns)
-    assert Page(report.html()).all("table", "operations")
+    assert read_documents(report.html()).services.operations
 
 
 def test_the_table_agrees_with_plain_counting():

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from tests.support.field_worlds import CLIENT, INTERNAL, SERVER, host
 from tests.support.request_worlds import Script, asks
+from tests.support.viewer import read_documents
 
 import spanproof
 from spanproof.findings import Severity, Verdict
@@ -32,8 +33,7 @@ def test_failed_calls_lead_and_the_verdict_stays():
         first_line(refused()) == f"2 calls to cart fail; the trace data is consistent ({AMOUNTS})"
     )
     assert report.verdict is Verdict.HOLDS
-    assert '<header class="banner warning">' in report.html()
-    assert "✓" not in report.html().partition("</h1>")[0].partition("<h1>")[2]
+    assert read_documents(report.html()).findings.tone == "warning"
 
 
 def test_the_data_is_called_consistent_only_if_that_was_checked():
@@ -97,8 +97,8 @@ def test_names_stay_text_and_repeated_calls_share_a_line_of_the_picture(service)
     assert report.text().startswith("N+1 calls in " + service.replace("\x1b", "\\x1b"))
     assert "\x1b" not in report.text()
     assert "<script>x" not in report.html()
-    picture = report.html().partition('<figure class="sketch')[2].partition("</figure>")[0]
-    assert (picture.count('class="track'), picture.count('class="bar')) == (2, 9)
+    (sketch,) = read_documents(report.html()).findings.cards[0].sketches
+    assert [len(line.bars) for line in sketch.lines] == [1, 8]
 
 
 def test_spans_without_kinds_are_not_said_to_be_checked():

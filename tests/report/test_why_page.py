@@ -187,7 +187,7 @@ def test_a_long_table_counts_what_it_leaves_out():
 
 def test_only_none_and_all_read_as_0_and_100_percent():
     shown = [percent(share) for share in (0, 0.0001, 0.025, 0.94, 0.999, 1)]
-    assert shown == ["0 %", "< 0.1 %", "2.5 %", "94 %", "> 99 %", "100 %"]
+    assert shown == ["0 %", "< 0.1 %", "2.5 %", "94 %", "99.9 %", "100 %"]
 
 
 # -- the service graph

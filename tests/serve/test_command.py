@@ -216,7 +216,7 @@ def test_a_new_finding_is_printed_and_listed(tmp_path):
         server.wait_for_line(r"^\d\d:\d\d:\d\d note pattern.n_plus_one: 60 queries .*\(trace \w+\)")
         [finding] = server.get_json("/api/findings")["findings"]
         assert server.get(f"/api/v3/traces/{finding['examples'][0]['trace_id']}")[0] == 200
-        assert b"60 queries" in server.get("/")[1]
+        assert b"60 queries" in server.get("/api/view/findings")[1]
         assert b'spanproof_findings{code="pattern.n_plus_one"' in server.get("/metrics")[1]
         server.process.send_signal(signal.SIGINT)
         assert server.process.wait(PATIENCE_S) == 0

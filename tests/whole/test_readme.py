@@ -40,11 +40,11 @@ def test_the_program_that_hangs_gives_the_finding_shown(tmp_path):
         assert " ".join(part.split()) in output
 
 
-@pytest.mark.thorough
+@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("chromium"), reason="needs Chromium")
 def test_the_script_makes_a_picture_of_the_same_size(tmp_path):
-    subprocess.run([sys.executable, ROOT / "docs/screenshot.py", tmp_path / "a.png"], check=True)
-    new, stored = (tmp_path / "a.png", ROOT / "docs/images/report.png")
+    subprocess.run([sys.executable, ROOT / "docs/screenshot.py", tmp_path], check=True)
+    new, stored = (tmp_path / "page.png", ROOT / "docs/images/page.png")
     sizes = [struct.unpack(">II", path.read_bytes()[16:24]) for path in (new, stored)]
     assert sizes[0] == sizes[1]
     assert new.stat().st_size > stored.stat().st_size / 2  # an empty page is far smaller

@@ -18,6 +18,7 @@ from spanproof.report.viewer.trace.excerpt import choose_excerpt
 if TYPE_CHECKING:
     from spanproof.recording import Recording
 
+_NOT_FILES: Final = ("bytes", "document", "spans", "table", "-")
 _FILES_MAX: Final = 10  # in a command that the page suggests
 
 
@@ -39,7 +40,7 @@ def describe_report(
         for span in (card.culprit, *(line.span for one in card.sketches for line in one.lines))
         if span
     ]
-    paths = [read.path for read in report.inputs if not read.path.startswith("<")]  # not in memory
+    paths = [read.path for read in report.inputs if read.path not in _NOT_FILES]
     return Embedded(
         findings=described,
         services=describe_services(report.overview, locations) if report.overview else None,

@@ -18,15 +18,16 @@ from spanproof.topics.speed.critical.paths import Segment
 from spanproof.topics.speed.critical.waits import waits_of
 from spanproof.vocabulary.otlp import StatusCode
 
-BARS_MAX: Final = 3000  # in one page: what a browser draws without a pause
+BARS_MAX: Final = 3000  # in one report
 BARS_A_TRACE_MAX: Final = 1000
-STAYS_MAX: Final = 500  # spans in space-time diagrams: each costs a kilobyte of the page, or more
+STAYS_MAX: Final = 500  # spans in space-time diagrams
 STAYS_A_TRACE_MAX: Final = 150
+_EXAMPLE_ROWS_MAX: Final = 5
 _ERRORS_MAX: Final = 50  # that a trace keeps where it is cut
 
 
 def drawings(drawer: Drawer, findings: Sequence[Finding]) -> tuple[Drawing, ...]:
-    """As many traces as a page can hold: those with the example of a cause, with other findings,
+    """As many traces as fit: those with the example of a cause, with other findings,
     with errors, then the rest.
 
     A trace that is cut keeps the spans that findings name, errors, and the spans above them. Traces
@@ -69,14 +70,12 @@ def drawings(drawer: Drawer, findings: Sequence[Finding]) -> tuple[Drawing, ...]
 
 
 def _examples(findings: Sequence[Finding]) -> list[int]:
-    """The first rows of the first finding of each cause: what its small picture shows."""
-    from spanproof.drawing.waterfall.sketch import LINES_MAX
-
+    """The first rows of the first finding of each cause."""
     first: dict[str, Finding] = {}
     for finding in findings:
         if not finding.explained_by:
             first.setdefault(finding.code, finding)
-    return [row for finding in first.values() for row in finding.rows[:LINES_MAX]]
+    return [row for finding in first.values() for row in finding.rows[:_EXAMPLE_ROWS_MAX]]
 
 
 class _Diagrams:

@@ -25,14 +25,13 @@ from spanproof.serve.listening import listen
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.site import Routes
 from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
+from spanproof.serve.views import search, services
 from spanproof.serve.views.findings import StoredFaults
 from spanproof.serve.views.importing import ImportRoute
-from spanproof.serve.views.search import SearchRoute
-from spanproof.serve.views.services import ServicesRoute
 from spanproof.serve.views.trace import TRACE_PATH, TraceRoute
 from spanproof.serve.web import IMPORT_PATH, Site, json_response
 from spanproof.serve.why.route import WhyRoute
-from spanproof.serve.why.task import PATH, Task
+from spanproof.serve.why.task import PATH, VIEW_PATH, Task
 from spanproof.serve.workers import Workers
 
 
@@ -109,9 +108,9 @@ class Server:
             PATH: why.answer,
             IMPORT_PATH: ImportRoute(self._receiver, workers).answer,
             "/api/view/findings": lambda _: json_response(faults.describe(self.read_status())),
-            "/api/view/search": SearchRoute(reader, faults).answer,
-            "/api/view/services": ServicesRoute(task, workers, faults.list_locations).answer,
-            "/api/view/why": why.answer_view,
+            search.PATH: search.SearchRoute(reader, faults).answer,
+            services.PATH: services.ServicesRoute(task, workers, faults.list_locations).answer,
+            VIEW_PATH: why.answer_view,
             TRACE_PATH: TraceRoute(reader, task, plan, faults.find_marks).answer,
         }
         query = QueryApi(directory, reader)

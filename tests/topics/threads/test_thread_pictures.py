@@ -15,9 +15,9 @@ import pytest
 from rich.cells import cell_len
 from tests.oracles import threads as oracle
 from tests.support import programs, samples
-from tests.support.html_page import Page
 from tests.support.paths import OURS, ROOT
 from tests.support.traces import LATE_CLOCK
+from tests.support.viewer import read_documents
 
 from spanproof.cli import main
 from spanproof.drawing.characters import short
@@ -353,12 +353,10 @@ def test_a_long_name_keeps_both_ends():
 def test_the_page_shows_them_and_loads_nothing():
     shown = tuple(pictures()[:3])
     text_ = html.render(dataclasses.replace(samples.report(), threads=shown))
-    page = Page(text_)
-    assert len(page.all("figure", "threads")) == 3
-    assert len(page.all("svg", "spacetime")) >= 6  # each for wide and for narrow pages
-    assert not page.all("image")
-    assert "http://" not in text_
-    assert not Page(html.render(samples.report())).all("figure", "threads")
+    diagrams = read_documents(text_).findings.diagrams
+    assert [(one.wide.tag, one.narrow.tag) for one in diagrams] == [("svg", "svg")] * 3
+    assert "http://" not in repr(diagrams)
+    assert not read_documents(html.render(samples.report())).findings.diagrams
 
 
 def test_text_is_as_wide_as_asked():

@@ -7,7 +7,7 @@ reader has it, with tooltips.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from typing import Final
 
 from spanproof.drawing.charts import shapes
@@ -28,29 +28,19 @@ WIDTH_MIN_PX: Final = 320
 _HEAD_PX: Final = 44
 
 
-def svg(
-    diagram: SpaceTime,
-    *,
-    width: int = WIDTH_PX,
-    colours: Mapping[str, int] | None = None,
-    standalone: bool = True,
-) -> str:
-    """The picture, `width` pixels wide and as high as it needs.
-
-    `colours` numbers services as a page around it does; without `standalone` it is an element
-    of a page that has `STYLE` in its own. O(spans · log spans + messages).
-    """
+def svg(diagram: SpaceTime, *, width: int = WIDTH_PX) -> str:
+    """The picture, `width` pixels wide and as high as it needs. O(spans · log spans + messages)."""
     width = max(width, WIDTH_MIN_PX)
-    laid = layout(diagram, width, _HEAD_PX if standalone else 0)
+    laid = layout(diagram, width, _HEAD_PX)
     foot, height = below(diagram, width, laid.bottom)
     name, told = heading(diagram)
     room = int((width - 2 * MARGIN_PX) / CHARACTER_PX)
     arrows = {False: _arrows(diagram, laid, wrong=False), True: _arrows(diagram, laid, wrong=True)}
     parts = [
-        *(_head(name, fitted(told, room)) if standalone else ()),
+        *_head(name, fitted(told, room)),
         *_ground(laid),
         *(line(*piece[:4], "st-jump") for piece in laid.path if piece.jumps),
-        *_spans(diagram, laid, colours or {}),
+        *_spans(diagram, laid),
         *_folds(laid),
         *(line(*piece[:4], "st-path") for piece in laid.path if not piece.jumps),
         *(drawn.shaft for drawn in arrows[False]),
@@ -62,8 +52,7 @@ def svg(
         "</g>",
         *foot,
     ]
-    style = STYLE if standalone else ""
-    return diagram_frame(width, height, name, *parts, style=style, description=description(diagram))
+    return diagram_frame(width, height, name, *parts, style=STYLE, description=description(diagram))
 
 
 def _head(name: str, told: str) -> list[str]:
@@ -88,10 +77,10 @@ def _ground(laid: Layout) -> Iterator[str]:
         yield f'<path class="st-line" d="{path}H{number(laid.right)}"/>'
 
 
-def _spans(diagram: SpaceTime, laid: Layout, colours: Mapping[str, int]) -> Iterator[str]:
+def _spans(diagram: SpaceTime, laid: Layout) -> Iterator[str]:
     """A group for each span: its bar, its events, its tooltip."""
     services = dict.fromkeys(process.service for process in diagram.processes)
-    colour = {service: colours.get(service, i) % N_SERIES for i, service in enumerate(services)}
+    colour = {service: i % N_SERIES for i, service in enumerate(services)}
     told = {  # spans that an arrow accuses already
         (end, code) for m in diagram.messages for end in (m.cause, m.effect) for code in m.codes
     }

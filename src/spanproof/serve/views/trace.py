@@ -58,9 +58,9 @@ class TraceRoute:
         try:
             with self._turns:
                 messages, arrivals = self._fetch(trace_id)
-                if not any(signal == "traces" for signal, _data in messages):
-                    return error_response(404, self._explain_absence(trace_id))
                 recording, n_unread = decode_messages(messages, self._task, is_partial=False)
+                if not len(recording.spans):  # log records can announce spans too
+                    return error_response(404, self._explain_absence(trace_id))
                 if match[2]:
                     return _download(recording, trace_id)
                 return self._describe(recording, trace_id, self._list_doubts(arrivals, n_unread))

@@ -53,7 +53,7 @@ def describe_traces(
     events = build_events(identity)
     axis = _Axis(events)
     process, processes = _number_processes(recording)
-    moved, clock_notes = _correct_clocks(recording)
+    moved, clock_notes = _correct_clocks(recording, int(walk[0]))
     shift_ns = moved.numbers("spans", _START) - table.numbers("spans", _START)
     notes = list(notes)
     if len(logs) > LOGS_MAX:
@@ -153,9 +153,14 @@ def _number_processes(recording: Recording) -> tuple[Int32, list[tuple[str, str]
     return np.array(of_group, np.int32)[number], listed
 
 
-def _correct_clocks(recording: Recording) -> tuple[Table, list[str]]:
+def _correct_clocks(recording: Recording, root: int) -> tuple[Table, list[str]]:
+    """In a single trace the root stays in place, since most spans may be on the wrong clock."""
     try:
-        return without_skew(recording.spans, None, recording.vouched)
+        reference = None
+        if recording.identity.n_traces == 1:
+            clocks = recording.order.clocks
+            reference = None if clocks.device[clocks.of[root]] else clocks.names[clocks.of[root]]
+        return without_skew(recording.spans, reference, recording.vouched)
     except TraceError as error:
         return recording.spans, [error.found]
     except UsageError as error:

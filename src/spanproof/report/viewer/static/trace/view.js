@@ -14,6 +14,12 @@ import { createWaterfall } from "./waterfall.js";
 
 const ADDRESS_DELAY_MS = 200; // browsers limit how often an address may change
 const MARKS_MAX = 6;
+const RELATIONS = {
+  before: "ended before",
+  chosen: "chosen",
+  after: "started after",
+  unordered: "neither",
+};
 
 /** @param {import("../main.js").Context} context */
 export async function showTrace({ source, parameters, root, signal }) {
@@ -82,8 +88,19 @@ export async function showTrace({ source, parameters, root, signal }) {
     h(
       "div",
       "panes",
-      h("div", "card waterfall", createMinimap(state), waterfall.element, drawLegend()),
-      h("div", "side", h("div", "card", createSpaceTime(state)), createDetails(state)),
+      h(
+        "div",
+        "card waterfall",
+        createMinimap(state),
+        waterfall.element,
+        drawLegend({ critical: "critical path", failed: "error" }),
+      ),
+      h(
+        "div",
+        "side",
+        h("div", "card", createSpaceTime(state), drawLegend(RELATIONS)),
+        createDetails(state),
+      ),
     ),
   );
   describe();
@@ -179,14 +196,8 @@ function createTools(state, tree) {
   return { element, field };
 }
 
-function drawLegend() {
-  const keys = {
-    critical: "critical path",
-    before: "ended before",
-    chosen: "the chosen span",
-    after: "started after",
-    unordered: "overlapping or unordered",
-  };
+/** @param {Record<string, string>} keys */
+function drawLegend(keys) {
   return h(
     "div",
     "legend",

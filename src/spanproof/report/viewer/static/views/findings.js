@@ -19,6 +19,7 @@ import { drawWelcome } from "./importing.js";
 
 /** @import { Context } from "../main.js" */
 
+const CAVEATS_MAX = 2;
 const CARDS_OF_CODE_MAX = 3; // so that many findings of one kind hide no other kind
 
 /** @param {Context} context */
@@ -69,9 +70,7 @@ function drawPage({ source, parameters }, findings, error) {
       `banner ${findings.tone}`,
       h("h1", { "aria-live": "polite" }, findings.title),
       h("p", "soft", findings.summary),
-      findings.caveats.map(({ tone, word, text }) =>
-        h("p", "small", drawChip(tone, word), " ", text),
-      ),
+      drawCaveats(findings.caveats),
     ),
     isLive && findings.is_empty && drawWelcome(source),
     isFiltered && h("p", "more", shown, h("a", { href: addressOf("findings") }, "Show all")),
@@ -83,6 +82,17 @@ function drawPage({ source, parameters }, findings, error) {
       drawNextSteps(),
     findings.diagrams.length > 0 && drawSection("Threads", "", findings.diagrams.map(drawDiagram)),
   );
+}
+
+/** Many of them would push the findings off the screen. @param {Doc.Caveat[]} caveats */
+function drawCaveats(caveats) {
+  const lines = caveats.map(({ tone, word, text }) =>
+    h("p", "small", drawChip(tone, word), " ", text),
+  );
+  if (lines.length <= CAVEATS_MAX + 1) return lines;
+  const words = new Set(caveats.slice(CAVEATS_MAX).map((caveat) => caveat.word));
+  const rest = lines.splice(CAVEATS_MAX);
+  return [...lines, drawDisclosure(`${rest.length} more: ${[...words].join(", ")}`, rest)];
 }
 
 function drawNextSteps() {
@@ -152,7 +162,13 @@ function drawCard(card, isLive) {
     ),
     drawDisclosure(
       "Ignore",
-      h("p", "", "Add this to ", h("code", "", "spanproof.toml"), `, and ${then}:`),
+      h(
+        "p",
+        "",
+        "Add this to ",
+        h("code", "", "spanproof.toml"),
+        `, or extend its list, and ${then}:`,
+      ),
       drawCode(card.ignore),
     ),
   );

@@ -1,0 +1,58 @@
+"""One trace of a store, as the page asks for it."""
+
+import msgspec
+import pytest
+from tests.support.queries import NOW, id_of, join, make_span, open_store
+
+import spanproof
+from spanproof.errors import UsageError
+from spanproof.report.viewer.documents.trace import Traces
+from spanproof.serve.views import trace
+from spanproof.serve.web import Request
+from spanproof.serve.why.task import Task
+
+ID = id_of(1).hex()
+
+
+@pytest.fixture
+def ask(tmp_path):
+    """Most spans are on a clock that is behind. One request was sent twice."""
+    late = [make_span("db", 1, n, 1, at=NOW - 10**9 + n) for n in (2, 3)]
+    with open_store(tmp_path) as store:
+        store.send(*late, late[0], join(make_span("web", 1, 1, at=NOW + 1), make_span("web", 2, 1)))
+
+        def answer(path, find_marks=lambda _id: [], quiet=0):
+            task = Task(directory=tmp_path, names=False, quiet=quiet)
+            route = trace.TraceRoute(store.reader, task, None, find_marks)
+            return route.answer(Request("GET", f"/api/view/traces/{path}"))
+
+        yield answer
+
+
+def test_a_trace_comes_whole_without_copies_and_is_corrected_towards_its_root(ask):
+    data = msgspec.json.decode(ask(ID).body, type=Traces)
+    (head,) = data.traces
+    assert (head.id, head.notes) == (ID, [])
+    moved = [data.corrected.start_ns[row] > data.recorded.start_ns[row] for row in head.rows]
+    assert moved == [False, True, True]
+    assert spanproof.Recording(ask(f"{ID}/otlp").body).inputs[0].spans == 3
+
+
+def test_it_says_why_findings_may_be_missing(ask):
+    def fail(_id):
+        raise UsageError("cannot read the stored findings")
+
+    assert b"cannot read the stored findings" in ask(ID, fail).body
+    assert b"has just arrived" in ask(ID, quiet=10**6).body
+
+
+def test_a_wrong_id_and_a_huge_trace_are_refused(ask, monkeypatch):
+    assert [ask(path).status for path in ("", "no!", "0", "abc", "abc/otlp")] == [
+        400,
+        400,
+        404,
+        404,
+        404,
+    ]
+    monkeypatch.setattr(trace, "ITEMS_MAX", 2)
+    assert ask(ID).status == 413
