@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import os
+import shutil
 import statistics
 import subprocess
 import sys
@@ -13,6 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 SHARED = Path(__file__).resolve().parents[2] / "shared" / "data"  # what others recorded
+_POLL_S = 0.5
 PYTHON = sys.executable
 # Byte code is kept between runs, as an installed package has it.
 ENVIRONMENT = {k: v for k, v in os.environ.items() if k != "PYTHONDONTWRITEBYTECODE"}
@@ -66,6 +68,19 @@ def sample_processes(pid: int) -> Iterator[tuple[int, tuple[int, int]]]:
                     yield from sample_processes(int(child))
 
 
+def wait_until_idle(pid: int, share: float = 0.05) -> None:
+    """Until a process and those below it use at most that share of a core."""
+    before: dict[int, int] = {}
+    while True:
+        now = {each: ticks for each, (ticks, _n_bytes) in sample_processes(pid)}
+        now.pop(os.getpid(), None)  # which is busy with watching the others
+        used = sum(ticks - before.get(each, 0) for each, ticks in now.items())
+        if not now or (before and used <= share * _POLL_S * os.sysconf("SC_CLK_TCK")):
+            return
+        before = now
+        time.sleep(_POLL_S)
+
+
 ROWS: list[tuple[str, str, str, str]] = []
 """What was printed since somebody emptied it."""
 LEFT_OUT: list[Path] = []
@@ -83,4 +98,13 @@ def missing(path: Path) -> bool:
         return False
     LEFT_OUT.append(path)
     print(f"left out: ../shared/data/{path.relative_to(SHARED)} is not there", file=sys.stderr)
+    return True
+
+
+def missing_program(name: str, advice: str) -> bool:
+    """Whether a program is not on the PATH. If so, prints how to get it."""
+    if shutil.which(name):
+        return False
+    LEFT_OUT.append(Path(name))
+    print(f"left out: {name} is not on the PATH; {advice}", file=sys.stderr)
     return True

@@ -11,7 +11,7 @@ versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_group
 metric_histograms, signals, minimisation, weak_minimisation, explanations, refinement, cspm, pi,
 conformance, collector, consensus, simulation, exploration, guided, store, flp.
 Only when named, since they take long: engines, hundred_million, serve, serve_latency,
-serve_large, why_simulated, installing, ci.
+serve_large, page, why_simulated, installing, ci.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
@@ -173,6 +173,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import linearizable
     import locks
     import nodes
+    import page
     import parallel
     import pi
     import races
@@ -229,6 +230,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         nodes,
         engines,
         serve,
+        page,
         installing,
     ):
         own |= module.PARTS
@@ -242,6 +244,7 @@ LONG = (
     "serve",
     "serve_latency",
     "serve_large",
+    "page",
     "why_simulated",
     "installing",
     "ci",

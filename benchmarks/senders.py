@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from itertools import islice
+from pathlib import Path
 
 import numpy as np
 import shop_spans
@@ -25,24 +25,27 @@ _EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
 class Shop:
     """One long run of the shop: no id comes twice, and each batch has only whole traces."""
 
-    def __init__(self) -> None:
+    def __init__(self, recorded: Path = shop_spans.RECORDED) -> None:
         self.n_spans = 0
         self.trace_ids: list[str] = []  # one of each round
-        self._rounds = shop_spans.rounds()
+        self._rounds = shop_spans.rounds(recorded=recorded)
 
     def make_requests(self, n_spans: int) -> Iterator[bytes]:
         """The fewest further rounds that hold `n_spans`. Only the last request is smaller."""
-        rest = b""
-        for frames in islice(self._rounds, -(-n_spans // shop_spans.SPANS_PER_ROUND)):
-            self.n_spans += shop_spans.SPANS_PER_ROUND
-            rest += _join_frames(frames.tobytes())
+        rest, n_left, n_wanted = b"", 0, self.n_spans + n_spans
+        while self.n_spans < n_wanted:
+            rest += _join_frames(next(self._rounds).tobytes())
             outline = read_outline("traces", rest)
-            row = -1 - len(self.trace_ids) % shop_spans.SPANS_PER_ROUND
+            n_new = outline.count - n_left
+            self.n_spans += n_new
+            row = -1 - len(self.trace_ids) % n_new
             self.trace_ids.append(outline.trace_ids[[row]].tobytes().hex())
-            if outline.count >= SPANS_PER_REQUEST:
-                first = np.arange(outline.count) < SPANS_PER_REQUEST
-                yield select_items(rest, outline, first)
-                rest = select_items(rest, outline, ~first)
+            n_full, n_left = divmod(outline.count, SPANS_PER_REQUEST)
+            request = np.arange(outline.count) // SPANS_PER_REQUEST
+            for number in range(n_full):
+                yield select_items(rest, outline, request == number)
+            if n_full:
+                rest = select_items(rest, outline, request == n_full)
         if rest:
             yield rest
 
@@ -73,16 +76,16 @@ def _connect_http(port: int) -> Iterator[Callable[[bytes], bytes]]:
 
 
 @contextmanager
-def _connect_grpc(port: int) -> Iterator[Callable[[bytes], bytes]]:
+def connect_grpc(port: int, method: str = _EXPORT) -> Iterator[Callable[[bytes], bytes]]:
     import grpc
 
     options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
     with grpc.insecure_channel(f"{HOST}:{port}", options) as channel:
-        export = channel.unary_unary(_EXPORT)
+        export = channel.unary_unary(method)
         yield lambda request: export(request, timeout=TIMEOUT_S)
 
 
-_CONNECT = {"HTTP": _connect_http, "gRPC": _connect_grpc}
+_CONNECT = {"HTTP": _connect_http, "gRPC": connect_grpc}
 
 
 def send(protocol: str, port: int, requests: Iterable[bytes], rate: float = 0) -> list[float]:

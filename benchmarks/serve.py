@@ -26,7 +26,7 @@ from importlib.metadata import distribution
 from os import sysconf
 from typing import Any, NamedTuple
 
-from measuring import ENVIRONMENT, Ratio, row, sample_processes
+from measuring import ENVIRONMENT, Ratio, row, sample_processes, wait_until_idle
 from senders import HOST, SPANS_PER_REQUEST, TIMEOUT_S, Shop, send
 from starting import SPANPROOF
 
@@ -70,19 +70,31 @@ class Server(NamedTuple):
             if not checking or checking["spans_checked"] >= n_spans:
                 break
             time.sleep(_POLL_S)
-        before = -1.0
-        while (now := self.read_usage()[0]) - before > 0.05 * _POLL_S:
-            before = now
-            time.sleep(_POLL_S)
+        wait_until_idle(self.process.pid)
+
+
+def find_ports(*names: str) -> dict[str, int]:
+    """A free port of loopback for each name."""
+    with ExitStack() as stack:
+        held = {name: stack.enter_context(socket.create_server((HOST, 0))) for name in names}
+        return {name: listener.getsockname()[1] for name, listener in held.items()}
+
+
+def _start(
+    command: Callable[[str, str], list[str]], *, has_status: bool
+) -> AbstractContextManager[Server]:
+    """`command` takes the addresses for HTTP and gRPC."""
+    ports = find_ports("HTTP", "gRPC")
+    environment = {k: v for k, v in ENVIRONMENT.items() if not k.startswith(("OTEL_", "ROTEL_"))}
+    arguments = command(*(f"{HOST}:{port}" for port in ports.values()))
+    return run_server(arguments, environment, ports, has_status=has_status)
 
 
 @contextmanager
-def _start(command: Callable[[str, str], list[str]], *, has_status: bool) -> Iterator[Server]:
-    """`command` takes the addresses for HTTP and gRPC."""
-    with socket.create_server((HOST, 0)) as one, socket.create_server((HOST, 0)) as other:
-        ports = {"HTTP": one.getsockname()[1], "gRPC": other.getsockname()[1]}
-    environment = {k: v for k, v in ENVIRONMENT.items() if not k.startswith(("OTEL_", "ROTEL_"))}
-    arguments = command(*(f"{HOST}:{port}" for port in ports.values()))
+def run_server(
+    arguments: list[str], environment: dict[str, str], ports: dict[str, int], *, has_status: bool
+) -> Iterator[Server]:
+    """Waits until it listens on all of the ports."""
     with (
         tempfile.TemporaryFile("w+") as output,
         subprocess.Popen(arguments, stdout=output, stderr=output, env=environment) as process,
@@ -117,7 +129,7 @@ def _start_rotel() -> AbstractContextManager[Server]:
 
 
 @contextmanager
-def _start_spanproof(segment_size: object, *options: str) -> Iterator[Server]:
+def start_spanproof(segment_size: object, *options: str) -> Iterator[Server]:
     def command(http: str, grpc: str) -> list[str]:
         sizes = ("--max-size", _UNLIMITED, "--segment-size", str(segment_size))
         return [
@@ -137,7 +149,7 @@ def _start_spanproof(segment_size: object, *options: str) -> Iterator[Server]:
         yield server
 
 
-def _segment_bytes(n_spans: int) -> int:
+def segment_bytes(n_spans: int) -> int:
     return (64 << 20) * n_spans // 200_000
 
 
@@ -149,7 +161,7 @@ class Load:
         self.warm_up = list(shop.make_requests(N_WARM_UP_SPANS))
         self.n_warm_up = shop.n_spans
         span_bytes = sum(map(len, self.warm_up)) / shop.n_spans
-        self.requests = list(shop.make_requests(int(5.1 * _segment_bytes(n_spans) / span_bytes)))
+        self.requests = list(shop.make_requests(int(5.1 * segment_bytes(n_spans) / span_bytes)))
         self.n_spans = shop.n_spans - self.n_warm_up
 
     @contextmanager
@@ -179,7 +191,7 @@ class Load:
 
 
 def serve(n_spans: int, repeats: int) -> None:
-    load, segment = Load(n_spans), _segment_bytes(n_spans)
+    load, segment = Load(n_spans), segment_bytes(n_spans)
     for work, protocol, options, goal in (
         ("acknowledged on disk", "HTTP", (100 * segment, "--no-check"), "≥ 2"),
         ("acknowledged on disk", "gRPC", (100 * segment, "--no-check"), "≥ 1.3"),
@@ -187,7 +199,7 @@ def serve(n_spans: int, repeats: int) -> None:
         (f"also checked for {CHECKS}", "HTTP", (segment, *CHECKING), "≥ 0.3"),
     ):
         r = Ratio(
-            partial(load.measure_cpu, partial(_start_spanproof, *options), protocol),
+            partial(load.measure_cpu, partial(start_spanproof, *options), protocol),
             partial(load.measure_cpu, _start_rotel, protocol),
             repeats,
         )
@@ -202,7 +214,7 @@ def serve(n_spans: int, repeats: int) -> None:
 
 def serve_latency(n_spans: int, repeats: int) -> None:
     load = Load(n_spans)
-    start = partial(_start_spanproof, _segment_bytes(n_spans), *CHECKING)
+    start = partial(start_spanproof, segment_bytes(n_spans), *CHECKING)
     for protocol in ("HTTP", "gRPC"):
         rate = load.measure_rate(start, protocol) / 2
         r = Ratio(
@@ -220,7 +232,7 @@ def serve_latency(n_spans: int, repeats: int) -> None:
         )
 
 
-def _fill(server: Server, shop: Shop, n_spans: int) -> int:
+def fill(server: Server, shop: Shop, n_spans: int) -> int:
     """Send until it has that many spans. Returns its memory when it has checked them."""
     server.send("HTTP", shop.make_requests(n_spans - shop.n_spans))
     server.finish(shop.n_spans)
@@ -239,12 +251,12 @@ def _measure_lookup(server: Server, shop: Shop, chance: random.Random) -> float:
 
 
 def serve_large(n_spans: int, repeats: int) -> None:
-    start = partial(_start_spanproof, _segment_bytes(n_spans), *CHECKING)
+    start = partial(start_spanproof, segment_bytes(n_spans), *CHECKING)
     n_tenth, n_all = 5 * n_spans, 50 * n_spans
     with ExitStack() as stack:
         small, large = ((stack.enter_context(start()), Shop()) for _ in range(2))
-        _fill(*small, n_spans)
-        early, late = _fill(*large, n_tenth), _fill(*large, n_all)
+        fill(*small, n_spans)
+        early, late = fill(*large, n_tenth), fill(*large, n_all)
         chance = random.Random(1)
         r = Ratio(
             partial(_measure_lookup, *large, chance),

@@ -7,7 +7,8 @@ ended. The shapes differ in what else changes:
     own     Each round runs in new processes, on products and orders of its own.
     plain   Nothing else changes. Values repeat, so the histories of the stores are ambiguous.
 
-`long` and `own` are correct runs. Metrics and logs are left out.
+`long` and `own` are correct runs. Metrics and logs are left out. `rounds` can also repeat FAULTY,
+the recording of the demo, which has N+1 queries, a lost context and a retry storm.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ from spanproof.formats.otlp.wire import fixed32, key_value, number, text
 from spanproof.table.values import varint
 
 RECORDED = Path(__file__).parents[1] / "examples/shop/recorded/healthy.jsonl.gz"
+FAULTY = RECORDED.with_name("demo.jsonl.gz")
 SHAPES = ("long", "own", "plain")
 OWN = ("service.instance.id", "spanproof.history.key")  # what the shape `own` numbers
 SPANS_PER_ROUND = 485
@@ -81,10 +83,10 @@ def write(path: Path, n_spans: int, shape: str = "long") -> int:
     return n_rounds * SPANS_PER_ROUND
 
 
-def rounds(shape: str = "long") -> Iterator[np.ndarray]:
+def rounds(shape: str = "long", recorded: Path = RECORDED) -> Iterator[np.ndarray]:
     """The bytes of one round after another, without end."""
     template, places = bytearray(), {encode: [] for encode in _WIDTHS}
-    for piece in Round(shape).frames():
+    for piece in Round(shape, recorded).frames():
         if isinstance(piece, Varying):
             places[piece.encode].append((len(template), piece.first, piece.step % 2**64))
         template += piece if isinstance(piece, bytes) else bytes(_WIDTHS[piece.encode])
@@ -101,11 +103,11 @@ def rounds(shape: str = "long") -> Iterator[np.ndarray]:
 class Round:
     """The messages of one round, with what varies from round to round."""
 
-    def __init__(self, shape: str) -> None:
+    def __init__(self, shape: str, recorded: Path) -> None:
         if shape not in SHAPES:
             raise ValueError(f"{shape!r} is none of {SHAPES}")
         self.shape = shape
-        with gzip.open(RECORDED, "rt", encoding="utf-8") as lines:
+        with gzip.open(recorded, "rt", encoding="utf-8") as lines:
             self.groups = [g for line in lines for g in json.loads(line).get("resourceSpans", ())]
         self.sold, self.last = Counter(), Counter()  # by product; by attribute and lock
         for span in (s for g in self.groups for scope in g["scopeSpans"] for s in scope["spans"]):
@@ -141,6 +143,8 @@ class Round:
         for link in span.get("links", ()):
             target = _id(1, link["traceId"]) + _id(2, link["spanId"])
             message += _nested(13, [*target, fixed32(6, link["flags"])])
+        if status := span["status"]:
+            message += _nested(15, [text(2, status.get("message", "")), number(3, status["code"])])
         return [*message, fixed32(16, span["flags"])]
 
     def _attributes(self, field: int, owner: dict[str, Any]) -> Message:
