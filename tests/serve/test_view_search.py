@@ -4,16 +4,20 @@ import json
 import random
 from itertools import count
 from typing import NamedTuple
-from urllib.parse import parse_qs
+from urllib.parse import parse_qs, urlencode
 
 import pytest
 from tests.support.queries import NOW, id_of, join, make_span, open_store
 
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
+from spanproof.report.viewer.services import describe_services
 from spanproof.serve.api.parameters import read_view_search
-from spanproof.serve.views import search
+from spanproof.serve.views import search, search_batches, search_traces
+from spanproof.serve.views.services import Question
+from spanproof.serve.views.services_summary import summarize_period
 from spanproof.serve.web import Request
+from spanproof.serve.why.task import Task
 
 SERVICES = ("web", "web2", None, "line\nbreak")
 NAMES = ("get", "", "long\u202e" * 60, "back\\slash")
@@ -57,6 +61,7 @@ class Span(NamedTuple):
             "duration_ns": self.lasts,
             "failed": self.failed,
             "findings": ["f"] if self.trace in FAULTY else [],
+            "summary": None,
         }
 
 
@@ -115,6 +120,11 @@ BY_ROOT = {
     "start=20&end=1970-01-01T00:00:00.000060Z": lambda s: 20 <= s.start_us < 60,
     "finding=f": lambda s: s.trace in FAULTY,
 }
+BY_TRACE = {
+    "min_duration=50 ns&max_duration=0.1µs": lambda root, _: 50 <= root.lasts <= 100,
+    "status=ok": lambda root, _: not root.failed,
+    "status=error&min_duration=80ns": lambda root, has_error: has_error and root.lasts >= 80,
+}
 BY_SPAN = {
     "service=web": lambda s: s.service == "web",
     "service=(no service)&status=ok": lambda s: s.service is None and not s.failed,
@@ -122,7 +132,7 @@ BY_SPAN = {
     r"service=line\nbreak&finding=f": lambda s: s.service == SERVICES[3] and s.trace in FAULTY,
     r"service=line%0Abreak&operation=back\slash": lambda s: s[3:5] == (SERVICES[3], NAMES[3]),
     f"operation={printable(NAMES[2])}": lambda s: s.name == NAMES[2],
-    "min_duration=50 ns&max_duration=0.06µs": lambda s: 50 <= s.lasts <= 60,
+    "service=web&max_duration=60ns": lambda s: s.service == "web" and s.lasts <= 60,
     "status=error&start=50": lambda s: s.failed and s.start_us >= 50,
     "attribute=user&attribute=error": lambda s: s.user is not None and s.failed,
     "attribute=user=": lambda s: s.user == "",
@@ -142,7 +152,7 @@ def test_any_steps_find_what_the_twin_finds(world, monkeypatch, query):
     assert keep_longest(whole["hits"]) == expected
     assert whole["n_matches"] == len(whole["hits"]) == len(expected) > 0
     assert whole["hits"] == sorted(whole["hits"], key=lambda hit: -hit["start_us"])
-    monkeypatch.setattr(search, "BATCH_BYTES", 1)
+    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
     for seconds_a_batch in (1, 0.12):
         steps = take_steps(store, query, count(0, seconds_a_batch).__next__)
         assert keep_longest(hit for step in steps for hit in step["hits"]) == expected
@@ -152,12 +162,94 @@ def test_any_steps_find_what_the_twin_finds(world, monkeypatch, query):
         assert not any(step["notes"] for step in steps)
 
 
+@pytest.mark.parametrize("query", BY_TRACE)
+def test_a_duration_or_status_alone_is_about_the_trace(world, monkeypatch, query):
+    store, spans = world
+    roots = {s.trace: s for s in sorted(spans, key=lambda s: (s.is_root, s.lasts))}.values()
+    failing = {span.trace for span in spans if span.failed}
+    expected = keep_longest(s.as_hit() for s in roots if BY_TRACE[query](s, s.trace in failing))
+    assert keep_longest(take_steps(store, query)[0]["hits"]) == expected
+    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
+    steps = take_steps(store, query, count().__next__)
+    assert keep_longest(hit for step in steps for hit in step["hits"]) == expected
+
+
+def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch):
+    """No batch has enough spans to infer their labels, and all start after their roots ended."""
+    requests, expected, numbers = [[], [], [], []], {}, count(1)
+
+    def add(label, name, kind, values, route=None):
+        def make(service, number, name, kind, values):
+            pairs = [text_attribute(*pair) for pair in values.items()]
+            fields = {"name": name, "kind": kind, "attributes": pairs}
+            return make_span(service, n, number, number - 1, at=NOW + number * 10**9, **fields)
+
+        n = next(numbers)
+        expected.setdefault(label, set()).add(id_of(n).hex())
+        requests[n % 3] += [make("edge", 1, "root", 1, {}), make("web", 2, name, kind, values)]
+        if route:
+            requests[3].append(make("cart", 3, "GET", 2, get | {"http.route": route}))
+
+    get = {"http.method": "GET"}
+    for user in (a + b for a in "klmnop" for b in "klmnop"):
+        add("GET /users/{id}", "GET", 2, get | {"url.path": f"/users/{user}"})
+        add("SET seen:?", "SET", 3, {"db.statement": f"SET seen:{user} 1"})
+    for n in range(1000, 1005):
+        add("job-{id}", f"job-{n}", 1, {})
+    for name in ("job-all", "GET", "/order/{key}", "/order/all"):
+        add(name, name, 2, {})
+    add("GET /users/me", "GET", 2, get | {"http.route": "/users/me"})
+    for item, route in (("hat", "/items/:sku"), ("cap", None), ("all", "/items/all")):
+        url = {"url.full": f"http://10.0.0.1/items/{item}"}
+        add(f"GET cart {route or '/items/:sku'}", "GET", 3, get | url, route)
+    for peer in "ab":
+        values = {"db.statement": "SELECT n FROM stock", "server.address": peer}
+        add(f"SELECT n FROM stock @ {peer}", "SELECT", 3, values)
+    store.send(*(join(*spans) for spans in requests))
+
+    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
+    overview = summarize_period(Task(directory=store.directory), Question()).overview
+    found = {}
+    for row in describe_services(overview).operations:
+        if row.service == "web":
+            link = urlencode({"operation": row.operation, "start": row.start_us, "end": row.end_us})
+            (step,) = take_steps(store, f"service=web&match=label&{link}")
+            found[row.operation] = {hit["trace_id"] for hit in step["hits"]}
+    assert found == expected
+
+
+def test_summaries_count_each_span_once_and_admit_a_limit(world, monkeypatch):
+    def summarize(*numbers):
+        query = {"trace": [id_of(n).hex() for n in numbers]}
+        return json.loads(
+            search_traces.answer_summaries(store.reader, Request("GET", "", query)).body
+        )
+
+    store, spans = world
+    for n, summary in enumerate(summarize(*range(1, 41)), 1):
+        own = [span for span in spans if span.trace == n]
+        times = [span.start_us * 1000 + ns for span in own for ns in (0, span.lasts)]
+        assert summary == {
+            "n_spans": 4,
+            "n_services": len({span.service for span in own}),
+            "n_errors": sum(span.failed for span in own),
+            "duration_ns": max(times) - min(times),
+            "is_partial": False,
+        }
+    assert summarize(99) == [None]
+    assert "at most 50" in summarize(*range(51))["error"]["message"]
+    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
+    monkeypatch.setattr(search_traces, "BYTES_MAX", 1)
+    assert summarize(1)[0]["is_partial"]
+    assert "too large" in take_steps(store, "status=error&min_duration=1ns")[0]["notes"][0]
+
+
 def test_limits_are_named(world, monkeypatch):
     store, _ = world
     nothing = {"hits": [], "n_matches": 0, "cursor": None, "progress": 1}
     assert take_steps(store, "finding=other") == [nothing | {"notes": ["unknown"]}]
-    monkeypatch.setattr(search, "BATCH_BYTES", 1)
-    monkeypatch.setattr(search, "ROOT_BATCHES_MAX", 1)
+    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
+    monkeypatch.setattr(search_batches, "TRACE_BATCHES_MAX", 1)
     assert "roots" in take_steps(store)[0]["notes"][0]
 
 
@@ -228,6 +320,7 @@ def test_durations_are_read_as_people_type_them(text, ms):
         ("status=fine", "error or ok"),
         ("attribute==x", "key"),
         ("start=2&end=1", "ends before"),
+        ("match=name", "label"),
         ("cursor=-1", "cursor"),
     ],
 )

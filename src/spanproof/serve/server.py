@@ -28,6 +28,7 @@ from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
 from spanproof.serve.views import search, services
 from spanproof.serve.views.findings import StoredFaults
 from spanproof.serve.views.importing import ImportRoute
+from spanproof.serve.views.search_traces import SUMMARIES_PATH, answer_summaries
 from spanproof.serve.views.trace import TRACE_PATH, TraceRoute
 from spanproof.serve.web import IMPORT_PATH, Site, json_response
 from spanproof.serve.why.route import WhyRoute
@@ -109,6 +110,7 @@ class Server:
             IMPORT_PATH: ImportRoute(self._receiver, workers).answer,
             "/api/view/findings": lambda _: json_response(faults.describe(self.read_status())),
             search.PATH: search.SearchRoute(reader, faults).answer,
+            SUMMARIES_PATH: lambda request: answer_summaries(reader, request),
             services.PATH: services.ServicesRoute(task, workers, faults.list_locations).answer,
             VIEW_PATH: why.answer_view,
             TRACE_PATH: TraceRoute(reader, task, plan, faults.find_marks).answer,

@@ -6,6 +6,7 @@ for a span's fields are those of `formats.jaeger.writer`, so what an answer show
 
 from __future__ import annotations
 
+import json
 import re
 from base64 import b64encode
 from collections.abc import Callable, Iterable, Mapping
@@ -26,7 +27,9 @@ from spanproof.vocabulary.otlp import StatusCode, ValueType
 
 TIME_END: Final = 2**64
 _INTEGER: Final = re.compile(r"-?[0-9]{1,19}")
-_MAYBE_NOT_TEXT: Final = re.compile(r"true|false|[\[{].*|([A-Za-z0-9+/=]{4})*", re.DOTALL)
+_MAYBE_NOT_TEXT: Final = re.compile(
+    r"true|false|([0-9a-f]{2})*|[\[{].*|([A-Za-z0-9+/=]{4})*", re.DOTALL
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -139,7 +142,10 @@ def _match_attribute(table: Table, key: str, value: str | None) -> Mask:
 
 
 def _match_values(table: Table, batch: str, rows: Integers, text: str) -> Mask:
-    """Numbers are compared as numbers, bytes as base64, and lists and maps as compact JSON."""
+    """Numbers are compared as numbers, bytes as base64, and lists and maps as compact JSON.
+
+    A `Shown` text also matches bytes, lists and maps as the page writes them.
+    """
     types = table.numbers(batch, "type")[rows]
     found: Mask = (types == ValueType.STR) & match_text(table, batch, "str", text)[rows]
     scalars = [
@@ -150,20 +156,26 @@ def _match_values(table: Table, batch: str, rows: Integers, text: str) -> Mask:
     for kind, column, value in scalars:
         if value is not None:
             found |= (types == kind) & (table.numbers(batch, column)[rows] == value)
-    for kind, column, spell in (
-        (ValueType.BYTES, "bytes", b64encode),
-        (ValueType.SLICE, "ser", _spell_nested),
-        (ValueType.MAP, "ser", _spell_nested),
+    for kind, column, spell, show in (
+        (ValueType.BYTES, "bytes", b64encode, bytes.hex),
+        (ValueType.SLICE, "ser", _spell_nested, _show_nested),
+        (ValueType.MAP, "ser", _spell_nested, _show_nested),
     ):
         at = np.flatnonzero(types == kind)
         values = views.taken(getattr(table, batch).column(column), rows[at]).to_pylist()
         equal = {value for value in set(values) if spell(value or b"") == text.encode()}
+        if isinstance(text, Shown):
+            equal |= {value for value in set(values) if show(value or b"") == text}
         found[at] = [value in equal for value in values]
     return found
 
 
 def _spell_nested(wire: bytes) -> bytes:
     return msgspec.json.encode(python_value(wire))
+
+
+def _show_nested(wire: bytes) -> str:
+    return json.dumps(python_value(wire), ensure_ascii=False, default=bytes.hex)
 
 
 def _parse_number(text: str) -> float | None:

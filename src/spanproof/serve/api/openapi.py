@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 from typing import Any, Final
 
-from spanproof.serve.api.parameters import LIMIT_DEFAULT, STATUSES
+from spanproof.serve.api.parameters import LIMIT_DEFAULT, STATUSES, SUMMARIES_MAX
 from spanproof.serve.api.schemas import (
     KIND,
     TEXT,
@@ -245,6 +245,7 @@ def _describe_views() -> dict[str, Schema]:
             _in_query("lookback", lookback, "Instead: this long, up to the newest request."),
         ),
         "/api/view/search": _describe_search(),
+        "/api/view/summaries": _describe_summaries(),
         "/api/view/why": why,
         "/api/view/traces/{trace_id}": _operation(
             "One trace, with its order, clocks, findings and log records",
@@ -265,7 +266,8 @@ def _describe_search() -> Schema:
         {200: _json("The traces of this step, newest first.", refer("ViewHits"))}
         | _refusals({400: "A parameter is unknown or malformed.", 500: _ERRORS[500]}),
         _in_query("service", TEXT, "The span's service."),
-        _in_query("operation", TEXT, "The span's name."),
+        _in_query("operation", TEXT, "The span's name or label; {id} stands for any word."),
+        _in_query("match", TEXT | {"enum": ["label"]}, "Compare `operation` only with labels."),
         _in_query("min_duration", duration, "The span lasts at least this long."),
         _in_query("max_duration", duration, "The span lasts at most this long."),
         _in_query("status", TEXT | {"enum": list(STATUSES)}, "It failed, or ended without error."),
@@ -275,12 +277,23 @@ def _describe_search() -> Schema:
         _in_query("cursor", _DIGITS, "From the previous step, which had the same conditions."),
     )
     description = (
-        "One span must meet every condition, and start in the period. Without conditions on spans,"
-        " that span is the root, or the longest span of a trace without one. Names match as they"
-        " were sent, and as the page shows them. Steps go from the last spans to arrive to the"
-        " first, and take about half a second each."
+        "One span must meet every condition, and start in the period. Without a service, operation"
+        " or attribute, that span is the root, or the longest span of a trace without one; but an"
+        " error may be in any span. Names match as they were sent, and as the page shows them."
+        " Steps go from the last spans to arrive to the first, and take about half a second each."
     )
     return operation | {"description": description}
+
+
+def _describe_summaries() -> Schema:
+    summaries = list_of({"anyOf": [refer("ViewTraceSummary"), {"type": "null"}]})
+    ids = list_of(_TRACE_ID) | {"maxItems": SUMMARIES_MAX}
+    return _operation(
+        "The spans, services, errors and length of some traces",
+        {200: _json("In the order asked for; null where no span was found.", summaries)}
+        | _refusals({status: _ERRORS[status] for status in (400, 500)}),
+        _in_query("trace", ids, "The ids of the traces."),
+    )
 
 
 def _describe_import() -> Schema:

@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 from base64 import b64decode
 from collections.abc import Callable, Mapping
+from fractions import Fraction
 from typing import Final, NamedTuple, TypeVar
 
 import msgspec
@@ -25,6 +26,7 @@ from spanproof.table.schema import snake_case
 
 LIMIT_DEFAULT: Final = 100
 ATTRIBUTES_MAX: Final = 100
+SUMMARIES_MAX: Final = 50
 _DAY_MS: Final = 86_400_000
 _HEX_ID: Final = re.compile(r"[0-9a-fA-F]{1,32}")
 _BASE64_ID: Final = re.compile(r"[A-Za-z0-9+/_-]{22}(==)?")
@@ -36,10 +38,17 @@ _V3_SEARCH: Final = (
 _BOUNDS: Final = ("before_start", "before_end", "during_start", "during_end")
 _VIEW_SEARCH: Final = (
     "service", "operation", "min_duration", "max_duration", "status", "attribute", "finding",
-    "start", "end", "cursor",
+    "start", "end", "cursor", "match",
 )  # fmt: skip
 STATUSES: Final = ("error", "ok")
 _MOMENT_MAX: Final = 2**63 - 1
+_UNITS_NS: Final = {
+    "ns": 1, "us": 10**3, "\u00b5s": 10**3, "\u03bcs": 10**3, "ms": 10**6, "s": 10**9,
+    "min": 60 * 10**9, "m": 60 * 10**9, "h": 3600 * 10**9, "d": _DAY_MS * 10**6,
+}  # fmt: skip
+_AMOUNT: Final = re.compile(
+    rf"(\d{{1,20}}(?:\.\d{{0,20}}|,\d\d?)?|\.\d{{1,20}}) *({'|'.join(_UNITS_NS)}) *", re.ASCII
+)
 
 T = TypeVar("T")
 Parameters = Mapping[str, list[str]]
@@ -55,6 +64,11 @@ class Search(NamedTuple):
     attributes: list[tuple[Shown, Shown | None]]
     finding: str
     cursor: int | None
+    is_by_label: bool  # `operation` is not compared with names
+
+    @property
+    def period(self) -> Query:
+        return Query(since=self.times.since, until=self.times.until)
 
     @property
     def limits_duration(self) -> bool:
@@ -62,9 +76,10 @@ class Search(NamedTuple):
 
     @property
     def shows_roots(self) -> bool:
-        """Whether it has no condition on spans."""
-        conditions = self.service, self.operation, self.status, self.attributes
-        return not any(conditions) and not self.limits_duration
+        """Whether it asks about whole traces. A search for errors alone shows the failed spans."""
+        if self.service or self.operation or self.attributes:
+            return False
+        return self.status != "error" or self.limits_duration
 
 
 def parse_trace_id(text: str) -> bytes:
@@ -177,7 +192,15 @@ def read_view_search(given: Parameters) -> Search:
         _read_attributes([text for text in given.get("attribute", ()) if text]),
         read_text(given, "finding"),
         _read(given, "cursor", _parse_count, None),
+        bool(_read(given, "match", _parse_match, "")),
     )
+
+
+def read_trace_ids(given: Parameters) -> list[bytes]:
+    texts = given.get("trace", [])
+    if given.keys() - {"trace"} or len(texts) > SUMMARIES_MAX:
+        raise UsageError(f"give only the parameter trace, at most {SUMMARIES_MAX} times")
+    return [*map(parse_trace_id, texts)]
 
 
 def _read_attributes(texts: list[str]) -> list[tuple[Shown, Shown | None]]:
@@ -274,9 +297,18 @@ def _parse_duration(text: str) -> int:
 
 
 def _parse_typed_duration(text: str) -> int:
-    """Also with spaces around its units, and with "min", as the page writes durations."""
-    words = " ".join(text.lower().replace("min", "m").split())
-    return _parse_duration(re.sub(r"(?<=[a-z]) | (?![0-9.])", "", words))
+    """As `parseDuration` in the page's kit/format.js."""
+    text = text.strip().lower()
+    if text != "0" and (not text or _AMOUNT.sub("", text)):
+        raise ValueError("expected a duration such as 250ms or 1.5s")
+    ns = sum(Fraction(n.replace(",", ".")) * _UNITS_NS[unit] for n, unit in _AMOUNT.findall(text))
+    return min(int(ns + Fraction(1, 2)), TIME_END)
+
+
+def _parse_match(text: str) -> str:
+    if text != "label":
+        raise ValueError("expected label")
+    return text
 
 
 def _parse_status(text: str) -> str:

@@ -1,39 +1,44 @@
 """`/api/view/search`: the whole store in steps, the last records to arrive first.
 
 A cursor is the position of the last record that was read, so the server keeps nothing between
-steps. Memory: one batch with its table, and a row for each trace that the step finds.
+steps. Memory: one batch with its table, its traces where a condition needs them whole, and a row
+for each trace that the step finds.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import astuple
-from itertools import islice
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, Protocol
 
 import numpy as np
 
-from spanproof.errors import LimitError, TraceError, UsageError
+from spanproof.errors import TraceError, UsageError
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
-from spanproof.formats.otlp.outline import Outline, read_outline
 from spanproof.formats.store.reader import StoreReader
-from spanproof.formats.store.records import Record
 from spanproof.report.viewer.documents.search import Hit, Hits
 from spanproof.serve.api.budget import Deadline
-from spanproof.serve.api.matching import TIME_END
+from spanproof.serve.api.matching import match_times
 from spanproof.serve.api.parameters import Search, read_view_search
+from spanproof.serve.views.search_batches import (
+    UNKNOWN,
+    choose_best,
+    find_ids,
+    join_records,
+    make_batches,
+    measure_spans,
+    read_traces,
+)
+from spanproof.serve.views.search_labels import write_title
 from spanproof.serve.views.search_matches import (
     MATCH,
     NO_NAME,
     NO_SERVICE,
-    UNKNOWN,
-    choose_best,
-    find_ids,
     find_matches,
     list_search_bytes,
 )
+from spanproof.serve.views.search_traces import TraceFetcher
 from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.table.hashes import hash_columns
 from spanproof.table.schema import TIME_MAX
@@ -43,12 +48,10 @@ FIRST_STEP_SECONDS: Final = 0.1
 STEP_SECONDS: Final = 0.45
 HITS_MAX: Final = 1000
 OUTLIERS_MAX: Final = 100  # each of the newest, the slowest and the failed
-BATCH_BYTES: Final = 8 << 20
-ROOT_BATCHES_MAX: Final = 32  # one trace may be spread over the whole store
-_RECORD_BYTES: Final = 4096  # reading a record takes about as long as searching this much
 _ROOTS_NOT_FOUND: Final = (
     "some traces are spread too widely to find their roots; they are shown by their longest span"
 )
+_TRACES_NOT_READ: Final = "some traces are too large to read whole, so matches may be missing"
 
 
 class Faults(Protocol):
@@ -91,9 +94,11 @@ class SearchRoute:
             trace_ids, note = self._faults.list_traces(search.finding, since, until)
             wanted = [bytes.fromhex(trace_id) for trace_id in trace_ids]
             notes += [note] if note else []
-        matches, cursor = self._scan(search, wanted)
+        fetcher = TraceFetcher(self._reader)
+        matches, cursor = self._scan(search, wanted, fetcher)
+        notes += [_TRACES_NOT_READ] if fetcher.is_partial else []
         if search.shows_roots:
-            matches, is_certain = self._drop_rooted_elsewhere(matches)
+            matches, is_certain = self._drop_rooted_elsewhere(search, matches)
             notes += [] if is_certain else [_ROOTS_NOT_FOUND]
         hits = self._describe(_sample(matches), notes)
         if cursor is None:
@@ -101,7 +106,9 @@ class SearchRoute:
         progress = self._reader.estimate_progress(since, until, cursor)
         return Hits(hits, matches.size, str(cursor), progress, notes)
 
-    def _scan(self, search: Search, wanted: list[bytes] | None) -> tuple[np.ndarray, int | None]:
+    def _scan(
+        self, search: Search, wanted: list[bytes] | None, fetcher: TraceFetcher
+    ) -> tuple[np.ndarray, int | None]:
         """A MATCH for each trace, and the next cursor. At least one batch is read."""
         seconds = FIRST_STEP_SECONDS if search.cursor is None else STEP_SECONDS
         deadline, required = Deadline(seconds, self._clock), list_search_bytes(search)
@@ -109,12 +116,14 @@ class SearchRoute:
         since, until = search.times.since, search.times.until
         parts, cursor = [np.zeros(0, MATCH)], None
         records = self._reader.newest_spans(since, until - 1, search.cursor, wanted)
-        for batch, is_last in _make_batches(records):
-            data, outline = _join([r for r in batch if all(text in r.data for text in required)])
+        for batch, is_last in make_batches(records):
+            data, outline = join_records(
+                [r for r in batch if all(text in r.data for text in required)]
+            )
             eligible = ~outline.invalid
             if wanted is not None:
                 eligible &= find_ids(outline.trace_ids, wanted_ids)
-            parts.append(find_matches(search, data, outline, eligible))
+            parts.append(find_matches(search, data, outline, eligible, fetcher))
             if not is_last and deadline.has_passed():
                 cursor = batch[-1].position
                 break
@@ -122,17 +131,24 @@ class SearchRoute:
         merits = matches["is_root"] & search.shows_roots, matches["duration_ns"]
         return matches[choose_best(matches["trace_id"], *merits)], cursor
 
-    def _drop_rooted_elsewhere(self, matches: np.ndarray) -> tuple[np.ndarray, bool]:
-        """Without the traces whose root is in another step or time; and whether that is all."""
-        rootless = matches["trace_id"][~matches["is_root"]]
-        records = self._reader.newest_spans(0, TIME_END, None, rootless.tolist())
-        roots, is_certain = [np.zeros(0, "S16")], True
-        for batch, is_last in islice(_make_batches(records), ROOT_BATCHES_MAX):
-            _data, outline = _join(batch)
-            roots.append(outline.trace_ids[outline.is_root])
+    def _drop_rooted_elsewhere(
+        self, search: Search, matches: np.ndarray
+    ) -> tuple[np.ndarray, bool]:
+        """Without the spans that a root or a longer span replaces; and whether that is all."""
+        rootless, is_certain = matches[~matches["is_root"]], True
+        for _data, outline, is_last in read_traces(self._reader, rootless["trace_id"]):
+            rootless = rootless[~find_ids(rootless["trace_id"], outline.trace_ids[outline.is_root])]
+            if rootless.size and (search.status or search.limits_duration):
+                rivals = match_times(search.period, outline.starts, outline.ends)
+                durations = measure_spans(outline.starts, outline.ends)[1]
+                best = choose_best(
+                    np.concatenate([rootless["trace_id"], outline.trace_ids[rivals].view("V16")]),
+                    np.concatenate([rootless["duration_ns"], durations[rivals]]),
+                )
+                rootless = rootless[best[best < rootless.size]]
             is_certain = is_last
-        has_root = find_ids(matches["trace_id"], np.concatenate(roots))
-        return matches[matches["is_root"] | ~has_root], is_certain
+        is_kept = matches["is_root"] | find_ids(matches["trace_id"], rootless["trace_id"])
+        return matches[is_kept], is_certain
 
     def _describe(self, matches: np.ndarray, notes: list[str]) -> list[Hit]:
         try:
@@ -145,13 +161,13 @@ class SearchRoute:
                 trace_id=trace.hex(),
                 span_id=span.hex(),
                 service=printable(service) or NO_SERVICE,
-                name=printable(name) or NO_NAME,
-                start_us=None if start_ns == UNKNOWN else start_ns // 1000,
-                duration_ns=None if duration_ns == UNKNOWN else duration_ns,
+                name=printable(write_title(name, detail)) or NO_NAME,
+                start_us=None if start == UNKNOWN else start // 1000,
+                duration_ns=None if duration == UNKNOWN else duration,
                 failed=failed,
                 findings=findings.get(trace.hex(), []),
             )
-            for trace, span, service, name, start_ns, duration_ns, failed, _ in matches.tolist()
+            for trace, span, service, name, detail, start, duration, failed, _ in matches.tolist()
         ]
 
     def _describe_losses(self, since: int) -> Iterator[str]:
@@ -160,30 +176,6 @@ class SearchRoute:
             yield f"not searched: {plural(usage.evicted_spans, 'span')} that the server has evicted"
         if usage.damage:
             yield f"not searched: {plural(len(usage.damage), 'damaged part')} of the store"
-
-
-def _make_batches(records: Iterable[Record]) -> Iterator[tuple[list[Record], bool]]:
-    """Each batch, and whether it is the last."""
-    batch: list[Record] = []
-    size = 0
-    for record in records:
-        if size >= BATCH_BYTES:
-            yield batch, False
-            batch, size = [], 0
-        batch.append(record)
-        size += len(record.data) + _RECORD_BYTES
-    yield batch, True
-
-
-def _join(records: list[Record]) -> tuple[bytes, Outline]:
-    """One request with the spans of all."""
-    data = b"".join(record.data for record in records)
-    try:
-        return data, read_outline("traces", data)
-    except LimitError:  # the bound on rows holds for each request, but not for their sum
-        outlines = (astuple(read_outline("traces", record.data)) for record in records)
-        counts, *columns = zip(*outlines, strict=True)
-        return data, Outline(sum(counts), *map(np.concatenate, columns))
 
 
 def _sample(matches: np.ndarray) -> np.ndarray:

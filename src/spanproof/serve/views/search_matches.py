@@ -5,115 +5,109 @@ The outline decides on times, traces and roots, so only the spans that it leaves
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Final
 
 import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.formats.otlp.outline import Outline, select_items
-from spanproof.serve.api.matching import list_required_bytes, match_tag, match_text, match_times
+from spanproof.recording import Recording
+from spanproof.serve.api.matching import (
+    Shown,
+    list_required_bytes,
+    match_tag,
+    match_text,
+    match_times,
+)
 from spanproof.serve.api.parameters import Search
 from spanproof.serve.api.summary import UNKNOWN_SERVICE
 from spanproof.serve.api.traces import decode_requests
+from spanproof.serve.views import search_labels
+from spanproof.serve.views.search_batches import (
+    UNKNOWN,
+    choose_best,
+    find_ids,
+    measure_spans,
+    read_ids,
+)
+from spanproof.serve.views.search_traces import TraceFetcher
 from spanproof.table import Table, views
-from spanproof.table.facts import MODERN_NS
-from spanproof.table.interning import Numbering
-from spanproof.table.schema import TIME_MAX
+from spanproof.table.calls import CallAttributes
+from spanproof.table.hashes import hash_columns, id_words
 from spanproof.vocabulary.attributes import LOGFIRE_PENDING, LOGFIRE_SPAN_TYPE, SERVICE_NAME
-from spanproof.vocabulary.otlp import StatusCode
 
 NO_SERVICE: Final = "(no service)"
 NO_NAME: Final = "(no name)"
-UNKNOWN: Final = -1  # a start or a duration
 MATCH: Final = np.dtype(
     [
         ("trace_id", "V16"),
         ("span_id", "V8"),
         ("service", object),
         ("name", object),
+        ("detail", object),
         ("start_ns", np.int64),
         ("duration_ns", np.int64),
         ("failed", np.bool_),
         ("is_root", np.bool_),
     ]
 )
-_NAMELESS: Final = (NO_SERVICE, UNKNOWN_SERVICE, NO_NAME)
+_NAMELESS: Final = (NO_SERVICE, UNKNOWN_SERVICE)
 
 
 def list_search_bytes(search: Search) -> list[bytes]:
     """What every request with a match contains."""
-    names = [name for name in (search.service, search.operation) if name not in _NAMELESS]
+    names = [search_labels.find_first_word(search.operation)]
+    names += [] if search.service in _NAMELESS else [search.service]
     return list_required_bytes(names, search.attributes)
 
 
-def find_matches(search: Search, data: bytes, outline: Outline, eligible: Mask) -> np.ndarray:
+def find_matches(
+    search: Search, data: bytes, outline: Outline, eligible: Mask, fetcher: TraceFetcher
+) -> np.ndarray:
     """A MATCH for each trace that has one among the eligible spans of this request."""
-    starts, durations = _measure(outline)
+    starts, durations = measure_spans(outline.starts, outline.ends)
     keep = eligible & match_times(search.times, outline.starts, outline.ends)
+    if search.shows_roots and keep.any():
+        rows = np.flatnonzero(eligible & match_times(search.period, outline.starts, outline.ends))
+        is_top = outline.is_root.copy()
+        is_top[rows[choose_best(outline.trace_ids[rows], is_top[rows], durations[rows])]] = True
+        keep &= is_top
     rows = np.flatnonzero(keep)
     if not rows.size:
         return np.zeros(0, MATCH)
-    if search.shows_roots:
-        rows = rows[choose_best(outline.trace_ids[rows], outline.is_root[rows], durations[rows])]
-        keep = np.zeros_like(keep)
-        keep[rows] = True
     table = decode_requests([data if keep.all() else select_items(data, outline, keep)])
     is_pending = _find_pending(table, (durations[rows] == 0) & ~outline.is_root[rows])
     durations = np.where(is_pending, UNKNOWN, durations[rows])
-    failed = table.numbers("spans", "status_code") == StatusCode.ERROR
+    calls, trace_ids = CallAttributes(table), outline.trace_ids[rows]
     service, services = _read_services(table)
 
-    found = _match_services(search, services)[service] & _match_texts(search, table)
-    if search.status:
-        found &= failed == (search.status == "error")
+    found = _match_services(search, services)[service]
+    for key, value in search.attributes:
+        if found.any():
+            found &= _match_tag(calls, key, value)
     if search.limits_duration or search.status == "ok":  # an unfinished span may still fail
         found &= durations != UNKNOWN
+    if search.status == "error" and search.shows_roots:
+        whole = fetcher.fetch(trace_ids[found & ~calls.failed])
+        failing = read_ids(whole.spans, "trace_id")[whole.call_attributes.failed]
+        found &= calls.failed | find_ids(trace_ids, failing)
+    elif search.status:
+        found &= calls.failed == (search.status == "error")
+    if search.operation:
+        found = _match_operation(search, calls, found, is_pending, fetcher)
     at = np.flatnonzero(found)
-    at = at[choose_best(outline.trace_ids[rows[at]], durations[at])]
+    at = at[choose_best(trace_ids[at], durations[at])]
 
-    own, parent = (views.id_bytes(table.spans[name])[at] for name in ("span_id", "parent_span_id"))
     matches = np.zeros(at.size, MATCH)
-    matches["trace_id"] = outline.trace_ids[rows[at]].view("V16")
-    matches["span_id"] = np.where(is_pending[at, None], parent, own).reshape(-1).view("V8")
+    matches["trace_id"] = trace_ids[at].view("V16")
+    matches["span_id"] = _read_span_ids(table, is_pending)[at]
     matches["service"] = np.array(services, object)[service[at]]
     matches["name"] = views.listed(views.taken(table.spans["name"], at))
+    matches["detail"] = search_labels.read_details(calls, at)
     matches["start_ns"], matches["duration_ns"] = starts[rows[at]], durations[at]
-    matches["failed"], matches["is_root"] = failed[at], outline.is_root[rows[at]]
+    matches["failed"], matches["is_root"] = calls.failed[at], outline.is_root[rows[at]]
     return matches
-
-
-def choose_best(trace_ids: np.ndarray, *merits: Integers | Mask) -> Int64:
-    """For each trace, the first of its rows with the greatest merits; ascending. O(rows)."""
-    trace = _number_ids(trace_ids)
-    rows = np.arange(trace.size)
-    for merit in (*merits, -rows):
-        best, own = np.full(trace.size, np.iinfo(np.int64).min), merit[rows].astype(np.int64)
-        np.maximum.at(best, trace[rows], own)
-        rows = rows[own == best[trace[rows]]]
-    return rows
-
-
-def find_ids(trace_ids: np.ndarray, wanted: np.ndarray) -> Mask:
-    """Which of the ids are among the wanted ones. O(both)."""
-    numbers = _number_ids(np.concatenate([wanted.view("V16"), trace_ids.view("V16")]))
-    return np.asarray(numbers[wanted.size :] <= numbers[: wanted.size].max(initial=-1))
-
-
-def _number_ids(trace_ids: np.ndarray) -> Integers:
-    """Numbers in the order of first appearance."""
-    words = np.ascontiguousarray(trace_ids).view(np.int64)
-    return Numbering(16, trace_ids.size).numbers(words, np.ones(trace_ids.size, np.bool_))
-
-
-def _measure(outline: Outline) -> tuple[Int64, Int64]:
-    """Starts and durations. A start of 0 is a time only if the end counts from 0 too."""
-    starts, ends = (
-        np.minimum(t, TIME_MAX).astype(np.int64) for t in (outline.starts, outline.ends)
-    )
-    has_end = (ends > 0) & (ends >= starts) & (ends < TIME_MAX)
-    has_start = np.where(starts > 0, starts < TIME_MAX, has_end & (ends < MODERN_NS))
-    durations = np.where(has_start & has_end, ends - starts, UNKNOWN)
-    return np.where(has_start, starts, UNKNOWN), durations
 
 
 def _find_pending(table: Table, is_instant_child: Mask) -> Mask:
@@ -137,17 +131,52 @@ def _read_services(table: Table) -> tuple[Integers, list[str]]:
 def _match_services(search: Search, services: list[str]) -> Mask:
     if not search.service:
         return np.ones(len(services), np.bool_)
-    wants_none = search.service in (NO_SERVICE, UNKNOWN_SERVICE)
+    wants_none = search.service in _NAMELESS
     return np.array([search.service.matches(name) if name else wants_none for name in services])
 
 
-def _match_texts(search: Search, table: Table) -> Mask:
-    found = np.ones(len(table), np.bool_)
-    if search.operation:
-        found = match_text(table, "spans", "name", search.operation)
-    if search.operation == NO_NAME:
-        found |= match_text(table, "spans", "name", "")
-    for key, value in search.attributes:
-        if found.any():
-            found &= match_tag(table, key, value)
+def _match_tag(calls: CallAttributes, key: str, value: str | None) -> Mask:
+    """The page counts an HTTP status of 500 or more as an error too."""
+    if key == "error" and value == "false":
+        return ~calls.failed
+    found = match_tag(calls.table, key, value)
+    return found | calls.failed if key == "error" and value in (None, "true") else found
+
+
+def _match_operation(
+    search: Search, calls: CallAttributes, chosen: Mask, is_pending: Mask, fetcher: TraceFetcher
+) -> Mask:
+    """Those of the chosen spans that have it as their name, title or label."""
+    table, operation = calls.table, Shown("") if search.operation == NO_NAME else search.operation
+    found = np.zeros_like(chosen)
+    chosen = chosen & search_labels.find_candidates(operation, calls)
+    if not search.is_by_label:
+        found = chosen & match_text(table, "spans", "name", operation)
+        rows = np.flatnonzero(chosen & ~found)
+        names = views.listed(views.taken(table.spans["name"], rows))
+        titles = map(
+            cache(search_labels.write_title), names, search_labels.read_details(calls, rows)
+        )
+        found[rows] = [*map(operation.matches, titles)]
+    rows = np.flatnonzero(chosen & ~found)
+    if not rows.size:
+        return found
+    if search_labels.find_callers(calls)[rows].any():
+        recording = fetcher.fetch(read_ids(table, "trace_id")[rows])
+    else:
+        recording = Recording(table, names=False)
+    wanted = _hash_spans(table, _read_span_ids(table, is_pending))[rows]
+    held = _hash_spans(recording.spans, read_ids(recording.spans, "span_id"))
+    if (at := np.flatnonzero(np.isin(held, wanted))).size:
+        found[rows] = np.isin(
+            wanted, held[at[search_labels.match_labels(operation, recording, at)]]
+        )
     return found
+
+
+def _read_span_ids(table: Table, is_pending: Mask) -> np.ndarray:
+    return np.where(is_pending, read_ids(table, "parent_span_id"), read_ids(table, "span_id"))
+
+
+def _hash_spans(table: Table, span_ids: np.ndarray) -> Int64:
+    return hash_columns(*id_words(table, "spans", "trace_id").T, span_ids.view(np.int64))

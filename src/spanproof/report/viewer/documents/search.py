@@ -5,17 +5,28 @@ from __future__ import annotations
 from msgspec import Struct
 
 
+class TraceSummary(Struct, frozen=True):
+    """All spans of a trace. If `is_partial`, some may be unread, so these are lower bounds."""
+
+    n_spans: int
+    n_services: int
+    n_errors: int
+    duration_ns: int | None  # from the first start to the last end, as recorded
+    is_partial: bool
+
+
 class Hit(Struct, frozen=True):
     """A trace, by its longest matching span; without conditions on spans, by its root."""
 
     trace_id: str
     span_id: str
     service: str
-    name: str
+    name: str  # a bare verb has its path or statement added
     start_us: int | None
     duration_ns: int | None
     failed: bool
     findings: list[str]  # the ids of those with a case in the trace
+    summary: TraceSummary | None = None  # the server leaves it to /api/view/summaries
 
 
 class Hits(Struct, frozen=True):

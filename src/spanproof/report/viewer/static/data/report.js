@@ -1,14 +1,16 @@
 // The documents inside a self-contained report. It answers the same questions as the server.
 
-import { formatCount, parseDuration } from "../kit/format.js";
-import { listAllAttributes } from "../trace/contents.js";
+import { formatCount } from "../kit/format.js";
 import { buildTraces } from "../trace/model.js";
+import { findHits } from "./search.js";
+import { listHiddenTags } from "./tags.js";
 
-/** @import { Span, Trace } from "../trace/model.js" */
-
-const SPAN_CONDITIONS = ["service", "operation", "status", "attribute"];
+/** @import { Span } from "../trace/model.js" */
 
 export class Report {
+  /** @type {import("./tags.js").HiddenTags | undefined} */
+  hiddenTags = undefined;
+
   /** @param {Doc.Embedded} documents */
   constructor(documents) {
     this.documents = documents;
@@ -23,7 +25,7 @@ export class Report {
 
   /** @param {string} service */
   listOperations = async (service) =>
-    this.listNames((span) => (span.service === service ? span.name : ""));
+    this.listNames((span) => (span.service === service ? span.label : ""));
 
   /** @param {(span: Span) => string} nameOf */
   listNames(nameOf) {
@@ -32,12 +34,14 @@ export class Report {
       .sort();
   }
 
-  /** By its id, or by digits with which only its id begins. @param {string} id */
+  /** By its id, or by digits with which only its id begins, leading zeros aside. @param {string} id */
   async readTrace(id) {
     const lower = id.toLowerCase();
     const spellings = [id || "(no id)", lower.padStart(32, "0")];
     const exact = this.traces.find((trace) => spellings.includes(trace.head.id));
-    const begun = this.traces.filter((trace) => trace.head.id.startsWith(lower));
+    const begun = this.traces.filter(({ head }) =>
+      [head.id, head.id.replace(/^0+/, "")].some((one) => one.startsWith(lower)),
+    );
     if (exact || begun.length === 1) return exact ?? begun[0];
     if (begun.length) throw new Error(`Several traces begin with “${id}”. Give more digits.`);
     const word = /^\w+$/.test(id) ? id : "ID";
@@ -52,43 +56,24 @@ export class Report {
    * @returns {Promise<Doc.Hits>}
    */
   async search(query) {
-    const matches = compileQuery(query);
-    const [finding, isOfSpans] = [query.get("finding"), SPAN_CONDITIONS.some((n) => query.has(n))];
-    const hits = this.traces.flatMap((trace) => {
-      const findings = trace.head.marks.map((mark) => mark.finding);
-      const spans = (isOfSpans ? trace.spans : trace.roots).filter((span) => matches(trace, span));
-      if (!spans.length || (finding && !findings.includes(finding))) return [];
-      const span = spans.reduce((a, b) => ((b.duration ?? -1) > (a.duration ?? -1) ? b : a));
-      const { service, name, failed } = span;
-      const times = {
-        start_us: span.startUs,
-        duration_ns: trace.head.is_logical ? null : span.duration,
-      };
-      return {
-        trace_id: trace.head.id,
-        span_id: span.id,
-        service,
-        name,
-        failed,
-        findings,
-        ...times,
-      };
-    });
+    const notes = [];
     const [n, all] = [this.traces.length, this.documents.n_traces];
-    const note =
-      `This report holds ${formatCount(n)} of ${formatCount(all)} traces, and favours those ` +
-      "with findings or errors. To search all, drop the input on the page of spanproof serve.";
-    return {
-      hits,
-      n_matches: hits.length,
-      cursor: null,
-      progress: 1,
-      notes: n < all ? [note] : [],
-    };
+    if (n < all) {
+      notes.push(
+        `This report holds ${formatCount(n)} of ${formatCount(all)} traces, and favours those ` +
+          "with findings or errors. To search all, drop the input on the page of spanproof serve.",
+      );
+    }
+    if (query.has("attribute")) {
+      if (this.documents.excerpt?.otlp) this.hiddenTags ??= listHiddenTags(await this.unpack());
+      else notes.push("Not searched here: otel.status_code, w3c.tracestate and scope attributes.");
+    }
+    const hits = findHits(this.traces, query, this.hiddenTags ?? new Map());
+    return { hits, n_matches: hits.length, cursor: null, progress: 1, notes };
   }
 
-  /** @param {string} id */
-  async readOtlp(id) {
+  /** Its traces as requests of OTLP/JSON. */
+  async unpack() {
     const packed = this.documents.excerpt?.otlp;
     if (!packed) {
       const command = `spanproof convert ${this.files} traces.jsonl`;
@@ -97,10 +82,12 @@ export class Report {
     const bytes = Uint8Array.from(atob(packed), (character) => character.charCodeAt(0));
     const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
     const lines = (await new Response(stream).text()).trim().split("\n");
-    const requests = keepTrace(
-      lines.map((line) => JSON.parse(line)),
-      id,
-    );
+    return lines.map((line) => JSON.parse(line));
+  }
+
+  /** @param {string} id */
+  async readOtlp(id) {
+    const requests = keepTrace(await this.unpack(), id);
     if (!requests.length) throw new Error("OTLP cannot hold a trace without a valid id.");
     return new Blob(requests.map((request) => `${JSON.stringify(request)}\n`));
   }
@@ -113,30 +100,6 @@ export class Report {
 function expect(part) {
   if (part === null) throw new Error("This report does not have that view.");
   return part;
-}
-
-/**
- * @param {URLSearchParams} query
- * @returns {(trace: Trace, span: Span) => boolean}
- */
-function compileQuery(query) {
-  const { service, operation, status, start, end, ...rest } = Object.fromEntries(query);
-  const least = rest.min_duration ? parseDuration(rest.min_duration) : 0;
-  const most = rest.max_duration ? parseDuration(rest.max_duration) : Infinity;
-  const attributes = query.getAll("attribute");
-  return (trace, span) =>
-    (!service || span.service === service) &&
-    (!operation || span.name === operation) &&
-    (!status || span.failed === (status === "error")) &&
-    (!start || (span.startUs ?? 0) >= Number(start)) &&
-    (!end || (span.startUs ?? 0) < Number(end)) &&
-    (span.duration ?? 0) >= least &&
-    (span.duration ?? 0) <= most &&
-    attributes.every((wanted) =>
-      listAllAttributes(trace, span).some(
-        ([key, value]) => wanted === key || wanted === `${key}=${value}`,
-      ),
-    );
 }
 
 /**

@@ -9,6 +9,7 @@ import { drawSelect } from "../kit/parts.js";
 const CONDITIONS = [
   "service",
   "operation",
+  "match",
   "status",
   "min_duration",
   "max_duration",
@@ -87,7 +88,10 @@ export function drawQueryForm({ source, parameters, signal }, cards) {
     const [start, end] = [values.start, values.end].map(
       (text) => !values.last && text && 1000 * Date.parse(`${text}Z`),
     );
-    navigate(addressOf("search", { ...values, start, end, compare: parameters.get("compare") }));
+    const match = values.operation === parameters.get("operation") && parameters.get("match");
+    navigate(
+      addressOf("search", { ...values, start, end, match, compare: parameters.get("compare") }),
+    );
   };
   // No form element: a notebook's frame would refuse to submit it.
   const form = h(

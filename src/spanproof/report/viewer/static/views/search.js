@@ -1,16 +1,9 @@
 // Search for traces, step by step through the whole store, and ask why a stretch of them differs.
 
 import { Server } from "../data/server.js";
-import {
-  addressOf,
-  addressOfHit,
-  parseInterval,
-  readAddress,
-  updateAddress,
-} from "../kit/address.js";
+import { addressOf, parseInterval, readAddress, updateAddress } from "../kit/address.js";
 import { fill, h } from "../kit/dom.js";
 import {
-  formatClock,
   formatCount,
   formatDuration,
   formatIso,
@@ -20,8 +13,8 @@ import {
   plural,
 } from "../kit/format.js";
 import { findExtent } from "../kit/lists.js";
-import { drawChip, drawCode, drawError, drawName, drawNotes } from "../kit/parts.js";
-import { createTable } from "../kit/table.js";
+import { drawCode, drawError, drawNotes } from "../kit/parts.js";
+import { createList } from "./hits.js";
 import { drawQueryForm, readQuery } from "./query.js";
 import { Scatter } from "./scatter.js";
 
@@ -30,6 +23,7 @@ import { Scatter } from "./scatter.js";
 
 const HITS_MAX = 40_000;
 const BASELINE_TRACES = 100;
+const TIME_MAX_US = 2 ** 63 / 1000;
 
 /** What the steps of one search have found so far. */
 class Results {
@@ -95,6 +89,10 @@ export async function showSearch(context) {
     last.address = location.hash;
   };
   let stretch = parseInterval(parameters.get("stretch"));
+  if (stretch && stretch[1] > TIME_MAX_US) stretch = null;
+  const isFiltered = [...results.query.keys()].some(
+    (name) => !["start", "end", "cursor"].includes(name),
+  );
   let isPaused = false;
   const select = (/** @type {Interval | null} */ chosen) => {
     stretch = chosen;
@@ -107,7 +105,7 @@ export async function showSearch(context) {
   const progress = h("progress", { "aria-label": "Share of the store that was searched" });
   const pause = h("button", { click: () => (isPaused ? run() : stop()) });
   const chart = h("div", "card", scatter.element, question);
-  const list = createList(cards, parameters.get("compare")?.split(",") ?? [], remember);
+  const list = createList(context, cards, remember);
   const table = h("div", "card", list.element);
   const tools = h("div", "tools", h("h1", "", "Traces"), summary, progress, pause, list.comparison);
   fill(root, drawQueryForm(context, cards), tools, failure, notes, chart, table);
@@ -117,7 +115,8 @@ export async function showSearch(context) {
     const [start, end] = stretch ?? [0, Infinity];
     const inside = hits.filter((hit) => (hit.start_us ?? 0) >= start && (hit.start_us ?? 0) < end);
     const stretches = stretch ? [stretch, chooseBaseline(stretch, hits)] : [];
-    progress.hidden = pause.hidden = results.cursor === null;
+    const isRefused = results.cursor === "" && failure.hasChildNodes();
+    progress.hidden = pause.hidden = results.cursor === null || isRefused;
     progress.value = results.progress;
     chart.hidden = !hits.some((hit) => hit.start_us && hit.duration_ns !== null);
     table.hidden = !inside.length;
@@ -126,7 +125,7 @@ export async function showSearch(context) {
     fill(notes, drawNotes([...results.notes]));
     fill(
       question,
-      drawQuestion(source, stretches, () => select(null)),
+      drawQuestion(source, stretches, isFiltered, () => select(null)),
     );
     scatter.show(hits, stretches);
     list.show(inside);
@@ -200,9 +199,10 @@ function chooseBaseline([start, end], hits) {
 /**
  * @param {Context["source"]} source
  * @param {Interval[]} stretches
+ * @param {boolean} isFiltered
  * @param {() => void} clear
  */
-function drawQuestion(source, [during, before], clear) {
+function drawQuestion(source, [during, before], isFiltered, clear) {
   if (!during)
     return h(
       "span",
@@ -232,88 +232,7 @@ function drawQuestion(source, [during, before], clear) {
     h("a", { class: "button", href: zoom }, "Zoom in"),
     h("button", { click: clear }, "Clear"),
     h("span", "soft", `${formatDuration(1000 * (end - start))} from ${formatMoment(start)}`),
+    isFiltered &&
+      h("span", "", "“Why” compares all requests of the stretch, not only these matches."),
   ];
-}
-
-/**
- * The table of hits, in which two can be chosen for a comparison.
- * @param {Doc.Card[]} cards
- * @param {string[]} chosen
- * @param {typeof updateAddress} remember
- */
-function createList(cards, chosen, remember) {
-  const byId = new Map(cards.map((card) => [card.id, card]));
-  const comparison = h("span");
-  const drawComparison = () => {
-    const [a, b] = chosen;
-    const link = h(
-      "a",
-      { class: "button primary", href: addressOf("compare", { a, b }) },
-      "Compare the two",
-    );
-    fill(comparison, b ? link : a && drawChip("note", "Tick a second trace to compare"));
-  };
-  const drawChoice = (/** @type {Doc.Hit} */ { trace_id: id }) => {
-    const change = () => {
-      chosen = chosen.includes(id)
-        ? chosen.filter((one) => one !== id)
-        : [...chosen.slice(0, 1), id];
-      for (const box of table.element.querySelectorAll("input"))
-        box.checked = chosen.includes(box.value);
-      remember({ compare: chosen.join() });
-      drawComparison();
-    };
-    return h("input", {
-      type: "checkbox",
-      value: id,
-      checked: chosen.includes(id),
-      "aria-label": `Compare trace ${id}`,
-      change,
-    });
-  };
-  /** @type {import("../kit/table.js").Column<Doc.Hit>[]} */
-  const columns = [
-    {
-      name: "span",
-      key: (hit) => `${hit.service} ${hit.name}`,
-      draw: (hit) => [
-        drawChoice(hit),
-        h("a", { class: "quiet", href: addressOfHit(hit) }, drawName(hit.service, hit.name)),
-        hit.failed && drawChip("error", "error"),
-      ],
-    },
-    {
-      name: "findings",
-      isOptional: true,
-      key: (hit) => -hit.findings.length,
-      draw: (hit) =>
-        hit.findings
-          .slice(0, 3)
-          .map((id) =>
-            drawChip(byId.get(id)?.severity ?? "plain", byId.get(id)?.code ?? "finding"),
-          ),
-    },
-    {
-      name: "duration",
-      width: 5,
-      key: (hit) => hit.duration_ns,
-      draw: (hit) => formatDuration(hit.duration_ns),
-    },
-    {
-      name: "start",
-      width: 6.4,
-      key: (hit) => hit.start_us,
-      draw: ({ start_us: us }) =>
-        us ? h("span", { title: formatMoment(us) }, formatClock(us)) : "–",
-    },
-    {
-      name: "trace",
-      width: 5,
-      isOptional: true,
-      draw: (hit) => h("code", "soft", hit.trace_id.replace(/^0+(?=.{8})/, "").slice(0, 8)),
-    },
-  ];
-  const table = createTable("traces", columns, [], { order: "-start", rowHeight: 34 });
-  drawComparison();
-  return { ...table, comparison };
 }

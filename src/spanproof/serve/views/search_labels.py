@@ -1,0 +1,136 @@
+"""Which spans have an operation as their label (table/labels.py).
+
+Ids, routes and the service behind an address are inferred from many traces, and a search holds
+other traces than the view that showed the label. So a span matches if any label that other traces
+could give it fits, and a placeholder fits any word. The page has the same patterns in
+data/operations.js.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Integers, Mask
+from spanproof.findings.printable import printable
+from spanproof.recording import Recording
+from spanproof.table import views
+from spanproof.table.calls import CallAttributes
+from spanproof.table.label_words import Call, is_bare_method, write_labels
+from spanproof.table.labels import find_distinct_calls, read_columns
+from spanproof.vocabulary.otlp import SpanKind
+
+_LETTER: Final = r'[^/ :?&=,"()]'  # as in table/rare_words.py
+_PLACEHOLDER: Final = re.compile(
+    rf"((?<=/)[{{<:*\[][^/ ]*|(?<!{_LETTER})(?:\{{id\}}|\?(?!,? \?))(?!{_LETTER}))"
+)
+_URL: Final = re.compile(r"(?:[^:/?]*://[^/?#]*)?([^?#]*)")
+
+
+class Pattern:
+    """An operation in which "…" stands for any text, and a placeholder for one word."""
+
+    def __init__(self, operation: str) -> None:
+        self._operation = operation
+        self._pieces = [self._compile(""), self._compile(r"(?=[^/ ]*[0-9])")]
+
+    def fits(self, label: str, call: Call) -> bool:
+        """In a route that a service declares, a word without a digit is no id."""
+        route = call.route or call.callee_route
+        is_named_route = label == call.name and "{id}" not in self._operation
+        is_declared = is_named_route or bool(route and route in label)
+        label, at = printable(label, len(label)), 0
+        for piece in self._pieces[is_declared]:
+            if not (found := piece.search(label, at)):
+                return label == self._operation
+            at = found.end()
+        return True
+
+    def _compile(self, condition: str) -> list[re.Pattern[str]]:
+        pieces = []
+        for piece in self._operation.split("…"):
+            parts = _PLACEHOLDER.split(piece)
+            sources = [*map(re.escape, parts)]
+            for at in range(1, len(parts), 2):
+                if parts[at] == "?":
+                    sources[at] = rf"(?:\?|(?<!{_LETTER}){_LETTER}+(?:,? \?)?)"
+                else:
+                    letter = "[^/ ]" if parts[at - 1].endswith("/") else _LETTER
+                    sources[at] = rf"(?<!{letter})(?={sources[at]}|{condition}){letter}+"
+            pieces.append("".join(sources))
+        pieces[0] = rf"\A{pieces[0]}"
+        pieces[-1] += r"\Z"
+        return [*map(re.compile, pieces)]
+
+
+def find_first_word(operation: str) -> str:
+    """The beginning of a label always comes from the span itself."""
+    return re.split(r"[^\w.-]", operation, maxsplit=1)[0]
+
+
+def find_candidates(operation: str, calls: CallAttributes) -> Mask:
+    """False only for spans that cannot have this label."""
+    word = find_first_word(operation)
+    found = calls.name.matches(lambda name: word in name or not name.strip())
+    for texts in (calls.statement, calls.method, calls.rpc_service, calls.rpc_method):
+        found |= texts.matches(lambda text: word in text)
+    return found
+
+
+def find_callers(calls: CallAttributes) -> Mask:
+    """The spans whose label may depend on their parent or child."""
+    is_http = calls.method.present | calls.name.matches(is_bare_method)
+    return np.asarray(is_http & (calls.table.numbers("spans", "kind") != SpanKind.SERVER))
+
+
+def match_labels(operation: str, recording: Recording, rows: Integers) -> Mask:
+    """For these rows of the recording. O(spans + bytes of their distinct calls)."""
+    pattern, labels = Pattern(operation), recording.labels
+    fields = read_columns(recording.identity, labels.attributes).fields
+    number, calls = find_distinct_calls({name: texts.take(rows) for name, texts in fields.items()})
+    codes = np.zeros(len(calls), np.int32)
+    codes[number] = labels.code[rows]
+    callee = operation.partition(" /")[0].rpartition(" ")[2]
+    found = [
+        any(pattern.fits(label, call) for label in _list_labels(call, labels.texts[code], callee))
+        for call, code in zip(calls, codes.tolist(), strict=True)
+    ]
+    return np.array(found, np.bool_)[number]
+
+
+def _list_labels(call: Call, label: str, callee: str) -> Iterator[str]:
+    """Its label here, then those that it can have elsewhere. `callee` is the one asked for."""
+    yield label
+    variants = {call, call._replace(name="")}
+    if host := call.url.partition("/")[0] or call.peer:
+        if call.callee:  # other services may answer at its address too
+            variants |= {each._replace(callee="") for each in variants}
+        elif host in label:  # nobody answered here
+            variants |= {each._replace(callee=callee) for each in variants}
+    for variant in variants:
+        (alone,) = write_labels([variant])
+        yield alone
+        if call.peer and not call.url:
+            yield f"{alone} @ {call.peer}"
+
+
+def read_details(calls: CallAttributes, rows: Integers) -> np.ndarray:
+    """For these spans, the argument of `write_title`."""
+    texts = calls.statement.otherwise(calls.route).otherwise(calls.path).otherwise(calls.url)
+    details, codes = np.full(rows.size, "", object), texts.codes[rows]
+    used, number = np.unique(codes[codes >= 0], return_inverse=True)
+    details[codes >= 0] = np.array(views.taken(texts.dictionary, used).to_pylist(), object)[number]
+    return details
+
+
+def write_title(name: str, detail: str) -> str:
+    """A span's name; a bare verb gets its path or statement."""
+    if detail and is_bare_method(name) and (url := _URL.match(detail)):
+        detail = url[1] or "/"
+    elif not (detail and name.isalpha()):
+        return name
+    words = detail.split()
+    return " ".join(words if detail.upper().split()[:1] == [name.upper()] else [name, *words])
