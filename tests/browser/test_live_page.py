@@ -84,6 +84,7 @@ def test_the_live_shop_leads_to_the_span_at_fault_and_from_a_stretch_to_its_caus
         follow(page, "Why?")
         suspect = "article:has-text('suspect 1')"
         assert "catalogue · ask price service" in page.inner_text(f"{suspect} h2")
+        assert "UTC" not in page.inner_text("h1")  # where the drag began is not the change's time
         audit(page)
         follow(page, "A bad request", suspect)
         expect(page.get_by_role("treeitem", selected=True)).to_contain_text("ask price service")
@@ -91,6 +92,10 @@ def test_the_live_shop_leads_to_the_span_at_fault_and_from_a_stretch_to_its_caus
 
         follow(page, "Services", "nav")
         audit(page)
+        page.get_by_role("table", name="operations").get_by_text("calls", exact=True).click()
+        follow(page, "SELECT stars", "[aria-label=operations]")
+        assert page.get_by_role("checkbox").count() == len(struck)
+        page.go_back()
         page.locator(".if-wide .node:has(text:text-is('catalogue'))").click()
         expect(page.locator(card)).to_be_visible()
         follow(page, "Status", "nav")
@@ -157,6 +162,12 @@ def test_durations_and_ticks_are_those_of_the_svg_files(admitted):
         lengths,
     )
     assert answers == [[roughly(ns), ticks(ns, 6)] for ns in lengths]
+
+
+def test_sentences_have_durations_of_three_digits(admitted):
+    script = 'async (text) => (await import("/static/kit/format.js")).roundDurations(text)'
+    text = "344.667 ms, 1.999 s to 2.001 s, 999.951 µs to 1.25 s on 10.0.12.151 s1"
+    assert admitted.evaluate(script, text) == "345 ms, 2 s, 1 ms to 1.25 s on 10.0.12.151 s1"
 
 
 def test_an_update_keeps_what_the_user_opened_and_focused(admitted):

@@ -131,7 +131,7 @@ def test_a_search_leads_to_a_comparison_and_back(page, tmp_path):
         box.press("Space")
     follow(page, "Compare the two")
     changes = page.locator("[role=cell]:last-child").all_inner_texts()
-    assert changes == ["+200 ms", *["only A"] * 2, "+200 ms", *["only A"] * 4, "only B"]
+    assert changes == ["+200 ms", *["only A"] * 2, "+200 ms", *["only A"] * 2, "only B"]
     audit(page)
     page.go_back()
     expect(page.get_by_role("checkbox", checked=True)).to_have_count(2)

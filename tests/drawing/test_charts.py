@@ -56,9 +56,7 @@ def contrast(*colours):
 def files_with(pattern, *suffixes):
     paths = (path.relative_to(SOURCE) for path in SOURCE.rglob("*") if path.suffix in suffixes)
     return {
-        path.as_posix()
-        for path in paths
-        if re.search(pattern, (SOURCE / path).read_text("utf-8"))
+        path.as_posix() for path in paths if re.search(pattern, (SOURCE / path).read_text("utf-8"))
     }
 
 

@@ -67,7 +67,8 @@ def test_each_repeated_query_and_each_lost_span_is_marked_in_its_own_trace():
         (mark.flag, names[trace, mark.span_ids[0]]) for trace, own in marks.items() for mark in own
     )
     assert (marked["N+1", "SELECT"], marked["context lost", "GET"]) == (8, 16)
-    lost = document.cards[0]
+    storm, lost, _repeats = document.cards
+    assert storm.code == "pattern.retry_storm"  # of two warnings, the one that slows requests leads
     request, root, *_others = lost.instances[0].spans
     assert lost.culprit == root
     assert root.trace_id != request.trace_id

@@ -92,7 +92,8 @@ def test_the_shares_are_those_of_critical_path():
     }
 
 
-def test_many_operations_are_cut_but_not_the_one_that_fails():
+def test_many_operations_are_cut_but_not_the_one_that_fails(monkeypatch):
+    monkeypatch.setattr("spanproof.topics.speed.critical.overview.ROWS_MAX", 100)
     spans = [Span(0, t * MS, {}, f"job{t}", error=t == 1, trace=t) for t in range(1, 151)]
     report = check(traced(spans), draw=True)
     rows = report.overview.rows

@@ -1,5 +1,6 @@
 """The traces that a report embeds: their contents, their order, and what is left out."""
 
+import gzip
 import pickle
 import random
 import re
@@ -21,6 +22,7 @@ from tests.support.viewer import (
 )
 
 import spanproof
+from spanproof.order.names import Names
 from spanproof.report import html
 from spanproof.report.viewer.trace import excerpt, texts
 
@@ -125,6 +127,16 @@ def test_traces_with_errors_come_before_quiet_ones(monkeypatch):
         span(1, "web", (n, n + 0.5), trace=n, **(FAILED if n > 6 else {})) for n in range(1, 10)
     ]
     assert list(list_names(describe(spans))) == [1, 7, 8, 9]
+
+
+@pytest.mark.parametrize("options", [{}, {"engine": "local", "parts": 2}])
+def test_the_embedded_otlp_keeps_each_span_with_its_service(options, tmp_path):
+    services = ["web", "db", "web", "db", "web"]
+    spans = [span(n, name, (n, 20 - n), n - 1, **FAILED) for n, name in enumerate(services, 1)]
+    (path := tmp_path / "spans.json").write_bytes(write_lines(spans))
+    packed = read_documents(spanproof.check(path, **options).html()).excerpt.otlp
+    names = Names(spanproof.Recording(gzip.decompress(packed)).spans)
+    assert [*map(names, range(5))] == [f"{name} · op{n}" for n, name in enumerate(services, 1)]
 
 
 def test_no_text_can_leave_its_place_in_the_file():

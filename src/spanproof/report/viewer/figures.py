@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from spanproof.drawing.waterfall.figure import service_name, span_name
+from spanproof.drawing.names import service_name, span_name
 from spanproof.findings.durations import plural, roughly
 from spanproof.table.label_words import shorten
 

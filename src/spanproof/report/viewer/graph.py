@@ -11,7 +11,7 @@ from rich.cells import cell_len
 
 from spanproof.drawing.characters import short
 from spanproof.drawing.layers import Box, Edge, Size, arrange
-from spanproof.drawing.waterfall.figure import service_name
+from spanproof.drawing.names import service_name
 from spanproof.findings.durations import plural
 from spanproof.report.viewer.documents import pictures
 from spanproof.report.viewer.documents.pictures import (

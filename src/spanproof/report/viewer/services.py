@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, get_args
 
-from spanproof.drawing.waterfall.figure import service_name, span_name
+from spanproof.drawing.names import service_name, span_name
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.printable import printable
 from spanproof.report.viewer.documents.findings import Level, Location
@@ -62,7 +62,8 @@ def describe_services(
             OperationRow(
                 service_name(row.operation[0]),
                 printable(row.operation[1], _LABEL_MAX) or span_name(""),
-                printable(row.span_name, _LABEL_MAX),
+                min(row.starts_ns + period) // 1000,
+                max(row.starts_ns + period) // 1000 + 1,
                 figures.measure(row.calls, row.errors, row.quantiles_ns),
                 round(row.exclusive_ns / max(overview.total_ns, 1), 6),
             )

@@ -16,7 +16,7 @@ from spanproof.diagnosis.why.model import (
     Suspect,
     Symptom,
 )
-from spanproof.drawing.waterfall.figure import service_name, span_name
+from spanproof.drawing.names import service_name, span_name
 from spanproof.findings.durations import moment, plural, roughly
 from spanproof.findings.printable import printable
 from spanproof.report.viewer.documents.pictures import Tone

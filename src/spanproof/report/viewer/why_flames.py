@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from spanproof.diagnosis.why.model import Diagnosis, Frame
-from spanproof.drawing.waterfall.figure import service_name
+from spanproof.drawing.names import service_name
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.printable import printable
 from spanproof.report.viewer.documents.pictures import Flame, FlameFrame

@@ -6,7 +6,7 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from spanproof.diagnosis.why.model import Diagnosis, Figures, Link
-from spanproof.drawing.waterfall.figure import service_name
+from spanproof.drawing.names import service_name
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.printable import printable
 from spanproof.report.viewer.documents.pictures import Graph, Tone

@@ -139,9 +139,7 @@ class CardStore:
         portrait = msgspec.json.decode(data, type=Portrait)
         card = self._drop_example(portrait) if is_refuted else portrait.card
         if card.n_cases != n_cases and (n_findings < n_cases or card.explains):
-            card.details.append(
-                "These sentences describe one batch of checked spans, not all cases."
-            )
+            card = replace(card, message=f"In its latest batch: {card.message}")
         card = replace(card, n_cases=n_cases, n_instances=max(card.n_instances, n_findings))
         if not times.counts:  # it names no span
             card = replace(

@@ -21,7 +21,7 @@ from spanproof.findings.durations import moment
 from spanproof.findings.histogram import Histogram
 from spanproof.findings.printable import printable
 from spanproof.report.viewer.documents.findings import Card, Findings, Location, Mark
-from spanproof.report.viewer.faults.marks import name_flag, name_level
+from spanproof.report.viewer.faults.marks import name_flag, name_level, rank_harm
 from spanproof.report.viewer.faults.timelines import add_timeline
 from spanproof.serve.judge.cases import CASE, CaseIndex, are_among, parse_ids, spell_ids
 from spanproof.serve.judge.findings import (
@@ -129,7 +129,8 @@ class StoredFaults:
             "SELECT fingerprint, code, severity, any_case FROM cards "  # noqa: S608 - constants
             f"WHERE fingerprint {among} AND NOT is_ignored {_WORST_FIRST}"
         )
-        for row in database.execute(query, (msgspec.json.encode(list(by_fault)).decode(),)):
+        rows = database.execute(query, (msgspec.json.encode(list(by_fault)).decode(),))
+        for row in sorted(rows, key=lambda row: (-row[2], rank_harm(row[1]))):
             yield row, np.concatenate(by_fault[row[0]])
 
     def _find_marks(self, trace_id: str, database: sqlite3.Connection) -> list[Mark]:
@@ -179,13 +180,13 @@ def _list_cards(database: sqlite3.Connection) -> Listing:
     period = execute("SELECT first, last FROM period WHERE first").fetchone()
     cards, n_bytes = {}, 0
     for *_rank, number in sorted(ranks)[:CARDS_MAX]:
-        *order, times, data = execute(
+        severity, *order, times, data = execute(
             "SELECT -severity, first_seen, fingerprint, times, card FROM cards WHERE rowid = ?",
             (number,),
         ).fetchone()
         card = msgspec.json.decode(data, type=Card)
         notes = _describe_gaps(card.id, 0, database)
-        cards[tuple(order)] = add_timeline(
+        cards[severity, rank_harm(card.code), *order] = add_timeline(
             card, msgspec.json.decode(times, type=Histogram), period, notes
         )
         if (n_bytes := n_bytes + len(data)) > CARD_BYTES_MAX:

@@ -73,7 +73,7 @@ def _write_summary(status: Status) -> str:
     spans, points, records = (
         plural(status.received.accepted.get(signal, 0), noun) for signal, noun in nouns.items()
     )
-    summary = f"Since the start: {spans}, {points} and {records} received."
+    summary = f"Since the server started: {spans}, {points} and {records} received."
     if status.checking and (n := status.checking.spans_waiting):
         summary += f" Not yet checked: {plural(n, 'span')}."
     return summary
@@ -119,7 +119,7 @@ def _list_unstored(status: Status) -> Iterator[_Row]:
         yield (
             "plain",
             "evicted",
-            f"retention deleted {spans}, received until {stored.evicted_until}",
+            f"retention deleted {spans}, received until {stored.evicted_until[:19]}Z",
         )
 
 

@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from spanproof.diagnosis.why.headline import write_time_of_day
 from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.findings.durations import plural, unread
 from spanproof.formats.store.reader import StoreReader
@@ -56,7 +57,9 @@ def describe_periods(
         wait_ns = min(arriving.wait_ns, int(task.quiet * 1e9), _WAIT_MAX_NS)
         sleep(wait_ns / 1e9)
         report, arriving = _compare(task, periods, now + wait_ns)
-    why = describe_why(report)
+    # A stretch starts where the user began to drag, which need not be when the change began.
+    when = f" at {write_time_of_day(periods.during[0])}"
+    why = describe_why(replace(report, headline=report.headline.replace(when, "", 1)))
     if not _is_early(report, arriving):
         return why
     headline = (

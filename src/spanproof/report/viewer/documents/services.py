@@ -36,11 +36,15 @@ class CallRow(Struct, frozen=True):
 
 
 class OperationRow(Struct, frozen=True):
-    """`span_name` is a name that its spans have. `share` of the critical paths is from 0 to 1."""
+    """`share` of the critical paths is from 0 to 1.
+
+    `start_us` and `end_us` are the period, widened so that all its spans start within it.
+    """
 
     service: str
     operation: str
-    span_name: str
+    start_us: int
+    end_us: int
     traffic: Traffic
     share: float
 

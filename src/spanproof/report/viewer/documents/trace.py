@@ -107,6 +107,7 @@ class TraceHead(Struct, frozen=True):
     start_us: int
     rows: list[int]
     is_logical: bool
+    is_cut: bool
     marks: list[Mark]
     notes: list[str]
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from spanproof.drawing.waterfall.figure import service_name
+from spanproof.drawing.names import service_name
 from spanproof.findings.durations import roughly
 from spanproof.findings.printable import label, printable, words
 from spanproof.report.groups import Group, advice

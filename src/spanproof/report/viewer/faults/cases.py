@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int64, Mask
-from spanproof.drawing.waterfall.figure import service_name
+from spanproof.drawing.names import service_name
 from spanproof.findings import ROWS_MAX
 from spanproof.findings.histogram import Histogram, add_histograms, count_times
 from spanproof.report.known import services

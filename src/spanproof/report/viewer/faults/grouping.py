@@ -10,6 +10,7 @@ from spanproof.findings import FINDINGS_MAX, Finding, Severity
 from spanproof.findings.cases import Cases
 from spanproof.report.known import fingerprint, services
 from spanproof.report.model import NamedFinding
+from spanproof.report.viewer.faults.marks import rank_harm
 
 _REVERSED: Final = "causality.reversed_edge"
 _SECOND_AT_FAULT: Final = {  # by code, or by code and the evidence's "how"
@@ -118,7 +119,7 @@ def group_faults(
 
 def choose_faults(faults: Sequence[Fault], n_max: int) -> list[Fault]:
     """Worst first. If they are too many, each code still has its first."""
-    ranked = sorted(faults, key=lambda fault: -fault.severity)
+    ranked = sorted(faults, key=lambda fault: (-fault.severity, rank_harm(fault.example.code)))
     firsts = {fault.example.code: fault.id for fault in reversed(ranked)}
     chosen = sorted(ranked, key=lambda fault: firsts[fault.example.code] != fault.id)[:n_max]
     ids = {fault.id for fault in chosen}

@@ -37,3 +37,8 @@ def name_flag(code: str) -> str:
     """A word or two."""
     check, _, name = code.partition(".")
     return _FLAGS.get(code) or _FLAGS.get(check) or printable(label(name or code))
+
+
+def rank_harm(code: str) -> int:
+    """Among findings of one severity: failed calls first, then slow requests, then the rest."""
+    return {"status": 0, "pattern": 1}.get(code.partition(".")[0], 2)

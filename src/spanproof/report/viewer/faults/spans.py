@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int64, distinct
+from spanproof.drawing.names import service_name, span_name
 from spanproof.drawing.spans import SpanLines
-from spanproof.drawing.waterfall.figure import service_name, span_name
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SpanLine
 from spanproof.report.viewer.documents.findings import SpanReference

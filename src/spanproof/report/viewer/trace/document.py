@@ -9,8 +9,8 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.drawing.names import service_name
 from spanproof.drawing.spacetime.places import Columns
-from spanproof.drawing.waterfall.figure import service_name
 from spanproof.drawing.waterfall.siblings import number_shapes
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings.durations import plural
@@ -53,7 +53,7 @@ def describe_traces(
     events = build_events(identity)
     axis = _Axis(events)
     process, processes = _number_processes(recording)
-    moved, clock_notes = _correct_clocks(recording, int(walk[0]))
+    moved, clock_notes = _correct_clocks(recording, depth == 0)
     shift_ns = moved.numbers("spans", _START) - table.numbers("spans", _START)
     notes = list(notes)
     if len(logs) > LOGS_MAX:
@@ -73,6 +73,7 @@ def describe_traces(
                 start_us=int(axis.origin_ns[first]) // 1000,
                 rows=rows.tolist(),
                 is_logical=bool(axis.is_logical[first]),
+                is_cut=bool(n),
                 marks=marks.get(trace_id, []),
                 notes=own + notes,
             )
@@ -153,13 +154,12 @@ def _number_processes(recording: Recording) -> tuple[Int32, list[tuple[str, str]
     return np.array(of_group, np.int32)[number], listed
 
 
-def _correct_clocks(recording: Recording, root: int) -> tuple[Table, list[str]]:
-    """In a single trace the root stays in place, since most spans may be on the wrong clock."""
+def _correct_clocks(recording: Recording, is_root: Mask) -> tuple[Table, list[str]]:
+    """The clock of most roots stays in place, since most spans may be on the wrong one."""
     try:
-        reference = None
-        if recording.identity.n_traces == 1:
-            clocks = recording.order.clocks
-            reference = None if clocks.device[clocks.of[root]] else clocks.names[clocks.of[root]]
+        clocks = recording.order.clocks
+        n_roots = np.bincount(clocks.of[is_root & ~clocks.device[clocks.of]])
+        reference = clocks.names[n_roots.argmax()] if n_roots.size else None
         return without_skew(recording.spans, reference, recording.vouched)
     except TraceError as error:
         return recording.spans, [error.found]
@@ -183,8 +183,9 @@ def _describe_spans(
     kind = np.where((kind > 0) & (kind < len(SpanKind)), kind, 0)
     place = np.argsort(walk)
     above = np.where(depth > 0, place[np.maximum(identity.parent, 0)], -1)
-    key = (identity.service.astype(np.int64) + 1) << 36 | labels.code.astype(np.int64) << 4
-    shapes = number_shapes(above[walk].tolist(), (key | kind << 1 | failed)[walk].tolist())
+    key = (identity.service.astype(np.int64) + 1) << 36 | labels.code.astype(np.int64) << 5
+    key |= kind << 2 | failed << 1 | axis.timed[axis.points.end]
+    shapes = number_shapes(above[walk].tolist(), key[walk].tolist())
     parts = ("attributes", "events", "links")
     dropped = [table.numbers("spans", f"dropped_{part}_count") for part in parts]
     return documents.SpanColumns(
@@ -209,7 +210,7 @@ def _describe_spans(
 def _describe_logs(logs: Logs, texts: Texts) -> documents.LogRecords:
     time = logs.numbers("logs", "time_unix_nano")
     time = np.where(time, time, logs.numbers("logs", "observed_time_unix_nano"))
-    level = (np.clip(logs.numbers("logs", "severity_number"), 0, 24) + 3) // 4
+    level: Integers = (np.clip(logs.numbers("logs", "severity_number"), 0, 24) + 3) // 4
     severity = texts.add_column(logs, "logs", "severity_text")
     body = np.array(texts.add_column(logs, "logs", "event_name"), np.int32)
     body[logs.numbers("bodies", "parent_id")] = texts.add_values(logs.bodies)

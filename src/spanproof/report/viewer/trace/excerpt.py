@@ -9,7 +9,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, Integers
 from spanproof.findings.printable import printable
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.order import build
@@ -44,7 +44,7 @@ def choose_excerpt(
         return None
     weight = _weigh_spans(table)
     sizes = np.bincount(trace, weight)
-    ranked = [
+    ranked: list[Integers] = [
         trace[find_spans(table, "trace_id", list(marks))],
         trace[recording.call_attributes.failed],
         np.flatnonzero(sizes),
@@ -83,7 +83,7 @@ def _weigh_spans(table: Table) -> Int64:
     return 1 + items // _ITEMS_A_SPAN
 
 
-def _cut_trace(trace: Recording, marks: list[Mark], weight: Int64, room: float) -> Int32:
+def _cut_trace(trace: Recording, marks: list[Mark], weight: Int64, Integers, room: float) -> Int32:
     """The rows that it keeps; with each span, its parent."""
     ids = [span_id for mark in marks for span_id in mark.span_ids]
     named = np.flatnonzero(find_spans(trace.spans, "span_id", ids)).tolist()

@@ -16,7 +16,7 @@ from spanproof.table import Table, views
 from spanproof.table.batches import Batches
 from spanproof.table.identity import raw_ids
 from spanproof.table.logs import Logs
-from spanproof.table.parts import compacted, share_scopes, take
+from spanproof.table.parts import compacted, take, take_groups
 
 
 def find_spans(table: Table, column: str, ids: Sequence[str]) -> Mask:
@@ -34,7 +34,10 @@ def find_spans(table: Table, column: str, ids: Sequence[str]) -> Mask:
 
 def select_traces(recording: Recording, chosen: Mask) -> tuple[Table, Logs]:
     """These spans, and the log records of their traces."""
-    spans = compacted(share_scopes(take(recording.spans, np.flatnonzero(chosen))))
+    rows = np.flatnonzero(chosen)
+    # Writers need ascending scopes, which the spans of several parts do not have.
+    run = np.cumsum(np.diff(recording.spans.numbers("spans", "scope")[rows], prepend=-1) != 0)
+    spans = compacted(take_groups(recording.spans, rows, run)[0])
     logs, ids = recording.logs, _read_ids(spans, "spans", "trace_id")
     own = _match_ids(_read_ids(logs, "logs", "trace_id"), ids[ids != b""])
     logs = compacted(take(logs, np.flatnonzero(own & views.valid(logs.logs.column("trace_id")))))
@@ -49,6 +52,7 @@ def _read_ids(table: Batches, batch: str, column: str) -> npt.NDArray[np.bytes_]
 def _match_ids(ids: npt.NDArray[np.bytes_], keys: npt.NDArray[np.bytes_]) -> Mask:
     """Their last eight bytes are compared first, since numbers sort faster than bytes."""
     n_words = ids.itemsize // 8
-    found = np.isin(*(each.view(np.int64)[n_words - 1 :: n_words] for each in (ids, keys)))
+    ends, key_ends = (each.view(np.int64)[n_words - 1 :: n_words] for each in (ids, keys))
+    found = np.isin(ends, key_ends)
     found[found] = np.isin(ids[found], keys)
     return found

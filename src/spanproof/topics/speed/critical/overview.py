@@ -16,8 +16,8 @@ from spanproof.recording import Recording
 from spanproof.recording.derived import Derived
 from spanproof.recording.labelling import analyse_labels
 from spanproof.recording.steps import Sent, Steps, together
-from spanproof.table import views
 from spanproof.table.labels import Labels
+from spanproof.table.schema import TIME_MAX
 from spanproof.topics.speed.critical.calls import Calls, calls_of
 from spanproof.topics.speed.critical.contexts import Contexts, Operation, merge_contexts
 from spanproof.topics.speed.critical.counts import Counts, digest_paths
@@ -35,7 +35,7 @@ from spanproof.topics.speed.critical.report import Frames, Name
 from spanproof.topics.speed.critical.totals import Totals, totals_of
 from spanproof.topics.speed.critical.traffic import QUANTILES, Flows, analyse_traffic
 
-ROWS_MAX: Final = 100
+ROWS_MAX: Final = 500
 _FAILING_MAX: Final = 50  # rows that are kept for their errors, whatever their share
 _FRAMES_MAX: Final = 400
 _DEPTH_MAX: Final = 30
@@ -50,7 +50,7 @@ class OperationRow(NamedTuple):
     errors: int
     quantiles_ns: tuple[int, ...]  # median and 99 % of their durations; empty: none has one
     exclusive_ns: int  # on the critical paths
-    span_name: str  # of its first span
+    starts_ns: tuple[int, int]  # of its first and its last span
 
 
 class Overview(NamedTuple):
@@ -75,7 +75,7 @@ class _Digest(NamedTuple):
     n_timed: Counter[Operation]  # calls that have a duration
     n_waits: int
     contexts: Contexts | None
-    first_spans: dict[Operation, tuple[int, str]]  # position and name
+    starts_ns: dict[Operation, tuple[int, int]]
     period_ns: tuple[int, ...]
 
 
@@ -120,7 +120,7 @@ def _analyse_paths(labels: Derived[Labels], calls: Derived[Calls]) -> Steps[Over
             OperationRow(
                 operation, digest.operations[operation].n_calls, digest.n_errors[operation],
                 quantiles.get(key, ()), digest.operations[operation].exclusive_ns,
-                digest.first_spans[operation][1],
+                digest.starts_ns[operation],
             )
             for operation, key in keys.items()
         ),
@@ -146,20 +146,19 @@ def _digest_part(
         Counter(operations.name(np.bincount(operation, minlength=len(totals.operations)).tolist())),
         int((waits.reason >= 0).sum()),
         totals.contexts(),
-        operations.name(_find_first_spans(totals)),
+        operations.name(_find_starts(totals)),
         _find_period(calls(part)),
     )
     value = Counts.of(totals, n_waiting), digest
     return send_amounts(hash_operations(totals.operations)[operation], duration_ns, value)
 
 
-def _find_first_spans(totals: Totals) -> list[tuple[int, str]]:
-    table = totals.paths.calls.identity.table
-    first = np.full(len(totals.operations), len(table))
-    np.minimum.at(first, totals.label, np.arange(len(table)))
-    codes, names = table.codes("spans", "name")
-    texts = views.taken(names, codes[first]).to_pylist()
-    return list(zip(table.positions[first].tolist(), texts, strict=True))
+def _find_starts(totals: Totals) -> list[tuple[int, int]]:
+    starts = totals.paths.calls.identity.table.numbers("spans", "start_time_unix_nano")
+    first, last = (np.full(len(totals.operations), ns) for ns in (TIME_MAX, 0))
+    np.minimum.at(first, totals.label, starts)
+    np.maximum.at(last, totals.label, starts)
+    return list(zip(first.tolist(), last.tolist(), strict=True))
 
 
 def _find_period(calls: Calls) -> tuple[int, ...]:
@@ -181,7 +180,7 @@ def _merge(one: _Digest | None, other: _Digest | None) -> _Digest | None:
         one.n_timed + other.n_timed,
         one.n_waits + other.n_waits,
         merge_contexts(one.contexts, other.contexts),
-        merge_by_key(one.first_spans, other.first_spans, min),
+        merge_by_key(one.starts_ns, other.starts_ns, lambda a, b: (min(a + b), max(a + b))),
         (min(times), max(times)) if times else (),
     )
 

@@ -92,6 +92,6 @@ function summarise({ spans, head, data }) {
     n_services: new Set(spans.map((span) => span.service)).size,
     n_errors: spans.filter((span) => span.failed).length,
     duration_ns: head.is_logical ? null : last - first,
-    is_partial: head.notes.some((note) => note.startsWith("Left out")),
+    is_partial: head.is_cut,
   };
 }

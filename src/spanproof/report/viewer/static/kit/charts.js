@@ -14,14 +14,23 @@ const STEPS_NS = [
   ...[10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 21600, 43200].map((s) => s * 1e9),
   ...[0, 1, 2, 3, 4, 5].flatMap((power) => [1, 2, 5].map((n) => n * 10 ** power * 864e11)),
 ];
-/** @type {Map<string, string>} */
+/** @type {Map<string, number>} */
 const colours = new Map();
+const taken = new Set();
 
-/** The class of a service's colour, which is the same in all views. @param {string} service */
+/** The class of a service's colour: by its name, or else the next free one. @param {string} service */
 export function colourOf(service) {
-  const colour = colours.get(service) ?? `c${colours.size % N_COLOURS}`;
-  colours.set(service, colour);
-  return colour;
+  let colour = colours.get(service);
+  if (colour === undefined) {
+    if (taken.size === N_COLOURS) taken.clear();
+    colour =
+      [...service].reduce((hash, letter) => (31 * hash + letter.charCodeAt(0)) % 65521, 0) %
+      N_COLOURS;
+    while (taken.has(colour)) colour = (colour + 1) % N_COLOURS;
+    colours.set(service, colour);
+    taken.add(colour);
+  }
+  return `c${colour}`;
 }
 
 /**

@@ -55,19 +55,33 @@ export function formatDuration(ns) {
   return `${formatCount(Math.floor(rounded / size))} ${name}${rest ? ` ${rest} ${lesser}` : ""}`;
 }
 
+/** A check's sentence with its durations to three digits. @param {string} text */
+export function roundDurations(text) {
+  return text
+    .replace(/(?<![\w.])(\d{1,3}\.\d{1,3}) (µs|ms|s)\b/g, (_, n, unit) =>
+      formatDuration(Math.round(n * UNITS_NS[unit])),
+    )
+    .replace(/(?<![\w.])([\d.]+ (?:µs|ms|s)) to \1\b/g, "$1");
+}
+
 /** @param {number} ns */
 export function formatChange(ns) {
   return `${ns > 0 ? "+" : ""}${formatDuration(ns)}`;
 }
 
-/** "250ms" or "1,5 s" in nanoseconds. Throws for anything else. @param {string} text */
+/** "250ms", "1,5 s" or "1m30s" in nanoseconds. Throws for anything else. @param {string} text */
 export function parseDuration(text) {
-  const match = /^(\d+(?:\.\d*|,\d\d?)?|\.\d+) *([a-zµμ]+)$/.exec(text.trim().toLowerCase());
-  const unit = match?.[2].replace(/^[uμ]s$/, "µs").replace(/^m$/, "min") ?? "";
-  if (!match || !Object.hasOwn(UNITS_NS, unit)) {
+  const amount = /(\d{1,20}(?:\.\d{0,20}|,\d\d?)?|\.\d{1,20}) *([nuµμm]?s|min|[mhd]) */g;
+  const lower = text.trim().toLowerCase();
+  if (lower !== "0" && (!lower || lower.replace(amount, ""))) {
     throw new Error(`“${text}” is not a duration such as 250ms or 1.5s`);
   }
-  return Math.round(Number(match[1].replace(",", ".")) * UNITS_NS[unit]);
+  let ns = 0;
+  for (const [, number, unit] of lower.matchAll(amount)) {
+    const size = UNITS_NS[unit.replace(/^[uμ]s$/, "µs").replace(/^m$/, "min")];
+    ns += Number(number.replace(",", ".")) * size;
+  }
+  return Math.round(ns);
 }
 
 /** "2026-03-01T14:05:00.000". @param {number} us */

@@ -1,16 +1,18 @@
 // Two traces side by side, on one scale, with a row for each pair of corresponding spans.
 
 import { addressOf, addressOfSpan, updateAddress } from "../kit/address.js";
-import { colourOf } from "../kit/charts.js";
-import { classes, fill, h } from "../kit/dom.js";
+import { Bars, colourOf, linearScale } from "../kit/charts.js";
+import { classes, fill, h, svg } from "../kit/dom.js";
 import { formatChange, formatCount, plural } from "../kit/format.js";
-import { groupBy } from "../kit/lists.js";
 import { drawChip, drawName, drawNotes, drawSelect } from "../kit/parts.js";
 import { createTable } from "../kit/table.js";
+import { pairSpans } from "./pairing.js";
 import { summarise } from "./view.js";
 
 /** @import { Span, Trace } from "./model.js" */
-/** @typedef {{ span: Span, sides: (Span | undefined)[], depth: number, number: number }} Pair */
+/** @import { Pair } from "./pairing.js" */
+
+const WIDTH = 200; // of the bars' own coordinates
 
 /** @param {import("../main.js").Context} context */
 export async function showComparison({ source, parameters, root, signal }) {
@@ -22,13 +24,15 @@ export async function showComparison({ source, parameters, root, signal }) {
   const pairs = pairSpans(a, b);
   const length = Math.max(a.length, b.length);
   const changeOf = (/** @type {Pair} */ { sides }) =>
-    (sides[1]?.duration ?? 0) - (sides[0]?.duration ?? 0);
+    addDurations(sides[1]) - addDurations(sides[0]);
   const isLarge = (/** @type {Pair} */ pair) => Math.abs(changeOf(pair)) >= length / 20;
   const differs = (/** @type {Pair} */ pair) =>
-    pair.sides[0]?.failed !== pair.sides[1]?.failed || isLarge(pair);
+    pair.sides[0].length !== pair.sides[1].length ||
+    pair.sides[0][0].failed !== pair.sides[1][0].failed ||
+    isLarge(pair);
   /** @param {Pair} pair */
   const drawChange = (pair) => {
-    const [first, second] = pair.sides;
+    const [[first], [second]] = pair.sides;
     if (!first || !second) return drawChip("note", `only ${first ? "A" : "B"}`);
     if (
       first.duration === null ||
@@ -48,15 +52,10 @@ export async function showComparison({ source, parameters, root, signal }) {
     {
       name: "span",
       key: (pair) => pair.number,
-      draw: ({ span, depth }) =>
-        h(
-          "div",
-          { class: "label", style: { "--depth": depth } },
-          drawName(span.service, span.label),
-        ),
+      draw: drawLabel,
     },
-    { name: "A", draw: ({ sides }) => sides[0] && drawSide(a, sides[0], length) },
-    { name: "B", draw: ({ sides }) => sides[1] && drawSide(b, sides[1], length) },
+    { name: "A", draw: ({ sides }) => drawSide(a, sides[0], length) },
+    { name: "B", draw: ({ sides }) => drawSide(b, sides[1], length) },
     { name: "change", width: 5, key: changeOf, draw: drawChange },
   ];
   const choose = (/** @type {string | null} */ only) => (only ? pairs.filter(differs) : pairs);
@@ -70,8 +69,9 @@ export async function showComparison({ source, parameters, root, signal }) {
       table.show(choose(only));
     },
   );
-  const [onlyA, onlyB] = [1, 0].map((side) => pairs.filter((pair) => !pair.sides[side]).length);
-  const counts = `${plural(pairs.length - onlyA - onlyB, "span")} in both, ${formatCount(onlyA)} only in A, ${formatCount(onlyB)} only in B`;
+  const nPaired = pairs.reduce((n, { sides }) => n + Math.min(sides[0].length, sides[1].length), 0);
+  const [onlyA, onlyB] = traces.map((trace) => formatCount(trace.spans.length - nPaired));
+  const counts = `${plural(nPaired, "span")} in both, ${onlyA} only in A, ${onlyB} only in B`;
   const swap = h(
     "a",
     { class: "button", href: addressOf("compare", { a: b.head.id, b: a.head.id }) },
@@ -103,67 +103,43 @@ export async function showComparison({ source, parameters, root, signal }) {
   );
 }
 
-/**
- * In reading order. Below paired parents, the nth span of an operation goes with the nth.
- * @param {Trace} a
- * @param {Trace} b
- */
-function pairSpans(a, b) {
-  /** @type {Pair[][]} */
-  const [pairs, waiting] = [[], []];
-  /** @type {(firsts: Span[], seconds: Span[], depth: number) => void} */
-  const schedule = (firsts, seconds, depth) => {
-    /** @type {Map<Span, Span>} */
-    const partners = new Map();
-    const spare = new Set(seconds);
-    // A label may differ by an id that one trace alone does not reveal as one.
-    for (const field of /** @type {const} */ (["label", "name"])) {
-      const keyOf = (/** @type {Span} */ span) => `${span.service}\n${span[field]}`;
-      const byKey = groupBy([...spare].reverse(), keyOf);
-      for (const span of firsts) {
-        const partner = !partners.has(span) && byKey.get(keyOf(span))?.pop();
-        if (partner && spare.delete(partner)) partners.set(span, partner);
-      }
-    }
-    const own = [
-      ...firsts.map((span) => ({ span, sides: [span, partners.get(span)] })),
-      ...[...spare].map((span) => ({ span, sides: [undefined, span] })),
-    ];
-    for (const pair of own.reverse()) waiting.push({ ...pair, depth, number: 0 });
-  };
-  schedule(a.roots, b.roots, 0);
-  for (let pair = waiting.pop(); pair; pair = waiting.pop()) {
-    pair.number = pairs.push(pair);
-    schedule(pair.sides[0]?.children ?? [], pair.sides[1]?.children ?? [], pair.depth + 1);
-  }
-  return pairs;
+/** @param {Span[]} spans */
+function addDurations(spans) {
+  return spans.reduce((sum, span) => sum + (span.duration ?? 0), 0);
 }
 
 /**
  * @param {Trace} trace
- * @param {Span} span
+ * @param {Span[]} spans
  * @param {number} length
  */
-function drawSide(trace, span, length) {
-  const { start, end, failed, duration } = span;
-  const style = {
-    left: `${(100 * (start ?? 0)) / length}%`,
-    width: `${(100 * (end - (start ?? 0))) / length}%`,
-  };
-  const bar =
-    start !== null &&
-    h("i", { class: classes(failed && "failed", duration === null && "open"), style });
-  const href = addressOfSpan({ trace_id: trace.head.id, span_id: span.id });
-  const amount = h(
-    "span",
-    failed ? "toned error" : "",
-    trace.formatSpan(span),
-    failed && h("span", "unseen", ", failed"),
-  );
+function drawSide(trace, spans, length) {
+  if (!spans.length) return null;
+  const [{ id, label, service, failed, duration }] = spans;
+  const bars = new Bars(linearScale([0, length], [0, WIDTH]), [0, WIDTH]);
+  for (const { start, end } of spans) if (start !== null) bars.add(start, end);
+  const look = classes("bar", colourOf(service), failed && "failed", duration === null && "open");
+  const frame = { height: 10, viewBox: `0 0 ${WIDTH} 10`, preserveAspectRatio: "none" };
+  const text = spans.length > 1 ? trace.format(addDurations(spans)) : trace.formatSpan(spans[0]);
   return h(
     "a",
-    { class: "quiet half", href, title: span.label },
-    amount,
-    h("span", `track ${colourOf(span.service)}`, bar),
+    {
+      class: "quiet half",
+      href: addressOfSpan({ trace_id: trace.head.id, span_id: id }),
+      title: label,
+    },
+    h("span", failed ? "toned error" : "", text, failed && h("span", "unseen", ", failed")),
+    svg("svg", frame, bars.draw(look, 0, 10)),
+  );
+}
+
+/** @param {Pair} pair */
+function drawLabel({ span, sides, depth }) {
+  const counts = [...new Set(sides.map((spans) => formatCount(spans.length)))].join(" → ");
+  return h(
+    "div",
+    { class: "label", style: { "--depth": depth } },
+    sides.some((spans) => spans.length > 1) && drawChip("plain", `${counts} ×`),
+    drawName(span.service, span.label, span.parent?.service === span.service),
   );
 }

@@ -2,7 +2,7 @@
 
 import { addressOf, addressOfSpan } from "../kit/address.js";
 import { fill, h } from "../kit/dom.js";
-import { formatChange, formatClock, formatCount, plural } from "../kit/format.js";
+import { formatChange, formatClock, formatCount, plural, roundDurations } from "../kit/format.js";
 import { findExtent } from "../kit/lists.js";
 import { drawChip, drawDisclosure, drawFacts, drawName } from "../kit/parts.js";
 import { listAttributes, listLogs, listOwned } from "./contents.js";
@@ -36,6 +36,7 @@ export function createDetails(state) {
     const content = state.selected
       ? drawSpan(state, state.selected, logs)
       : [help, drawLogs(trace, logs)];
+    if (element.contains(document.activeElement)) element.focus();
     fill(element, ...content).scrollTop = 0;
   };
   state.listeners.push((change) => (change === "selection" || change === "clocks") && draw());
@@ -54,6 +55,7 @@ function drawSpan(state, span, logs) {
   const { texts, spans, scopes, resources, events, links } = trace.data;
   const { row } = span;
   const [scope, message] = [spans.scope[row], texts[spans.status_message[row]]];
+  const parentId = texts[spans.parent_id[row]] + (span.isOrphan ? " (missing)" : "");
   const critical = span.critical.reduce((sum, [from, to]) => sum + to - from, 0);
   const shift = state.isCorrected ? trace.measureShift(span) : 0;
   const clock = span.startUs === null ? "" : `, at ${formatClock(span.startUs + shift / 1000)} UTC`;
@@ -85,7 +87,7 @@ function drawSpan(state, span, logs) {
         "p",
         `notice ${severity}`,
         h("a", { href: addressOf("findings", { id: finding }) }, code),
-        `: ${message}`,
+        `: ${roundDurations(message)}`,
       ),
     ),
     drawFacts([
@@ -104,7 +106,12 @@ function drawSpan(state, span, logs) {
       ["kind", span.kind],
       ["status", !span.failed && message],
       ["span", span.id],
-      ["parent", texts[spans.parent_id[row]] + (span.isOrphan ? " (missing)" : "")],
+      [
+        "parent",
+        span.parent
+          ? h("button", { class: "link", click: () => state.select(span.parent) }, parentId)
+          : parentId,
+      ],
       ["scope", `${texts[scopes.name[scope]]} ${texts[scopes.version[scope]]}`.trim()],
       [
         "dropped by the SDK",

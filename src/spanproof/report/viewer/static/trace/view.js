@@ -2,7 +2,8 @@
 
 import { addressOf, updateAddress } from "../kit/address.js";
 import { bindKeys, fill, h } from "../kit/dom.js";
-import { formatMoment, plural } from "../kit/format.js";
+import { formatMoment, plural, roundDurations } from "../kit/format.js";
+import { groupBy } from "../kit/lists.js";
 import { drawError, drawName, drawNotes, drawSelect } from "../kit/parts.js";
 import { createDetails } from "./details.js";
 import { createMinimap } from "./minimap.js";
@@ -13,7 +14,7 @@ import { createWaterfall } from "./waterfall.js";
 /** @import { Trace } from "./model.js" */
 
 const ADDRESS_DELAY_MS = 200; // browsers limit how often an address may change
-const MARKS_MAX = 6;
+const DAY_US = 864e8;
 const RELATIONS = {
   before: "ended before",
   chosen: "chosen",
@@ -32,7 +33,7 @@ export async function showTrace({ source, parameters, root, signal }) {
   const isLost = parameters.get("span") && !state.selected;
   const describe = () => {
     fill(summary, summarise(trace), " ", h("code", "", id));
-    const clocks = state.isCorrected ? trace.data.clock_notes : [];
+    const clocks = state.isCorrected ? trace.data.clock_notes.map(roundDurations) : [];
     fill(
       notes,
       drawNotes([
@@ -47,21 +48,8 @@ export async function showTrace({ source, parameters, root, signal }) {
       (blob) => save(blob, `${id}.jsonl`),
       (error) => notes.append(drawError(error)),
     );
-  const findings = marks.slice(0, MARKS_MAX).map(({ severity, flag, message, span_ids }) =>
-    h(
-      "button",
-      {
-        class: `chip ${severity}`,
-        title: message,
-        click: () => state.select(trace.findSpan(span_ids[0])),
-      },
-      flag,
-    ),
-  );
-  const others = h(
-    "a",
-    { href: addressOf("findings", { id: marks.map((mark) => mark.finding).join() }) },
-    `all ${marks.length} findings`,
+  const findings = [...groupBy(marks, (mark) => mark.flag).values()].map((alike) =>
+    drawFlag(state, alike),
   );
   const compare = h(
     "a",
@@ -78,7 +66,6 @@ export async function showTrace({ source, parameters, root, signal }) {
       "tools",
       h("h1", "", drawName(service, title)),
       findings,
-      marks.length > MARKS_MAX && others,
       summary,
       compare,
       h("button", { click: download }, "Download OTLP"),
@@ -93,7 +80,7 @@ export async function showTrace({ source, parameters, root, signal }) {
         "card waterfall",
         createMinimap(state),
         waterfall.element,
-        drawLegend({ critical: "critical path", failed: "error" }),
+        drawLegend({ critical: "critical path", failed: "error", event: "event" }),
       ),
       h(
         "div",
@@ -127,10 +114,27 @@ export async function showTrace({ source, parameters, root, signal }) {
   waterfall.tree.focus({ preventScroll: true });
 }
 
+/**
+ * Each click chooses the span of the next of these findings.
+ * @param {TraceState} state
+ * @param {Doc.Mark[]} marks
+ */
+function drawFlag(state, marks) {
+  const [{ severity, flag, message }] = marks;
+  let next = 0;
+  const click = () => state.select(state.trace.findSpan(marks[next++ % marks.length].span_ids[0]));
+  const properties = { class: `chip ${severity}`, title: roundDurations(message), click };
+  return h("button", properties, marks.length > 1 ? `${marks.length} × ${flag}` : flag);
+}
+
 /** @param {Trace} trace */
 export function summarise({ spans, head, length, format }) {
   const nServices = new Set(spans.map((span) => span.service)).size;
-  const start = head.is_logical ? "no timestamps" : formatMoment(head.start_us);
+  const start = head.is_logical
+    ? "no timestamps"
+    : head.start_us < DAY_US
+      ? "no date"
+      : formatMoment(head.start_us);
   return [format(length), plural(spans.length, "span"), plural(nServices, "service"), start].join(
     " · ",
   );
@@ -192,6 +196,7 @@ function createTools(state, tree) {
       h("button", { click: () => state.zoomTo([0, trace.length]) }, "Fit"),
     ),
     h("label", isShifted ? "button toned warning" : "button", clocks, "Corrected clocks"),
+    h("label", "button widening", h("input", { type: "checkbox", role: "switch" }), "Wide"),
   );
   return { element, field };
 }

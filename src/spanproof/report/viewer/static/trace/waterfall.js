@@ -13,6 +13,7 @@ import { formatCount } from "../kit/format.js";
 import { clamp, findExtent } from "../kit/lists.js";
 import { drawChip, drawName } from "../kit/parts.js";
 import { VirtualList } from "../kit/virtual.js";
+import { listOwned } from "./contents.js";
 
 /** @import { Row, TraceState } from "./state.js" */
 
@@ -24,10 +25,20 @@ export function createWaterfall(state) {
   const axis = h("div", { class: "track", title: "Drag to zoom" });
   const tree = h("div", { class: "tree", role: "tree", "aria-label": "Spans", tabindex: 0 });
   const count = h("div", { class: "label soft", role: "status" });
-  let width = 0;
+  let [width, labelWidth] = [0, 0];
   const list = new VirtualList(tree, ROW_PX, (index) => drawRow(state, index, width));
   const toTime = (/** @type {number} */ x) => linearScale([0, width], state.window)(x);
 
+  // Where even narrow steps leave no room for a deep trace, the shallowest visible row is at the left.
+  let deepest = 0;
+  const indent = () => {
+    const room = 0.42 * labelWidth;
+    const step = clamp(Math.floor(room / deepest), 7, 12);
+    const depths = [...list.drawn.keys()].map((index) => state.rows[index].depth);
+    const [least, most] = findExtent(depths);
+    tree.style.setProperty("--step", `${step}px`);
+    tree.style.setProperty("--base", String(clamp(most - Math.floor(room / step), 0, least)));
+  };
   const pointAtCursor = () => {
     const cursor = tree.querySelector("[aria-selected=true]");
     if (cursor) tree.setAttribute("aria-activedescendant", cursor.id);
@@ -49,15 +60,17 @@ export function createWaterfall(state) {
     );
     list.redraw(state.rows.length);
     if (change === "selection" && state.findCursor() >= 0) list.reveal(state.findCursor());
+    deepest = findExtent(state.rows.map((row) => row.depth))[1] + 1;
+    indent();
     pointAtCursor();
   };
   state.listeners.push(draw);
   watchWidth(axis, (fresh) => {
-    width = fresh;
+    [width, labelWidth] = [fresh, count.offsetWidth];
     draw("selection");
   });
   addBrush(axis, (left, right) => state.zoomTo([toTime(left), toTime(right)]));
-  tree.addEventListener("scroll", pointAtCursor);
+  for (const follow of [indent, pointAtCursor]) tree.addEventListener("scroll", follow);
   tree.addEventListener("click", ({ target, detail }) => {
     if (!(target instanceof Element)) return;
     const row = state.rows[Number(target.closest(".row")?.getAttribute("data-index") ?? -1)];
@@ -74,7 +87,37 @@ export function createWaterfall(state) {
     else state.pan(event.deltaX / width);
   });
   bindTreeKeys(tree, state);
-  return { tree, element: [h("div", "row ruler", count, axis), tree] };
+  return { tree, element: [h("div", "row ruler", count, createDivider(), axis), tree] };
+}
+
+/** Moves the border between the names and the bars. */
+function createDivider() {
+  let percent = innerWidth > 700 ? 50 : 62;
+  const properties = {
+    class: "divider",
+    role: "separator",
+    title: "Width of the names",
+    "aria-orientation": "vertical",
+    tabindex: 0,
+  };
+  const divider = h("div", properties);
+  const moveTo = (/** @type {number} */ target) => {
+    percent = Math.round(clamp(target, 15, 85));
+    divider.setAttribute("aria-valuenow", String(percent));
+    document.body.style.setProperty("--names", `${percent}%`);
+  };
+  divider.addEventListener("pointerdown", (event) => divider.setPointerCapture(event.pointerId));
+  divider.addEventListener("pointermove", ({ pointerId, clientX }) => {
+    const box = divider.parentElement?.getBoundingClientRect();
+    if (box && divider.hasPointerCapture(pointerId))
+      moveTo((100 * (clientX - box.left)) / box.width);
+  });
+  bindKeys(divider, {
+    ArrowLeft: () => moveTo(percent - 5),
+    ArrowRight: () => moveTo(percent + 5),
+  });
+  moveTo(Number.parseFloat(document.body.style.getPropertyValue("--names")) || percent);
+  return divider;
 }
 
 /**
@@ -162,7 +205,11 @@ function drawBars(state, row, width) {
   const { span, repeats } = row;
   const [spans, isClosed] = [repeats ?? [span], state.isOpen(row) === false];
   const x = linearScale(state.window, [0, width]);
-  const [bars, path] = [new Bars(x, [0, width]), new Bars(x, [0, width])];
+  const [bars, path, ticks] = Array.from({ length: 3 }, () => new Bars(x, [0, width]));
+  for (const i of repeats ? [] : listOwned(trace.data.events, span)) {
+    const after = trace.data.events.after_ns[i];
+    if (after !== null && span.start !== null) ticks.add(span.start + after, span.start + after);
+  }
   let total = 0;
   for (const { start, end, duration, index, size } of spans) {
     if (start !== null) bars.add(start, end);
@@ -173,7 +220,8 @@ function drawBars(state, row, width) {
   }
   const left = x(findExtent(spans.map((one) => one.start))[0]);
   const right = span.start === null ? 0 : x(findExtent(spans.map((one) => one.end))[1]);
-  const amount = repeats ? `${trace.format(total)} in all` : trace.formatSpan(span);
+  const amount =
+    repeats && span.duration !== null ? `${trace.format(total)} in all` : trace.formatSpan(span);
   const text = `${right < 0 ? "← " : ""}${amount}${left > width + 1 ? " →" : ""}`;
   const room = CHARACTER_PX * text.length + 6;
   const isInside = right + room >= width && left <= room;
@@ -194,6 +242,7 @@ function drawBars(state, row, width) {
       { height: ROW_PX, "aria-hidden": true },
       bars.draw(look, 5, 14),
       path.draw("critical", 10.5, 3),
+      ticks.draw("event", 2, 20),
     ),
     h("span", { class: classes("amount", isInside && "inside"), style }, text),
   ];

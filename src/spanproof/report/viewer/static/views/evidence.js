@@ -3,7 +3,7 @@
 import { addressOfSpan } from "../kit/address.js";
 import { colourOf } from "../kit/charts.js";
 import { classes, h, svg } from "../kit/dom.js";
-import { formatDuration, formatMoment, plural } from "../kit/format.js";
+import { formatDuration, formatIso, formatMoment, plural } from "../kit/format.js";
 import { findExtent } from "../kit/lists.js";
 import { drawChip, drawName } from "../kit/parts.js";
 
@@ -93,5 +93,10 @@ export function drawTimeline({ start_us, step_us, counts }) {
     viewBox: `0 0 ${counts.length} 1`,
     preserveAspectRatio: "none",
   };
-  return svg("svg", properties, columns);
+  const length = counts.length * step_us;
+  const [from, to] = length > 864e8 ? [0, 10] : [11, length > 2e6 ? 19 : 23];
+  const ends = [start_us, start_us + length].map((us) =>
+    h("span", "", formatIso(us).slice(from, to)),
+  );
+  return h("div", "", svg("svg", properties, columns), h("div", "ends soft", ends));
 }

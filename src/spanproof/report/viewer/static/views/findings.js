@@ -3,7 +3,7 @@
 import { poll, Server } from "../data/server.js";
 import { addressOf, addressOfSpan } from "../kit/address.js";
 import { fill, h, patch } from "../kit/dom.js";
-import { formatDuration, formatPeriod, plural } from "../kit/format.js";
+import { formatDuration, formatPeriod, plural, roundDurations } from "../kit/format.js";
 import { groupBy } from "../kit/lists.js";
 import {
   drawChip,
@@ -68,7 +68,7 @@ function drawPage({ source, parameters }, findings, error) {
     h(
       "div",
       `banner ${findings.tone}`,
-      h("h1", { "aria-live": "polite" }, findings.title),
+      h("h1", { "aria-live": "polite" }, roundDurations(findings.title)),
       h("p", "soft", findings.summary),
       drawCaveats(findings.caveats),
     ),
@@ -77,9 +77,7 @@ function drawPage({ source, parameters }, findings, error) {
     findings.most_time && h("p", "card pad", h("b", "", "Most time: "), findings.most_time),
     drawn,
     drawNotes([findings.left_out]),
-    !findings.cards.length &&
-      (isLive ? !findings.is_empty : source.traces.length > 0) &&
-      drawNextSteps(),
+    (isLive ? !findings.is_empty : source.traces.length > 0) && drawNextSteps(isLive),
     findings.diagrams.length > 0 && drawSection("Threads", "", findings.diagrams.map(drawDiagram)),
   );
 }
@@ -95,17 +93,15 @@ function drawCaveats(caveats) {
   return [...lines, drawDisclosure(`${rest.length} more: ${[...words].join(", ")}`, rest)];
 }
 
-function drawNextSteps() {
+/** @param {boolean} isLive */
+function drawNextSteps(isLive) {
   const services = h("a", { href: addressOf("services") }, "where the time goes");
-  return h(
-    "p",
-    "more",
-    "See ",
-    services,
-    ", or ",
-    h("a", { href: addressOf("search") }, "search the traces"),
-    ".",
+  const search = h(
+    "a",
+    { href: addressOf("search") },
+    isLive ? "select a slow stretch and ask why" : "search the traces",
   );
+  return h("p", "more", "Slow without a finding? See ", services, ", or ", search, ".");
 }
 
 /**
@@ -126,8 +122,8 @@ function drawCard(card, isLive) {
     "div",
     "",
     h("div", "", drawChip(card.severity, card.severity), " ", h("code", "soft", card.code)),
-    h("h2", "", card.message),
-    card.details.map((detail) => h("p", "", detail)),
+    h("h2", "", roundDurations(card.message)),
+    card.details.map((detail) => h("p", "", roundDurations(detail))),
     card.advice && h("p", "", h("b", "", "help: "), card.advice),
     h("div", "cases", timeline && drawTimeline(timeline), count),
     drawNotes([timeline?.note ?? ""]),

@@ -8,18 +8,25 @@ import { drawNotes } from "../kit/parts.js";
 
 const LINE_PX = 14;
 
-/** A node or edge leads to its findings, or else a node to its traces. @param {Doc.Graph} graph */
-export function drawGraph({ wide, narrow }) {
+/**
+ * A node or edge leads to its findings, or else a node to its traces.
+ * @param {Doc.Graph} graph
+ * @param {boolean} hasTraces
+ */
+export function drawGraph({ wide, narrow }, hasTraces = true) {
   return h(
     "div",
     "graph",
-    h("div", "if-wide", drawLayout(wide)),
-    h("div", "if-narrow", drawLayout(narrow)),
+    h("div", "if-wide", drawLayout(wide, hasTraces)),
+    h("div", "if-narrow", drawLayout(narrow, hasTraces)),
   );
 }
 
-/** @param {Doc.GraphLayout} layout */
-function drawLayout({ width, height, nodes, edges, left_out }) {
+/**
+ * @param {Doc.GraphLayout} layout
+ * @param {boolean} hasTraces
+ */
+function drawLayout({ width, height, nodes, edges, left_out }, hasTraces) {
   const locate = (/** @type {string[]} */ ids) =>
     ids.length > 0 && addressOf("findings", { id: ids.join() });
   const arrows = edges.map((edge) => {
@@ -35,7 +42,8 @@ function drawLayout({ width, height, nodes, edges, left_out }) {
     );
   });
   const boxes = nodes.map(({ service, box, lines, title, tone, findings, is_inferred }) => {
-    const href = locate(findings) || (!is_inferred && addressOf("search", { service }));
+    const href =
+      locate(findings) || (hasTraces && !is_inferred && addressOf("search", { service }));
     return svg(
       href ? "a" : "g",
       { href, class: classes("node", tone, is_inferred && "dashed") },

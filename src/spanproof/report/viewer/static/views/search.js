@@ -230,6 +230,8 @@ function drawQuestion(source, [during, before], isFiltered, clear) {
           `spanproof why ${source.files} --at ${formatIso(start)}Z --window ${Math.ceil((end - start) / 1e6)}s`,
         ),
     h("a", { class: "button", href: zoom }, "Zoom in"),
+    source instanceof Server &&
+      h("a", { class: "button", href: addressOf("services", { start, end }) }, "Its services"),
     h("button", { click: clear }, "Clear"),
     h("span", "soft", `${formatDuration(1000 * (end - start))} from ${formatMoment(start)}`),
     isFiltered &&

@@ -51,7 +51,8 @@ function measure(name, read, format) {
 
 /** @param {import("../main.js").Context} context */
 export async function showServices({ source, parameters, root, signal }) {
-  const lookback = parameters.get("lookback") ?? "15m";
+  const [start, end] = [parameters.get("start"), parameters.get("end")];
+  const lookback = start || end ? null : (parameters.get("lookback") ?? "15m");
   const choices = Object.entries(PERIODS).map(([value, text]) => {
     const click = () => navigate(addressOf("services", { lookback: value }));
     return h("button", { click, "aria-pressed": String(value === lookback) }, text);
@@ -71,7 +72,7 @@ export async function showServices({ source, parameters, root, signal }) {
   );
   fill(root, head, drawWaiting("Reading the spans of this period"));
   const { start_us, end_us, graph, services, calls, operations, flame, notes } =
-    await source.readServices({ lookback }, signal);
+    await source.readServices({ lookback, start, end }, signal);
   if (start_us !== null && end_us !== null) fill(period, formatPeriod(start_us, end_us));
   fill(
     root,
@@ -129,10 +130,13 @@ function drawOperations(operations) {
     {
       name: "operation",
       key: (row) => `${row.service} ${row.operation}`,
-      draw: ({ service, operation, span_name }) =>
+      draw: ({ service, operation, start_us: start, end_us: end }) =>
         h(
           "a",
-          { class: "quiet", href: addressOf("search", { service, operation: span_name }) },
+          {
+            class: "quiet",
+            href: addressOf("search", { service, operation, match: "label", start, end }),
+          },
           drawName(service, operation),
         ),
     },

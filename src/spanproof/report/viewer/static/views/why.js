@@ -1,5 +1,6 @@
 // The answer of `why`: what changed between two periods, and where it began.
 
+import { Server } from "../data/server.js";
 import { addressOf, addressOfSpan } from "../kit/address.js";
 import { drawTicks, listLogTicks, logScale } from "../kit/charts.js";
 import { fill, h, svg, watchWidth } from "../kit/dom.js";
@@ -19,11 +20,16 @@ import { drawFlame, drawGraph, shadeOf } from "./graph.js";
 /** @import { Column } from "../kit/table.js" */
 /** @import { Content } from "../kit/dom.js" */
 
+/** So that Back from an example need not wait. @type {{ question: string, why: Doc.Why } | null} */
+let last = null;
+
 /** @param {import("../main.js").Context} context */
-export async function showWhy({ source, parameters, root, signal }) {
+export async function showWhy({ source, parameters, root, signal, isReturn }) {
   fill(root, drawWaiting("Comparing the two periods"));
   const asked = [...parameters].filter(([name]) => !name.startsWith("sort-"));
-  const why = await source.readWhy(Object.fromEntries(asked), signal);
+  const known = isReturn && last?.question === String(asked) && last.why;
+  const why = known || (await source.readWhy(Object.fromEntries(asked), signal));
+  last = { question: String(asked), why };
   const { before, during, graph, durations, flames } = why;
   const direction = `${before.name} → ${during.name}`;
   const periods = [before, during].map(({ name, times, counts }) =>
@@ -47,7 +53,7 @@ export async function showWhy({ source, parameters, root, signal }) {
       drawSection(
         "Calls",
         "",
-        drawGraph(graph),
+        drawGraph(graph, source instanceof Server),
         h("div", "pad", drawNotes([why.graph_caption])),
         links,
       ),
