@@ -73,7 +73,7 @@ def test_each_repeated_query_and_each_lost_span_is_marked_in_its_own_trace():
     assert lost.culprit == root
     assert root.trace_id != request.trace_id
     assert all(names[span.trace_id, span.span_id] == span.name for span in (request, root))
-    assert (locations[0].services, locations[0].calls) == (["web"], [("web", "catalogue")])
+    assert (locations[1].services, locations[1].calls) == (["web"], [("web", "catalogue")])
 
 
 def test_the_cases_of_a_clock_are_the_findings_that_it_explains():

@@ -13,9 +13,9 @@ from spanproof import Recording
 from spanproof.report.viewer.documents.findings import Location
 from spanproof.report.viewer.documents.services import Services
 from spanproof.report.viewer.services import describe_services
-from spanproof.serve.views import services_sample
-from spanproof.serve.views.services import ServicesRoute
-from spanproof.serve.views.services_summary import answer_question
+from spanproof.serve.views.services import sample as services_sample
+from spanproof.serve.views.services.route import ServicesRoute
+from spanproof.serve.views.services.summary import answer_question
 from spanproof.serve.web import Request
 from spanproof.serve.why.task import Task
 from spanproof.serve.workers import Workers

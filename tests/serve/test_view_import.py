@@ -13,8 +13,8 @@ from tests.support.queries import count_contents, open_store
 import spanproof
 from spanproof.serve.access import Access
 from spanproof.serve.protocol import Limits, Receiver
-from spanproof.serve.views import import_conversion
-from spanproof.serve.views.importing import ImportRoute
+from spanproof.serve.views.importing import conversion as import_conversion
+from spanproof.serve.views.importing.route import ImportRoute
 from spanproof.serve.web import FILE_TYPE, IMPORT_PATH, Request
 from spanproof.serve.workers import Workers
 

@@ -13,9 +13,11 @@ from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
 from spanproof.report.viewer.services import describe_services
 from spanproof.serve.api.parameters import read_view_search
-from spanproof.serve.views import search, search_batches, search_traces
-from spanproof.serve.views.services import Question
-from spanproof.serve.views.services_summary import summarize_period
+from spanproof.serve.views.search import batches as search_batches
+from spanproof.serve.views.search import route as search
+from spanproof.serve.views.search import traces as search_traces
+from spanproof.serve.views.services.route import Question
+from spanproof.serve.views.services.summary import summarize_period
 from spanproof.serve.web import Request
 from spanproof.serve.why.task import Task
 

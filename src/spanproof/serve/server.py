@@ -25,10 +25,11 @@ from spanproof.serve.listening import listen
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.site import Routes
 from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
-from spanproof.serve.views import search, services
 from spanproof.serve.views.findings import StoredFaults
-from spanproof.serve.views.importing import ImportRoute
-from spanproof.serve.views.search_traces import SUMMARIES_PATH, answer_summaries
+from spanproof.serve.views.importing.route import ImportRoute
+from spanproof.serve.views.search import route as search
+from spanproof.serve.views.search.traces import SUMMARIES_PATH, answer_summaries
+from spanproof.serve.views.services import route as services
 from spanproof.serve.views.trace import TRACE_PATH, TraceRoute
 from spanproof.serve.web import IMPORT_PATH, Site, json_response
 from spanproof.serve.why.route import WhyRoute

@@ -83,7 +83,7 @@ def _weigh_spans(table: Table) -> Int64:
     return 1 + items // _ITEMS_A_SPAN
 
 
-def _cut_trace(trace: Recording, marks: list[Mark], weight: Int64, Integers, room: float) -> Int32:
+def _cut_trace(trace: Recording, marks: list[Mark], weight: Int64, room: float) -> Int32:
     """The rows that it keeps; with each span, its parent."""
     ids = [span_id for mark in marks for span_id in mark.span_ids]
     named = np.flatnonzero(find_spans(trace.spans, "span_id", ids)).tolist()

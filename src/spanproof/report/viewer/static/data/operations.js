@@ -1,4 +1,4 @@
-// Which spans of a report have an operation as their name or label, as in search_labels.py.
+// Which spans of a report have an operation as their name or label, as in search/labels.py.
 // The report's traces are labelled on their own, so a label may lack ids that the whole input shows.
 
 import { listAttributes } from "../trace/contents.js";

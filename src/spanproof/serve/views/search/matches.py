@@ -23,15 +23,15 @@ from spanproof.serve.api.matching import (
 from spanproof.serve.api.parameters import Search
 from spanproof.serve.api.summary import UNKNOWN_SERVICE
 from spanproof.serve.api.traces import decode_requests
-from spanproof.serve.views import search_labels
-from spanproof.serve.views.search_batches import (
+from spanproof.serve.views.search import labels as search_labels
+from spanproof.serve.views.search.batches import (
     UNKNOWN,
     choose_best,
     find_ids,
     measure_spans,
     read_ids,
 )
-from spanproof.serve.views.search_traces import TraceFetcher
+from spanproof.serve.views.search.traces import TraceFetcher
 from spanproof.table import Table, views
 from spanproof.table.calls import CallAttributes
 from spanproof.table.hashes import hash_columns, id_words

@@ -13,7 +13,7 @@ from spanproof.recording import Recording
 from spanproof.report.viewer.documents.search import TraceSummary
 from spanproof.serve.api.parameters import read_trace_ids
 from spanproof.serve.api.traces import decode_requests
-from spanproof.serve.views.search_batches import (
+from spanproof.serve.views.search.batches import (
     UNKNOWN,
     find_ids,
     measure_spans,

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 PATH: Final = "/api/view/services"
 LOOKBACK: Final = "15m"
-_SUMMARIZE: Final = "spanproof.serve.views.services_summary:answer_question"
+_SUMMARIZE: Final = "spanproof.serve.views.services.summary:answer_question"
 _CACHED_MAX: Final = 8
 
 

@@ -31,8 +31,8 @@ from spanproof.formats.store.segments import MAGIC
 from spanproof.report.viewer.documents.search import Imported
 from spanproof.serve.judge.window import WEIGHT_MAX
 from spanproof.serve.limits import Limits
-from spanproof.serve.views.import_ids import make_storable
-from spanproof.serve.views.importing import Converted
+from spanproof.serve.views.importing.ids import make_storable
+from spanproof.serve.views.importing.route import Converted
 from spanproof.serve.web import Response, error_response
 from spanproof.table import Table
 from spanproof.table.mixed import Mixed

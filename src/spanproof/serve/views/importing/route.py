@@ -14,7 +14,7 @@ from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.serve.workers import WorkerError, Workers
 
 SECONDS_MAX: Final = 120
-_CONVERT: Final = "spanproof.serve.views.import_conversion:convert_file"
+_CONVERT: Final = "spanproof.serve.views.importing.conversion:convert_file"
 
 
 class Converted(NamedTuple):

@@ -21,7 +21,7 @@ from spanproof.report.viewer.documents.search import Hit, Hits
 from spanproof.serve.api.budget import Deadline
 from spanproof.serve.api.matching import match_times
 from spanproof.serve.api.parameters import Search, read_view_search
-from spanproof.serve.views.search_batches import (
+from spanproof.serve.views.search.batches import (
     UNKNOWN,
     choose_best,
     find_ids,
@@ -30,15 +30,15 @@ from spanproof.serve.views.search_batches import (
     measure_spans,
     read_traces,
 )
-from spanproof.serve.views.search_labels import write_title
-from spanproof.serve.views.search_matches import (
+from spanproof.serve.views.search.labels import write_title
+from spanproof.serve.views.search.matches import (
     MATCH,
     NO_NAME,
     NO_SERVICE,
     find_matches,
     list_search_bytes,
 )
-from spanproof.serve.views.search_traces import TraceFetcher
+from spanproof.serve.views.search.traces import TraceFetcher
 from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.table.hashes import hash_columns
 from spanproof.table.schema import TIME_MAX

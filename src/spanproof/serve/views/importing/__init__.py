@@ -1,0 +1,1 @@
+"""`/api/import`: a file in any format → stored requests."""

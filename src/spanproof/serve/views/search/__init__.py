@@ -1,0 +1,1 @@
+"""`/api/view/search`: traces of the whole store, step by step."""

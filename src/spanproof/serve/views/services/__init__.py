@@ -1,0 +1,1 @@
+"""`/api/view/services`: the traffic of a period, from a sample if it is large."""
