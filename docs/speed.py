@@ -14,6 +14,8 @@ from cells import code, table
 FIGURES: Final = Path(__file__).parents[1] / "benchmarks/figures.json"
 FASTER: Final = "as fast"
 LONGER: Final = "as long"
+_SMALL_STORE: Final = "a fiftieth of the spans: {1}"
+_WITH_FIRST: Final = "{0}; the first time {2}"
 _DISCARDING: Final = "rotel, discarding them: {1}"
 
 
@@ -100,12 +102,35 @@ SECTIONS: Final = (
                 "highest load", "rotel, discarding the same load: {1}", LONGER, "{0} at {2}"),
             Row("serve_latency", 1, "The same by gRPC", "rotel: {1}", LONGER, "{0} at {2}"),
             Row("serve_large", 0, "Get a trace by its id among 10,000,000 spans",
-                "a fiftieth of the spans: {1}", LONGER),
+                _SMALL_STORE, LONGER),
             Row("serve_large", 1, "Memory after 10,000,000 spans", "after a tenth: {1}",
                 "as large"),
         ),
         "Eight connections send the shop's spans, 512 a request. Processor time and memory are "
         "those of all of a server's processes. The senders share its two cores.",
+    ),
+    Section(
+        "The server's page",
+        (
+            Row("page", 0, "Show the findings, with 10,000,000 spans stored and checked",
+                _SMALL_STORE, LONGER, _WITH_FIRST),
+            Row("page", 1, "Show the services of the last 15 minutes", _SMALL_STORE, LONGER),
+            Row("page", 2, "The same for all time, from a sample", _SMALL_STORE, LONGER),
+            Row("page", 3, "Search for one service's errors: first hits", _SMALL_STORE, LONGER),
+            Row("page", 4, "The same: all 10,000,000 spans searched", _SMALL_STORE, LONGER),
+            Row("page", 5, "Open a trace of 50,000 spans, with all rows listed",
+                "Jaeger: {1}; the first time {3}", LONGER, _WITH_FIRST),
+            Row("page", 6, "Scroll it by 100 pixels a frame: median / 95th percentile / worst "
+                "frame", "Jaeger: {1}", LONGER),
+            Row("page", 7, "The same by 20,000 pixels, as when dragging the scroll bar",
+                "Jaeger: {1}", LONGER),
+        ),
+        "Times run from navigation to paint in Chromium, at 1280 × 800, with empty caches and no "
+        "GPU. The servers share its two cores and are otherwise idle. The spans are those of the "
+        "demo's faulty shop, checked for causality, structure, skew, status and requests. The "
+        "ratios of scrolling compare mean frames; the best possible frame takes 17 ms. Jaeger is "
+        "version 1.31 of 2022, with its store in memory; later versions were not measured. The "
+        "benchmark needs `chromium` and conda-forge's `jaeger-all-in-one` on the `PATH`.",
     ),
     Section(
         "Recording and checking Python programs",

@@ -5,7 +5,6 @@ from __future__ import annotations
 import inspect
 import os
 import re
-import shutil
 import subprocess
 import sys
 from importlib import import_module
@@ -13,6 +12,7 @@ from pathlib import Path
 from urllib.parse import quote_plus, unquote, urlsplit
 
 import pytest
+from tests.support.browser import CHROMIUM, open_page, running_browser
 from tests.support.docs import import_script
 from tests.support.paths import ROOT
 
@@ -119,23 +119,15 @@ def test_the_site_publishes_no_script_of_the_generator(site: Path) -> None:
     assert [path for path in site.rglob("*.py") if path.read_bytes() in scripts] == []
 
 
-@pytest.mark.skipif(not shutil.which("chromium"), reason="install Chromium")
-@pytest.mark.parametrize(
-    ("query", "wanted"),
-    [
-        ("N+1", {"docs/requests.html", "docs/findings/pattern.n_plus_one.html"}),
-        ("deadlock", {"docs/hangs.html", "docs/races.html"}),
-        ("unknown", {"docs/verdicts.html"}),
-    ],
-)
-def test_the_search_ranks_the_right_page_near_the_top(
-    site: Path, tmp_path: Path, query: str, wanted: set[str]
-) -> None:
-    options = ["--headless", "--no-sandbox", "--disable-background-networking", "--dump-dom"]
-    options += [f"--user-data-dir={tmp_path}", "--virtual-time-budget=10000"]
-    address = f"{(site / 'search.html').as_uri()}?q={quote_plus(query)}"
-    html = subprocess.run(
-        [shutil.which("chromium"), *options, address], capture_output=True, check=True, timeout=120
-    ).stdout
-    links = bs4.BeautifulSoup(html, "html.parser").select("ul.search > li > a")
-    assert wanted <= {urlsplit(link["href"]).path for link in links[:4]}
+@pytest.mark.skipif(not CHROMIUM, reason="install Chromium")
+def test_the_search_ranks_the_right_page_near_the_top(site: Path) -> None:
+    with running_browser() as browser:
+        page = open_page(browser)
+        for query, wanted in {
+            "N+1": {"docs/requests.html", "docs/findings/pattern.n_plus_one.html"},
+            "deadlock": {"docs/hangs.html", "docs/races.html"},
+            "unknown": {"docs/verdicts.html"},
+        }.items():
+            page.goto(f"{(site / 'search.html').as_uri()}?q={quote_plus(query)}")
+            links = page.locator("ul.search > li > a")
+            assert wanted <= {urlsplit(links.nth(i).get_attribute("href")).path for i in range(4)}

@@ -202,7 +202,7 @@ def _describe_spans(
         process=process.tolist(),
         scope=table.numbers("spans", "scope").tolist(),
         failed=failed.astype(np.int8).tolist(),
-        n_dropped=np.sum(dropped, axis=0, dtype=np.int64).tolist(),
+        n_dropped=np.array(dropped, np.int64).sum(axis=0).tolist(),
         duration_ns=axis.measure(np.arange(len(table)), axis.points.end),
     )
 
@@ -210,7 +210,7 @@ def _describe_spans(
 def _describe_logs(logs: Logs, texts: Texts) -> documents.LogRecords:
     time = logs.numbers("logs", "time_unix_nano")
     time = np.where(time, time, logs.numbers("logs", "observed_time_unix_nano"))
-    level: Integers = (np.clip(logs.numbers("logs", "severity_number"), 0, 24) + 3) // 4
+    level = (np.clip(logs.numbers("logs", "severity_number"), 0, 24) + 3) // 4
     severity = texts.add_column(logs, "logs", "severity_text")
     body = np.array(texts.add_column(logs, "logs", "event_name"), np.int32)
     body[logs.numbers("bodies", "parent_id")] = texts.add_values(logs.bodies)

@@ -92,7 +92,7 @@ export function createWaterfall(state) {
 
 /** Moves the border between the names and the bars. */
 function createDivider() {
-  let percent = innerWidth > 700 ? 50 : 62;
+  let percent = 50;
   const properties = {
     class: "divider",
     role: "separator",
