@@ -14,7 +14,7 @@ export class Span {
   critical = [];
   /** On the trace's axis. A span that never ended reaches to its end. @type {number | null} */
   start = null;
-  end = 0;
+  end = Number.NaN; // after an integer, V8 would rebuild every span when it is placed
   size = 1; // with its descendants
   hasErrorBelow = false;
   /** A finding in one of its descendants. @type {Doc.Mark | undefined} */
@@ -73,7 +73,11 @@ export class Trace {
       this.spans.push(span);
       this.byRow.set(row, span);
     });
-    const byId = groupBy(head.marks.length ? this.spans : [], (span) => span.id);
+    const marked = new Set(head.marks.flatMap((mark) => mark.span_ids));
+    const byId = groupBy(
+      this.spans.filter((span) => marked.has(span.id)),
+      (span) => span.id,
+    );
     for (const mark of head.marks) {
       for (const span of new Set(mark.span_ids.flatMap((id) => byId.get(id) ?? [])))
         span.marks.push(mark);
@@ -121,7 +125,7 @@ export class Trace {
       const start = starts[span.row];
       span.start = start === null ? null : start - first;
       span.end = (span.start ?? 0) + (span.duration ?? 0);
-      span.critical = [];
+      span.critical.length = 0;
     }
     this.length = Math.max(findExtent(this.spans.map((span) => span.end))[1], 1);
     for (const span of this.spans) if (span.duration === null) span.end = this.length;

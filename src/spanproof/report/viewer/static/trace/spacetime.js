@@ -20,7 +20,7 @@ import { drawNotes } from "../kit/parts.js";
 
 const [LEFT, TOP, LANE_PX, BAR_PX, GAP_PX] = [92, 22, 9, 7, 16];
 const LANES_MAX = 5; // further spans share the last one
-const PROCESSES_MAX = 300;
+const PROCESSES_MAX = 10_000;
 const ARROWS_MAX = 200;
 
 /** @param {TraceState} state */
@@ -34,7 +34,7 @@ export function createSpaceTime(state) {
     notes,
   );
   let layout = layOut(trace);
-  let width = 0;
+  let [width, drawnAt] = [0, 0];
   const toTime = (/** @type {number} */ x) => linearScale([LEFT, width - 8], state.window)(x);
 
   function draw() {
@@ -42,12 +42,14 @@ export function createSpaceTime(state) {
     const x = linearScale(state.window, [LEFT, width - 8]);
     const ticks = listDurationTicks(state.window, (width - LEFT) / 90, trace.format);
     const { arrows, nHidden } = drawArrows(state, layout, x);
+    drawnAt = element.scrollTop;
+    const lines = layout.lines.filter((line) => Math.abs(line.top - drawnAt) < innerHeight);
     const picture = svg(
       "svg",
       { class: "chart", height: layout.height, "aria-hidden": true },
-      layout.lines.map((line, i) => drawLineName(trace, line, i)),
+      lines.map((line) => drawLineName(trace, line)),
       drawTicks(ticks, x, { top: TOP - 4, bottom: layout.height, label: 14, width }),
-      drawSpans(state, layout, x),
+      drawSpans(state, { ...layout, lines }, x),
       svg(
         "svg",
         {
@@ -108,6 +110,10 @@ export function createSpaceTime(state) {
     ArrowLeft: move(0, -1),
     ArrowRight: move(0, 1),
   });
+  element.addEventListener(
+    "scroll",
+    () => Math.abs(element.scrollTop - drawnAt) > innerHeight / 2 && draw(),
+  );
   const reveal = () => {
     const top = state.selected && layout.tops[state.selected.index];
     if (top)
@@ -147,7 +153,7 @@ function layOut(trace) {
   ];
   const tops = new Uint32Array(trace.spans.length);
   let bottom = TOP;
-  const lines = processes.slice(0, PROCESSES_MAX).map(([process, spans]) => {
+  const lines = processes.slice(0, PROCESSES_MAX).map(([process, spans], number) => {
     const top = bottom;
     /** @type {{ top: number, end: number, spans: Span[] }[]} */
     const lanes = [];
@@ -160,7 +166,7 @@ function layOut(trace) {
       tops[span.index] = lanes[at].top;
     }
     bottom += Math.max(lanes.length, 2) * LANE_PX + GAP_PX;
-    return { process, spans, lanes, top, height: bottom - top };
+    return { number, process, spans, lanes, top, height: bottom - top };
   });
   return { lines, tops, height: bottom, nHidden: processes.length - lines.length };
 }
@@ -168,9 +174,8 @@ function layOut(trace) {
 /**
  * @param {Trace} trace
  * @param {Layout["lines"][number]} line
- * @param {number} number
  */
-function drawLineName(trace, { process, top, height }, number) {
+function drawLineName(trace, { process, top, height, number }) {
   const [service, detail] = trace.data.processes[process];
   return [
     number % 2 === 0 && svg("rect", { class: "baseline", y: top, width: "100%", height }),

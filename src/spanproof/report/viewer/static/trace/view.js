@@ -59,6 +59,8 @@ export async function showTrace({ source, parameters, root, signal }) {
   const waterfall = createWaterfall(state);
   const tools = createTools(state, waterfall.tree);
   root.classList.add("trace");
+  document.body.classList.add("tracing");
+  signal.addEventListener("abort", () => document.body.classList.remove("tracing"));
   fill(
     root,
     h(
@@ -171,6 +173,14 @@ function createTools(state, tree) {
   const isShifted = new Set(trace.spans.map((span) => trace.measureShift(span))).size > 1;
   const clocks = h("input", { type: "checkbox", role: "switch", checked: state.isCorrected });
   clocks.addEventListener("change", () => state.setClocks(clocks.checked));
+  const { classList } = document.body;
+  const change = () => classList.toggle("wide");
+  const wide = h("input", {
+    type: "checkbox",
+    role: "switch",
+    checked: classList.contains("wide"),
+    change,
+  });
   state.listeners.push(() => {
     field.value = options.find;
     only.value = options.only;
@@ -196,7 +206,7 @@ function createTools(state, tree) {
       h("button", { click: () => state.zoomTo([0, trace.length]) }, "Fit"),
     ),
     h("label", isShifted ? "button toned warning" : "button", clocks, "Corrected clocks"),
-    h("label", "button widening", h("input", { type: "checkbox", role: "switch" }), "Wide"),
+    h("label", "button widening", wide, "Wide"),
   );
   return { element, field };
 }

@@ -29,15 +29,16 @@ export function createWaterfall(state) {
   const list = new VirtualList(tree, ROW_PX, (index) => drawRow(state, index, width));
   const toTime = (/** @type {number} */ x) => linearScale([0, width], state.window)(x);
 
-  // Where even narrow steps leave no room for a deep trace, the shallowest visible row is at the left.
-  let deepest = 0;
+  // In a deep trace the first levels are not indented. Changing how many restyles every row.
+  let [deepest, base] = [0, 0];
   const indent = () => {
     const room = 0.42 * labelWidth;
     const step = clamp(Math.floor(room / deepest), 7, 12);
     const depths = [...list.drawn.keys()].map((index) => state.rows[index].depth);
     const [least, most] = findExtent(depths);
     tree.style.setProperty("--step", `${step}px`);
-    tree.style.setProperty("--base", String(clamp(most - Math.floor(room / step), 0, least)));
+    if (base > least || (most - base) * step > 1.4 * room) base = Math.max(least - 2, 0);
+    tree.style.setProperty("--base", String(base));
   };
   const pointAtCursor = () => {
     const cursor = tree.querySelector("[aria-selected=true]");
@@ -58,6 +59,7 @@ export function createWaterfall(state) {
       state.matches &&
         `${formatCount(state.matches.size)} of ${formatCount(state.trace.spans.length)} spans match`,
     );
+    tree.classList.toggle("has-cursor", state.findCursor() >= 0);
     list.redraw(state.rows.length);
     if (change === "selection" && state.findCursor() >= 0) list.reveal(state.findCursor());
     deepest = findExtent(state.rows.map((row) => row.depth))[1] + 1;
