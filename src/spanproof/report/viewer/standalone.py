@@ -17,6 +17,7 @@ import msgspec
 from spanproof.report.viewer.assets import ENTRY, fill_frame, read_modules, read_style
 from spanproof.report.viewer.documents.embedded import Embedded
 
+_JSDOC: Final = re.compile(r"^ */\*\*(?:(?!\*/).)*\*/\n", re.MULTILINE | re.DOTALL)
 _IMPORT: Final = re.compile(r'^import (\{[\w\s,]*\}) from "([\w./-]+)";$', re.MULTILINE)
 _EXPORT: Final = re.compile(
     r"^export ((?:async function|function|class|const) (\w+))", re.MULTILINE
@@ -64,7 +65,7 @@ def _join_modules() -> str:
 
         name = f'modules["{path}"]'
         if path not in blocks:
-            source = _IMPORT.sub(resolve, read_modules()[path])
+            source = _IMPORT.sub(resolve, _JSDOC.sub("", read_modules()[path]))
             exports = ", ".join(match[2] for match in _EXPORT.finditer(source))
             body = _EXPORT.sub(r"\1", source)
             blocks[path] = f"{{\n{body}{name} = {{ {exports} }};\n}}\n"
