@@ -18,7 +18,7 @@ import { listOwned } from "./contents.js";
 /** @import { Row, TraceState } from "./state.js" */
 
 const ROW_PX = 24;
-const CHARACTER_PX = 7;
+const CHARACTER_PX = 6.3;
 
 /** @param {TraceState} state */
 export function createWaterfall(state) {
@@ -223,15 +223,17 @@ function drawBars(state, row, width) {
   const left = x(findExtent(spans.map((one) => one.start))[0]);
   const right = span.start === null ? 0 : x(findExtent(spans.map((one) => one.end))[1]);
   const amount =
-    repeats && span.duration !== null ? `${trace.format(total)} in all` : trace.formatSpan(span);
+    repeats && span.duration !== null
+      ? `${trace.format(total)}${width > 250 ? " in all" : ""}`
+      : trace.formatSpan(span);
   const text = `${right < 0 ? "← " : ""}${amount}${left > width + 1 ? " →" : ""}`;
-  const room = CHARACTER_PX * text.length + 6;
+  const room = CHARACTER_PX * text.length + 4;
   const isInside = right + room >= width && left <= room;
   /** @type {Record<string, string>} */
   const style =
     right + room < width
       ? { left: `${Math.max(right, 0) + 3}px` }
-      : { right: `${width - Math.min(isInside ? right : left, width) + 2}px` };
+      : { right: `${width - Math.min(isInside ? width : left, width) + 2}px` };
   const look = classes(
     "bar",
     colourOf(span.service),

@@ -74,7 +74,8 @@ function drawPage({ source, parameters }, findings, error) {
     ),
     isLive && findings.is_empty && drawWelcome(source),
     isFiltered && h("p", "more", shown, h("a", { href: addressOf("findings") }, "Show all")),
-    findings.most_time && h("p", "card pad", h("b", "", "Most time: "), findings.most_time),
+    findings.most_time &&
+      h("p", "card pad", h("b", "", "Most time: "), roundDurations(findings.most_time)),
     drawn,
     drawNotes([findings.left_out]),
     (isLive ? !findings.is_empty : source.traces.length > 0) && drawNextSteps(isLive),
