@@ -15,7 +15,15 @@ from playwright.sync_api import expect
 from tests.support.browser import open_page, settle
 from tests.support.paths import ROOT
 from tests.support.server import clean_environment, running_server
-from tests.support.viewer import assert_markup_stays_text, audit, drag, follow, write_markup
+from tests.support.viewer import (
+    assert_markup_stays_text,
+    audit,
+    drag,
+    follow,
+    span,
+    write_lines,
+    write_markup,
+)
 
 import spanproof
 from spanproof.findings.durations import roughly, ticks
@@ -139,6 +147,13 @@ def test_a_dropped_file_is_checked_and_stays_text_behind_a_token(guarded, admitt
     saved, sent = map(spanproof.Recording, (download.value.path(), write_markup()))
     assert saved.spans.equals(sent.spans)
     assert saved.logs.equals(sent.logs)
+    assert (
+        "partly checked"
+        not in page.request.get(f"{page.url.split('#')[0]}api/view/findings").text()
+    )
+    partial = write_lines([span(1, "web", (0, 1), trace=7), span(2, "web", (0, 1), traceId="")])
+    page.evaluate(DROP, ["partial.json", partial.decode()])
+    expect(page.locator(".banner")).to_contain_text("partly checked partial.json: 1 span without")
     assert page.errors == []
 
     page.evaluate(DROP, ["notes.txt", "no trace"])

@@ -139,6 +139,11 @@ def test_the_embedded_otlp_keeps_each_span_with_its_service(options, tmp_path):
     assert [*map(names, range(5))] == [f"{name} · op{n}" for n, name in enumerate(services, 1)]
 
 
+def test_a_report_without_figures_of_services_says_why():
+    (note,) = read_documents(html.render(samples.report())).services.notes
+    assert "not counted" in note
+
+
 def test_no_text_can_leave_its_place_in_the_file():
     for text in (spanproof.check(write_markup()).html(), html.render(samples.report())):
         tags = [tag for tag, _ in Page(text).elements if tag != "meta"]

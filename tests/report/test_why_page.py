@@ -198,7 +198,8 @@ def test_only_none_and_all_read_as_0_and_100_percent():
 def test_the_graph_keeps_the_path_counts_the_rest_and_has_no_overlap(n, room):
     both = describe_why(with_services(n, n)).graph
     graph = both.wide if room is WIDE else both.narrow
-    tones = {node.service: node.tone for node in graph.nodes if node.is_on_path}
+    path = {end for edge in graph.edges if edge.is_on_path for end in (edge.caller, edge.callee)}
+    tones = {node.service: node.tone for node in graph.nodes if node.service in path}
     assert tones == {"web": "plain", "shop": "plain", "pay": "error"}
     assert sum(edge.is_on_path for edge in graph.edges) == 2
     assert len(graph.nodes) == min(n + 4, room.services)

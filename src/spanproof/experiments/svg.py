@@ -43,9 +43,9 @@ def svg(world: World) -> str:
     width = max(right + int(CHARACTER_PX * max(map(len, labels), default=0)) + 20, 820)
     cut = f"; the first {len(shown)} of {len(every):,} steps" if len(every) > len(shown) else ""
     title = f"{outcome.verdict.word}: {subject(world.setup)}{cut}"
-    said = [f"{each.code}: {printable(each.message, 400)}" for each in outcome.violations]
-    said = [line for each in said for line in wrap(each, int((width - 32) / CHARACTER_PX))]
-    top = 74 + 16 * len(said)
+    messages = [f"{each.code}: {printable(each.message, 400)}" for each in outcome.violations]
+    messages = [line for each in messages for line in wrap(each, int((width - 32) / CHARACTER_PX))]
+    top = 74 + 16 * len(messages)
     bottom = top + _ROW * (len(shown) + 1)
     failing = {violation.step for violation in outcome.violations}
     steps = [scene.step for scene in shown]
@@ -55,7 +55,7 @@ def svg(world: World) -> str:
 
     parts = [
         text(16, 24, title, "head"),
-        *(text(16, 44 + 16 * nth, line, "bad") for nth, line in enumerate(said)),
+        *(text(16, 44 + 16 * nth, line, "bad") for nth, line in enumerate(messages)),
     ]
     for nth, (scene, label) in enumerate(zip(shown, labels, strict=True), 1):
         at, fails = y(scene.step), scene.step in failing

@@ -18,6 +18,10 @@ from spanproof.report.viewer.trace.excerpt import choose_excerpt
 if TYPE_CHECKING:
     from spanproof.recording import Recording
 
+_NOT_COUNTED: Final = (
+    "The calls were not counted: there are too many different operations, "
+    "or spanproof.check() was called without draw=True."
+)
 _NOT_FILES: Final = ("bytes", "document", "spans", "table", "-")
 _FILES_MAX: Final = 10  # in a command that the page suggests
 
@@ -40,10 +44,12 @@ def describe_report(
         for span in (card.culprit, *(line.span for one in card.sketches for line in one.lines))
         if span
     ]
+    has_spans = report.overview or any(read.spans for read in report.inputs)
+    notes = [] if report.overview else [_NOT_COUNTED]
     paths = [read.path for read in report.inputs if read.path not in _NOT_FILES]
     return Embedded(
         findings=described,
-        services=describe_services(report.overview, locations) if report.overview else None,
+        services=describe_services(report.overview, locations, notes=notes) if has_spans else None,
         coverage=describe_coverage(report),
         excerpt=choose_excerpt(recording, examples, marks) if recording else None,
         n_traces=report.n_traces,

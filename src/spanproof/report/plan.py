@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal
 
 from spanproof.errors import UsageError
@@ -31,6 +31,11 @@ class Plan:
     fail_on: Severity
     limit: int | None
     budget: float | None = None  # seconds for each check
+
+    def allow_absent_clocks(self) -> Plan:
+        """For a window or one trace, in which a clock that the user named need not occur."""
+        usual = (*self.vouched.same_clock, *self.usual_clocks)
+        return replace(self, vouched=replace(self.vouched, same_clock=()), usual_clocks=usual)
 
 
 def make_plan(

@@ -83,6 +83,7 @@ class Server:
             self._reader = StoreReader(directory)
             self._receiver = Receiver(self._writer.append, options.limits, self._notify)
             workers = Workers()
+            self._imports = ImportRoute(self._receiver, workers)
             routes = self._build_routes(workers)
             self.http = HttpDoor(options.http, self._receiver, routes.answer, options.access)
             stack.callback(self.http.stop)
@@ -108,7 +109,7 @@ class Server:
         why, plan = WhyRoute(task, workers), judging.plan if judging else None
         others: dict[str, Site] = {
             PATH: why.answer,
-            IMPORT_PATH: ImportRoute(self._receiver, workers).answer,
+            IMPORT_PATH: self._imports.answer,
             "/api/view/findings": lambda _: json_response(faults.describe(self.read_status())),
             search.PATH: search.SearchRoute(reader, faults).answer,
             SUMMARIES_PATH: lambda request: answer_summaries(reader, request),
@@ -134,7 +135,12 @@ class Server:
 
     def read_status(self) -> Status:
         counts, usage = self._receiver.counts, self._reader.usage()
-        received = Received(dict(counts.received), dict(counts.rejected), dict(counts.refused))
+        received = Received(
+            dict(counts.received),
+            dict(counts.rejected),
+            dict(counts.refused),
+            list(self._imports.gaps),
+        )
         stored = Stored(
             bytes=usage.bytes,
             free_bytes=shutil.disk_usage(self.options.directory).free,

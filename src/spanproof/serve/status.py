@@ -11,6 +11,7 @@ class Received(msgspec.Struct, frozen=True):
     accepted: dict[str, int]
     rejected: dict[str, int]
     refused_requests: dict[str, int]  # by reason
+    import_gaps: list[str] = []  # what the checks cannot cover of the latest imported files
 
 
 class Stored(msgspec.Struct, frozen=True):

@@ -33,11 +33,11 @@ def svg(diagram: SpaceTime, *, width: int = WIDTH_PX) -> str:
     width = max(width, WIDTH_MIN_PX)
     laid = layout(diagram, width, _HEAD_PX)
     foot, height = below(diagram, width, laid.bottom)
-    name, told = heading(diagram)
+    name, subtitle = heading(diagram)
     room = int((width - 2 * MARGIN_PX) / CHARACTER_PX)
     arrows = {False: _arrows(diagram, laid, wrong=False), True: _arrows(diagram, laid, wrong=True)}
     parts = [
-        *_head(name, fitted(told, room)),
+        *_head(name, fitted(subtitle, room)),
         *_ground(laid),
         *(line(*piece[:4], "st-jump") for piece in laid.path if piece.jumps),
         *_spans(diagram, laid),
@@ -55,9 +55,12 @@ def svg(diagram: SpaceTime, *, width: int = WIDTH_PX) -> str:
     return diagram_frame(width, height, name, *parts, style=STYLE, description=description(diagram))
 
 
-def _head(name: str, told: str) -> list[str]:
+def _head(name: str, subtitle: str) -> list[str]:
     """What a picture needs that stands alone."""
-    return [text(Text(MARGIN_PX, 17, name), "st-head"), text(Text(MARGIN_PX, 35, told), "st-dim")]
+    return [
+        text(Text(MARGIN_PX, 17, name), "st-head"),
+        text(Text(MARGIN_PX, 35, subtitle), "st-dim"),
+    ]
 
 
 def _ground(laid: Layout) -> Iterator[str]:
@@ -123,11 +126,11 @@ def _names(laid: Layout) -> Iterator[str]:
 
 def _folds(laid: Layout) -> Iterator[str]:
     """A strip of paper over what is not to scale, with torn edges and its length."""
-    for left, right, told in laid.folds:
+    for left, right, caption in laid.folds:
         width, height = max(right - left - 4, 1), laid.bottom - laid.top
         yield box(left + 2, laid.top, width, height, "st-fold", 0)
         yield from (_torn(x, laid.top, laid.bottom) for x in (left + 2, right - 2))
-        yield text(told, "st-dim")
+        yield text(caption, "st-dim")
 
 
 def _torn(x: float, top: float, bottom: float) -> str:

@@ -109,7 +109,7 @@ def _pipeline(pipeline: Pipeline, y: float, third: float) -> Iterator[str]:
         yield box(x + scale * count.distinct, y + 8, scale * count.kept, 17, "fill-purple", 0)
         kept = f", {count.kept} buffered" * bool(count.kept)
         yield text(x, y + 43, f"{count.distinct} arrived{kept}", 13, "soft")
-    said, colour = (
+    caption, colour = (
         ("✓ each span arrived once", "green") if pipeline.is_whole else ("✗ spans were lost", "red")
     )
-    yield text(_COLUMNS["answered"] - 24, y + 23, said, 15, colour, "bold")
+    yield text(_COLUMNS["answered"] - 24, y + 23, caption, 15, colour, "bold")

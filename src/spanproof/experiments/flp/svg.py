@@ -122,5 +122,5 @@ def _valences(moments: dict[float, Moment], step: float, loop: float, y: float) 
         yield circle(at - step / 2, y, radius, "fill-purple")
     back = (end, y), (end + 14, y), (end + 14, y + 56), (loop, y + 56), (loop, y)
     yield arrow("purple", 3, *back, short=radius + 3)
-    said = "repeats forever, with higher round numbers"
-    yield text((loop + end) / 2, y + 76, said, 14, "purple", "mid")
+    caption = "repeats forever, with higher round numbers"
+    yield text((loop + end) / 2, y + 76, caption, 14, "purple", "mid")

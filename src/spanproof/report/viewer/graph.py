@@ -53,7 +53,6 @@ class Node(NamedTuple):
     tone: Tone
     findings: Sequence[str] = ()
     is_inferred: bool = False
-    is_on_path: bool = False
 
 
 class Arrow(NamedTuple):
@@ -196,7 +195,7 @@ def _measure_label(lines: Sequence[str]) -> Size:
 def _make_node(node: Node, box: Box, lines: list[str]) -> GraphNode:
     return GraphNode(
         service_name(node.service), pictures.Box(*box), lines, node.title, node.tone,
-        list(node.findings), is_inferred=node.is_inferred, is_on_path=node.is_on_path,
+        list(node.findings), is_inferred=node.is_inferred,
     )  # fmt: skip
 
 

@@ -99,7 +99,7 @@ def _make_node(diagnosis: Diagnosis, service: str) -> Node:
     elif diagnosis.suspects and diagnosis.symptom and diagnosis.symptom.service == service:
         lines.append("symptom")
     title = "\n".join([service_name(service), *lines])
-    return Node(service, lines, title, tone, is_on_path=service in _list_path(diagnosis))
+    return Node(service, lines, title, tone)
 
 
 def _make_arrow(diagnosis: Diagnosis, call: Call) -> Arrow:

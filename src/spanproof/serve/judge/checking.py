@@ -57,16 +57,13 @@ def run_checks(options: JudgeOptions, recording: Recording, checks: list[str]) -
     if not checks:
         return Answer([], unknown)
     plan = replace(
-        options.plan,
+        options.plan.allow_absent_clocks(),
         checks=tuple(checks),
         limit=_FINDINGS_MAX,
         budget=options.budget,
         threads=options.plan.threads._replace(
             complete=options.plan.threads.complete and not recording.is_window
         ),
-        # A clock that the user named need not occur in every window.
-        vouched=replace(options.plan.vouched, same_clock=()),
-        usual_clocks=(*options.plan.vouched.same_clock, *options.plan.usual_clocks),
     )
     judged = judge(plan, apply_plan(plan, recording))
     report, originals = assemble(plan, judged)

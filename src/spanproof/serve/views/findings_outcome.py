@@ -111,6 +111,8 @@ def _list_unstored(status: Status) -> Iterator[_Row]:
         yield "warning", "damaged", f"{plural(len(rest), 'more place')}; /api/status lists them"
     if n := sum(received.rejected.values()):
         yield "warning", "rejected", f"{plural(n, 'item')} with an invalid id"
+    for gap in received.import_gaps:
+        yield "unknown", "partly checked", gap
     for reason, n in sorted(received.refused_requests.items()):
         if n:
             yield "warning", "refused", f"{plural(n, 'request')}: {label(reason)}"

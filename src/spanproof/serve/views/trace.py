@@ -6,7 +6,6 @@ import io
 import re
 import time
 from collections.abc import Callable
-from dataclasses import replace
 from threading import Semaphore
 from typing import TYPE_CHECKING, Final
 from urllib.parse import unquote
@@ -22,8 +21,8 @@ from spanproof.recording import Recording
 from spanproof.report.viewer.documents.findings import Mark
 from spanproof.serve.api.parameters import parse_trace_id
 from spanproof.serve.api.traces import FETCH_BYTES_MAX
+from spanproof.serve.decoding import decode_messages, explain_failure
 from spanproof.serve.web import Request, Response, error_response, json_response
-from spanproof.serve.why.decoding import decode_messages, explain_failure
 from spanproof.serve.why.task import Task
 from spanproof.table.mixed import Mixed
 
@@ -105,10 +104,8 @@ class TraceRoute:
         from spanproof.report.judging import apply_plan
         from spanproof.report.viewer.trace.document import describe_traces
 
-        if plan := self._plan:  # a clock that the user named need not occur in this trace
-            usual = (*plan.vouched.same_clock, *plan.usual_clocks)
-            plan = replace(plan, vouched=replace(plan.vouched, same_clock=()), usual_clocks=usual)
-            recording = apply_plan(plan, recording)
+        if self._plan:
+            recording = apply_plan(self._plan.allow_absent_clocks(), recording)
         try:
             marks = {trace_id.hex(): self._find_marks(trace_id.hex())}
         except UsageError as error:

@@ -19,8 +19,8 @@ from spanproof.report.viewer.standalone import content_policy
 from spanproof.report.viewer.why import describe_why
 from spanproof.report.why.result import WhyReport
 from spanproof.report.why.run import compare_intervals
+from spanproof.serve.decoding import decode_messages, explain_failure
 from spanproof.serve.web import Response, error_response, json_response
-from spanproof.serve.why.decoding import decode_messages, explain_failure
 from spanproof.serve.why.excerpt import Arriving, Excerpt
 from spanproof.serve.why.task import Periods, Task
 

@@ -40,8 +40,8 @@ def svg(report: SkewReport) -> str:
     shown = domains[:ROWS_MAX]
     names = [fitted(printable(domain.name), _NAME_MAX) for domain in shown]
     left = _MARGIN_PX + 12 + max(map(cell_len, ["clock", *names])) * CHARACTER_PX
-    told = [_offset(domain, report) for domain in shown]
-    right = _WIDTH_PX - _MARGIN_PX - 12 - max(map(len, ["offset", *told])) * CHARACTER_PX
+    offset_labels = [_offset(domain, report) for domain in shown]
+    right = _WIDTH_PX - _MARGIN_PX - 12 - max(map(len, ["offset", *offset_labels])) * CHARACTER_PX
     axis, bottom = axis_of([domain.offset_ns for domain in shown]), _HEAD_PX + _ROW_PX * len(shown)
     offsets = Scale(axis.low_ns, axis.high_ns, left + _ARROW_PX, right - _ARROW_PX)
     plot = Plot(offsets, Scale(len(shown), 0, bottom, _HEAD_PX))
@@ -54,7 +54,7 @@ def svg(report: SkewReport) -> str:
     for i, domain in enumerate(shown):
         top = plot.y.at(i)
         labels = text(_MARGIN_PX, top + 17, names[i])
-        labels += text(_WIDTH_PX - _MARGIN_PX, top + 17, told[i], "end")
+        labels += text(_WIDTH_PX - _MARGIN_PX, top + 17, offset_labels[i], "end")
         marks.append(titled(_title(domain, report), labels, *_row(domain, report, offsets, top)))
     marks.append(text(_MARGIN_PX, bottom + 24, _legend(len(domains) - len(shown)), "dim"))
     return chart(_WIDTH_PX, bottom + 24 + _MARGIN_PX, head, *marks, style=_STYLE)

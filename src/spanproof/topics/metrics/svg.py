@@ -125,12 +125,12 @@ def _legend(panel: Panel, order: Sequence[int]) -> Iterator[str]:
         return
     y, x = _PLOT_TOP + _PLOT + 31, float(_AXIS)
     for rank, i in enumerate(order):
-        said = printable(_named(panel.rows[i]), _LEGEND_MAX)
-        room = 22 + CHARACTER_PX * len(said)
+        caption = printable(_named(panel.rows[i]), _LEGEND_MAX)
+        room = 22 + CHARACTER_PX * len(caption)
         if x + room > _PANEL - 60 and rank:
             break
         yield path(f"M{x:.1f} {y - 4}h10", f"curve stroke-c{rank}")
-        yield text(x + 14, y, said)
+        yield text(x + 14, y, caption)
         x += room
     else:
         rank += 1

@@ -45,7 +45,6 @@ class GraphNode(Struct, frozen=True):
     tone: Tone
     findings: list[str]  # their ids, worst first
     is_inferred: bool = False  # a database or host without spans
-    is_on_path: bool = False
 
 
 class GraphEdge(Struct, frozen=True):

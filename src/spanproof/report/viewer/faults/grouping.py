@@ -127,7 +127,7 @@ def choose_faults(faults: Sequence[Fault], n_max: int) -> list[Fault]:
 
 
 def _find_causes(witnesses: list[Witness]) -> dict[int, int]:
-    """For each explained finding, the index of its cause, where that can be told."""
+    """For each explained finding, the index of its cause, where that is known."""
     codes = {one.named.explained_by for one in witnesses}
     by_code: dict[str, list[int]] = {}
     for at, one in enumerate(witnesses):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import gzip
 import io
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 
@@ -101,10 +101,10 @@ def _cut_trace(trace: Recording, marks: list[Mark], weight: Int64, room: float) 
 class _BoundedBuffer(io.BytesIO):
     """A table holds a repeated text once, so its JSON can be far larger than it is."""
 
-    def write(self, data: object, /) -> int:
+    def write(self, data: Any, /) -> int:
         if self.tell() > _OTLP_BYTES_MAX:
             raise OverflowError
-        return super().write(data)  # type: ignore[arg-type] # any buffer
+        return super().write(data)
 
 
 def _pack(spans: Table, logs: Logs) -> bytes:

@@ -68,7 +68,9 @@ def _convert(name: str, content: bytes, request_bytes_max: int) -> Converted:
     bytes_max = max(UNPACKED_BYTES_MAX, request_bytes_max)
     reading = _read(name, content, bytes_max)
     held, losses = make_storable(reading.in_spans().mixed)
-    notes = [*_describe_gaps(reading), *reading.describe_skipped(), *losses, *reading.remarks]
+    gaps = [*_describe_gaps(reading), *losses]
+    notes = [*gaps, *reading.describe_skipped(), *reading.remarks]
+    gaps += [_NO_LEVEL] if _NO_LEVEL in notes else []
     counts = len(held.traces), len(held.logs), held.metrics.n_points
     if not any(counts):
         cause = losses[0] if losses else "it has no spans, log records or data points"
@@ -87,7 +89,9 @@ def _convert(name: str, content: bytes, request_bytes_max: int) -> Converted:
                 raise LimitError(f"over {bytes_max:,} bytes as OTLP", hint=_CHECK)
             requests.append((signal, data))
     notes = [printable(note, _LINE_MAX) for note in notes]
-    return Converted(Imported(reading.format, *counts, notes), requests)
+    return Converted(
+        Imported(reading.format, *counts, notes), requests, printable("; ".join(gaps), _LINE_MAX)
+    )
 
 
 def _read(name: str, content: bytes, bytes_max: int) -> Reading:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import deque
 from typing import Final, NamedTuple
 
 from spanproof.findings.printable import printable
@@ -14,6 +15,7 @@ from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.serve.workers import WorkerError, Workers
 
 SECONDS_MAX: Final = 120
+_GAPS_MAX: Final = 20
 _CONVERT: Final = "spanproof.serve.views.importing.conversion:convert_file"
 
 
@@ -22,6 +24,7 @@ class Converted(NamedTuple):
 
     summary: Imported
     requests: list[tuple[str, bytes]]
+    gap: str  # why the server's checks will not cover the whole file; else empty
 
 
 class ImportRoute:
@@ -29,6 +32,7 @@ class ImportRoute:
 
     def __init__(self, receiver: Receiver, workers: Workers) -> None:
         self._receiver, self._workers = receiver, workers
+        self.gaps: deque[str] = deque(maxlen=_GAPS_MAX)
 
     def answer(self, request: Request) -> Response:
         if unknown := sorted(request.query.keys() - {"name"}):
@@ -43,6 +47,8 @@ class ImportRoute:
             return error.to_response("import", "run `spanproof check` on the file")
         if isinstance(converted, Response):
             return converted
+        if converted.gap and (gap := f"{name}: {converted.gap}") not in self.gaps:
+            self.gaps.append(gap)
         for n_stored, (signal, data) in enumerate(converted.requests):
             if isinstance(reply := self._receiver.store(signal, data), RefusalError):
                 extent = "a part of the file" if n_stored else "the file"

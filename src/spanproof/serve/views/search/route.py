@@ -21,6 +21,7 @@ from spanproof.report.viewer.documents.search import Hit, Hits
 from spanproof.serve.api.budget import Deadline
 from spanproof.serve.api.matching import match_times
 from spanproof.serve.api.parameters import Search, read_view_search
+from spanproof.serve.decoding import explain_failure
 from spanproof.serve.views.search.batches import (
     UNKNOWN,
     choose_best,
@@ -84,8 +85,7 @@ class SearchRoute:
         except UsageError as error:
             return error_response(500, str(error))
         except (TraceError, OSError) as error:
-            cause = error.found if isinstance(error, TraceError) else error.strerror
-            return error_response(500, f"the store cannot be read: {cause}")
+            return explain_failure(error)
 
     def _take_step(self, search: Search) -> Hits:
         since, until = min(search.times.since, TIME_MAX), min(search.times.until, TIME_MAX)

@@ -13,6 +13,7 @@ from spanproof.recording import Recording
 from spanproof.report.viewer.documents.search import TraceSummary
 from spanproof.serve.api.parameters import read_trace_ids
 from spanproof.serve.api.traces import decode_requests
+from spanproof.serve.decoding import explain_failure
 from spanproof.serve.views.search.batches import (
     UNKNOWN,
     find_ids,
@@ -21,7 +22,6 @@ from spanproof.serve.views.search.batches import (
     read_traces,
 )
 from spanproof.serve.web import Request, Response, error_response, json_response
-from spanproof.serve.why.decoding import explain_failure
 
 SUMMARIES_PATH: Final = "/api/view/summaries"
 BYTES_MAX: Final = 64 << 20

@@ -6,11 +6,11 @@ from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.findings.durations import moment, unread
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api.matching import TIME_END
+from spanproof.serve.decoding import decode_messages, explain_failure
 from spanproof.serve.views.services.index import SpanIndex, find_newest
 from spanproof.serve.views.services.route import Question, Summary
 from spanproof.serve.views.services.sample import PeriodSample
 from spanproof.serve.web import Response, error_response
-from spanproof.serve.why.decoding import decode_messages, explain_failure
 from spanproof.serve.why.task import Task
 from spanproof.topics.speed.critical.overview import analyse_overview
 

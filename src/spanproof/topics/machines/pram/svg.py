@@ -91,8 +91,8 @@ def _axes(n_cells: int, n_steps: int, side: int, top: int) -> Iterator[str]:
     for cell in range(0, n_cells, _every(side, 8 * len(str(n_cells)) + 8)):
         yield text(_LEFT + side * (cell + 0.5), top - 6, str(cell), "dim mid")
     for step in range(0, n_steps, _every(side, 14)):
-        said = f"step {step + 1}" if not step else str(step + 1)
-        yield text(_LEFT - 10, top + side * (step + 0.5) + 4, said, "dim end")
+        caption = f"step {step + 1}" if not step else str(step + 1)
+        yield text(_LEFT - 10, top + side * (step + 0.5) + 4, caption, "dim end")
 
 
 def _every(side: int, needed: int) -> int:
@@ -104,13 +104,13 @@ def _cell(cell: Cell, side: int, top: int) -> str:
     """A square; with the number of those who met there, if there is room."""
     x, y = _LEFT + side * cell.cell, top + side * (cell.step - 1)
     inner = side - 2 if side > 6 else max(side - 1, 0.1)  # the outline adds a pixel
-    told = [f"read by {cell.n_readers:,}"] if cell.n_readers else []
-    told += [f"written by {cell.n_writers:,}"] if cell.n_writers else []
+    accesses = [f"read by {cell.n_readers:,}"] if cell.n_readers else []
+    accesses += [f"written by {cell.n_writers:,}"] if cell.n_writers else []
     square = box(x + 0.5, y + 0.5, inner, inner, _kind(cell), 0)
     most = max(cell.n_readers, cell.n_writers)
     if most > 1 and side >= 8 * len(str(most)) + 4:
         square += text(x + side / 2, y + side / 2 + 4, str(most), "mid")
-    return titled(f"step {cell.step}, cell {cell.cell}: {', '.join(told)}", square)
+    return titled(f"step {cell.step}, cell {cell.cell}: {', '.join(accesses)}", square)
 
 
 def _kind(cell: Cell) -> str:

@@ -61,15 +61,15 @@ def svg(report: CriticalPathReport) -> str:
         place = (frame.depth + 1, frame.at_ns, frame.total_ns)
         body.append(_frame(styles[frame.operation[0]], words, *place, whole))
     if waits := report.in_flight_ns:
-        told = (
+        caption = (
             "in flight, from the start of a sender to the start of its receiver\n"
             f"{duration(waits)}, {share(waits, whole)}"
         )
         place = (1, whole - waits, waits)
-        body.append(_frame("wait stroke-c8", ("in flight", told), *place, whole))
+        body.append(_frame("wait stroke-c8", ("in flight", caption), *place, whole))
     if left_out:
-        told = f"{plural(left_out, 'frame')} too narrow or too deep to draw"
-        body.append(text(_MARGIN_PX, height - _MARGIN_PX, told, "dim"))
+        caption = f"{plural(left_out, 'frame')} too narrow or too deep to draw"
+        body.append(text(_MARGIN_PX, height - _MARGIN_PX, caption, "dim"))
     head = f"critical path of {plural(report.n_paths, 'trace')}: {duration(report.total_ns)}"
     heading = text(_MARGIN_PX, 22, head, "head")
     return chart(WIDTH_PX + 2 * _MARGIN_PX, height, head, heading, *body, *keys, style=_STYLE)

@@ -21,15 +21,17 @@ _STEPS: Final = 48  # of a curve on each side of the last measurement
 _TICKS: Final = 6
 
 
-def curve(told: FittedSeries) -> Iterator[str]:
+def curve(fitted: FittedSeries) -> Iterator[str]:
     """The measured values with their intervals, and every law that was fitted."""
-    scaling = told.scaling
+    scaling = fitted.scaling
     counts, last = scaling.counts, scaling.counts[-1].workers
-    most = max([2 * last if scaling.fits else last * 1.1, *(one.workers for one in told.foretold)])
+    most = max(
+        [2 * last if scaling.fits else last * 1.1, *(one.workers for one in fitted.foretold)]
+    )
     high = max(max(at.value.value, min(at.value.high or 0, 2 * at.value.value)) for at in counts)
     for name in scaling.best[:1]:
-        said = scaling.fits[name].at(np.array([last, most], np.float64))
-        high = max(high, *(one.value for one in said if isfinite(one.value)))
+        caption = scaling.fits[name].at(np.array([last, most], np.float64))
+        high = max(high, *(one.value for one in caption if isfinite(one.value)))
     plot = Plot(Scale(0, most, LEFT, RIGHT), Scale(0, 1.12 * high, BOTTOM, TOP))
     yield from plot.x_axis({workers: number(workers) for workers in plot.x.ticks(_TICKS)})
     yield from plot.y_axis({value: number(value) for value in plot.y.ticks(_TICKS)})

@@ -29,9 +29,9 @@ _STYLE: Final = """\
 def svg(report: ScalingReport) -> str:
     """The picture as an SVG document; a part for each series of runs."""
     parts, top = [], 0
-    for told in report.series[:SERIES_MAX]:
-        lines = list(_said(told))
-        parts.append(translate(0, top, *_one(told), *_below(lines)))
+    for fitted in report.series[:SERIES_MAX]:
+        lines = list(_said(fitted))
+        parts.append(translate(0, top, *_one(fitted), *_below(lines)))
         top += BOTTOM + 56 + _LINE_PX * len(lines)
     if (left_out := len(report.series) - SERIES_MAX) > 0:
         parts.append(text(16, top + 14, f"{left_out:,} more series: --format json", "dim"))
@@ -46,33 +46,35 @@ def _title(report: ScalingReport) -> str:
     return "; ".join(title(told.scaling) for told in report.series[:SERIES_MAX]) or "no runs"
 
 
-def _one(told: FittedSeries) -> Iterator[str]:
-    scaling = told.scaling
+def _one(fitted: FittedSeries) -> Iterator[str]:
+    scaling = fitted.scaling
     n = sum(len(at.runs) for at in scaling.counts) + len(scaling.unknown)
     yield text(16, 24, printable(f"{title(scaling)}: {plural(n, 'run')}"), "head")
     if scaling.counts:
-        yield from curve(told)
-    yield from _profiles(told)
+        yield from curve(fitted)
+    yield from _profiles(fitted)
 
 
-def _profiles(told: FittedSeries) -> Iterator[str]:
+def _profiles(fitted: FittedSeries) -> Iterator[str]:
     """Spans at work over time: a strip for each number of workers, to one scale."""
-    shown = _spread(sorted(told.profiles), PROFILES_MAX)
+    shown = _spread(sorted(fitted.profiles), PROFILES_MAX)
     if not shown:
         return
     yield text(_LEFT, TOP - 10, "active spans over time, in a typical run", "dim")
-    most = max(*shown, *(max(told.profiles[n]) for n in shown), 1)
+    most = max(*shown, *(max(fitted.profiles[n]) for n in shown), 1)
     height = (BOTTOM - TOP) / len(shown)
-    length = {at.workers: at.length_ns for at in told.scaling.counts}
+    length = {at.workers: at.length_ns for at in fitted.scaling.counts}
     for i, workers in enumerate(shown):
         base = TOP + height * (i + 1) - 6
-        levels = told.profiles[workers]
+        levels = fitted.profiles[workers]
         plot = Plot(Scale(0, 1, _LEFT, _RIGHT), Scale(0, most, base, base - height + 24))
-        said = f"{plural(workers, 'worker')}, {duration(length[workers])}" if workers else "a run"
+        caption = (
+            f"{plural(workers, 'worker')}, {duration(length[workers])}" if workers else "a run"
+        )
         area = path(f"{plot.steps(levels)}V{base:.1f}H{_LEFT}z", "work")
-        yield titled(f"{said}: {number(sum(levels) / len(levels))} on average", area)
+        yield titled(f"{caption}: {number(sum(levels) / len(levels))} on average", area)
         yield line(_LEFT, base, _RIGHT, base, "grid")
-        yield text(_LEFT, plot.y.end - 4, said)
+        yield text(_LEFT, plot.y.end - 4, caption)
 
 
 def _spread(counts: list[int], most: int) -> list[int]:

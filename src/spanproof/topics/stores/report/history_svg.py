@@ -153,12 +153,12 @@ def _rest(laid: _Layout, band: Band, top: float, bottom: float) -> Iterator[str]
         if not band.has(event):
             continue
         x = laid.left + band.x(event) - _GAP_PX / 2
-        told = f"…{n:,}"
-        half = cell_len(told) * CHARACTER_PX / 2
+        caption = f"…{n:,}"
+        half = cell_len(caption) * CHARACTER_PX / 2
         if x - half >= taken:
             title = f"{plural(n, 'operation')} began here (not drawn)"
             mark = line(x, top, x, bottom, "cs-rest")
             yield titled(
-                title, mark, middle(max(x, laid.left + half - 12), top - 8, told, "st-dim")
+                title, mark, middle(max(x, laid.left + half - 12), top - 8, caption, "st-dim")
             )
             taken = x + half + 8

@@ -34,17 +34,17 @@ def svg(pictures: Sequence[Picture], *, width: int = WIDTH_PX, standalone: bool 
     it what `heading` does. O(what is in the pictures).
     """
     width = max(width, WIDTH_MIN_PX)
-    told = [heading(picture) for picture in pictures]
+    headings = [heading(picture) for picture in pictures]
     marks: list[str] = []
     y = 0.0
-    for picture, (title, about) in zip(pictures, told, strict=True):
+    for picture, (title, about) in zip(pictures, headings, strict=True):
         if standalone:
             marks += _head(title, about, width, y)
         drawn, end = _drawn(picture, width, y + (_HEAD_PX if standalone else 4))
         marks += drawn
         y = end + _BETWEEN_PX
-    name = "; ".join(title for title, _about in told)
-    about = ". ".join(f"{title}: {about}" for title, about in told)
+    name = "; ".join(title for title, _about in headings)
+    about = ". ".join(f"{title}: {about}" for title, about in headings)
     height, style = max(y - _BETWEEN_PX, 1), BOTH if standalone else ""
     return diagram_frame(width, height, name, *marks, style=style, description=about)
 

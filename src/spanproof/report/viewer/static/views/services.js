@@ -12,7 +12,14 @@ import {
   formatShare,
   plural,
 } from "../kit/format.js";
-import { drawDisclosure, drawName, drawNotes, drawSection, drawWaiting } from "../kit/parts.js";
+import {
+  drawChip,
+  drawDisclosure,
+  drawName,
+  drawNotes,
+  drawSection,
+  drawWaiting,
+} from "../kit/parts.js";
 import { createTable } from "../kit/table.js";
 import { drawFlame, drawGraph } from "./graph.js";
 
@@ -71,13 +78,16 @@ export async function showServices({ source, parameters, root, signal }) {
     source instanceof Server && chooser,
   );
   fill(root, head, drawWaiting("Reading the spans of this period"));
-  const { start_us, end_us, graph, services, calls, operations, flame, notes } =
+  const { start_us, end_us, graph, services, calls, operations, flame, notes, is_estimate } =
     await source.readServices({ lookback, start, end }, signal);
   if (start_us !== null && end_us !== null) fill(period, formatPeriod(start_us, end_us));
   fill(
     root,
     head,
-    !graph && !operations.length && h("p", "card pad", "There are no spans in this period."),
+    !graph &&
+      !operations.length &&
+      h("p", "card pad", `There are no ${notes.length ? "figures" : "spans"} for this period.`),
+    is_estimate && drawChip("unknown", "estimated from a sample"),
     drawNotes(notes),
     graph &&
       drawSection(

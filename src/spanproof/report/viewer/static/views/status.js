@@ -43,7 +43,7 @@ function drawStatus({ received, stored, checking }, error) {
     "",
     Boolean(error) && drawError(error),
     stored.problem && drawError(`Telemetry cannot be stored: ${stored.problem}`),
-    stored.damage.map((line) => h("p", "notice warning", line)),
+    [...stored.damage, ...received.import_gaps].map((line) => h("p", "notice warning", line)),
     drawSection(
       "Received",
       "since the server started",

@@ -1,4 +1,4 @@
-"""What a worker cut out of a store → a recording."""
+"""Messages that were cut out of a store → a recording."""
 
 from __future__ import annotations
 
