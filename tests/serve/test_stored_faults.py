@@ -190,7 +190,7 @@ def test_too_many_faults_are_counted(store, faults, monkeypatch):
     page = faults.describe(STATUS)
     assert [card.code for card in page.cards] == [MISSING, ORIGIN]
     assert page.cards[1].details == [sightings.NO_EVIDENCE]
-    assert page.title == "4 findings in 9 checked spans"
+    assert page.summary.startswith("4 findings in 9 checked spans")
     assert "2 more findings" in page.left_out
     monkeypatch.setattr(findings, "CARD_BYTES_MAX", 1)
     assert "3 more findings" in faults.describe(STATUS).left_out

@@ -186,9 +186,9 @@ def _list_cards(database: sqlite3.Connection) -> Listing:
         ).fetchone()
         card = msgspec.json.decode(data, type=Card)
         notes = _describe_gaps(card.id, 0, database)
-        cards[severity, rank_harm(card.code), *order] = add_timeline(
-            card, msgspec.json.decode(times, type=Histogram), period, notes
-        )
+        card = add_timeline(card, msgspec.json.decode(times, type=Histogram), period, notes)
+        magnitude = len(str(card.n_cases))  # exact counts would reorder the cards at each update
+        cards[severity, rank_harm(card.code), -magnitude, card.first_seen_us or 0, *order] = card
         if (n_bytes := n_bytes + len(data)) > CARD_BYTES_MAX:
             break
     return Listing(

@@ -9,10 +9,11 @@ from spanproof.findings.durations import plural, roughly
 from spanproof.findings.printable import label, printable
 from spanproof.report.viewer.documents.findings import Card, Caveat, Findings
 from spanproof.report.viewer.documents.pictures import Tone
-from spanproof.report.viewer.faults.marks import MESSAGE_MAX
+from spanproof.report.viewer.faults.marks import MESSAGE_MAX, rank_harm
 from spanproof.serve.status import Status
 
 _LAG_S_MAX: Final = 10
+_RECENT_US: Final = 15 * 60 * 10**6
 _DAMAGE_MAX: Final = 20
 _Row = tuple[Tone, str, str]
 
@@ -41,15 +42,28 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
         tone = "plain"
     elif not n_spans or any(row[0] != "plain" for row in rows):
         tone = "unknown"
+    title, summary = _write_title(listing, status), _write_summary(status)
+    if checking and (lead := _choose_lead(listing.cards)):
+        title, summary = printable(lead.message), f"{title}. {summary}"
     return Findings(
         tone=tone,
-        title=_write_title(listing, status),
-        summary=_write_summary(status),
+        title=title,
+        summary=summary,
         caveats=[Caveat(own, word, printable(text, MESSAGE_MAX)) for own, word, text in rows],
         cards=listing.cards,
         left_out=_describe_left_out(listing),
         is_empty=not has_data,
     )
+
+
+def _choose_lead(cards: list[Card]) -> Card | None:
+    """An error; or else, of the faults that were seen last, failed calls before all others."""
+    since_us = max((card.last_seen_us or 0 for card in cards), default=0) - _RECENT_US
+
+    def rank(card: Card) -> tuple[bool, bool, int]:
+        return card.severity != "error", (card.last_seen_us or 0) < since_us, rank_harm(card.code)
+
+    return min(cards, key=rank, default=None)
 
 
 def _write_title(listing: Listing, status: Status) -> str:
