@@ -104,11 +104,45 @@ class Chaos(Term):
     events: tuple[str, ...]
 
 
-@term
 class Prefix(Term):
-    """`c?x -> P(x)`: each event on offer, and the process that follows it."""
+    """`c?x -> P(x)`: the `events` on offer, and `after(i)`, the process that follows the i-th.
 
-    branches: tuple[tuple[str, Term], ...]
+    Prefixes with equal events and equal keys are one process. If the same process follows every
+    event, that process is the key.
+    """
+
+    __slots__ = ("events", "key", "target")
+    __match_args__ = ("branches",)
+    identity = attrgetter("__class__", "events", "key")
+    events: tuple[str, ...]
+    key: Any
+    target: Callable[[int], Term] | None
+
+    def __init__(self, branches: tuple[tuple[str, Term], ...]) -> None:
+        self.events = tuple([event for event, _ in branches])
+        targets = tuple([target for _, target in branches])
+        is_uniform = len(set(targets)) == 1
+        self.key, self.target = (targets[0], None) if is_uniform else (targets, targets.__getitem__)
+        self.__post_init__()
+
+    @staticmethod
+    def of(
+        events: tuple[str, ...], key: Hashable, target: Callable[[int], Term] | None = None
+    ) -> Prefix:
+        """At least one event. `target` makes each continuation; without it, that is `key`."""
+        made = Prefix.__new__(Prefix)
+        made.events, made.key, made.target = events, key, target
+        made.__post_init__()
+        return made
+
+    def after(self, index: int) -> Term:
+        """The continuation of one branch. This raises no error: starting it may."""
+        target: Term = self.target(index) if self.target else self.key
+        return target
+
+    @property
+    def branches(self) -> tuple[tuple[str, Term], ...]:
+        return tuple(zip(self.events, map(self.after, range(len(self.events))), strict=True))
 
 
 @term

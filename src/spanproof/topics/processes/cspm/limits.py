@@ -16,6 +16,7 @@ T = TypeVar("T")
 INTEGER_MAX: Final = 2**63 - 1
 ELEMENTS_MAX: Final = 2_000_000  # of a set or a sequence that is held whole
 STEPS_MAX: Final = 5_000_000  # calls, and elements drawn by generators and inputs
+_ATTEMPT_STEPS: Final = 1000
 FRAMES_MAX: Final = 600_000  # of Python's; a call in CSPm takes three to five
 _STACK_BYTES: Final = 1 << 30  # address space, touched only as far as it is used
 _DEEP: Final = threading.Lock()  # the recursion limit belongs to the whole interpreter
@@ -82,6 +83,17 @@ class Meter:
         self._steps -= 1
         if self._steps < 0:
             raise LimitError(f"evaluation takes more than {STEPS_MAX:,} steps")
+
+    def attempt(self, work: Callable[..., T], *arguments: object) -> T | None:
+        """The result of work that may not be needed; None if it fails or takes many steps."""
+        steps = self._steps
+        self._steps = allowed = min(steps, _ATTEMPT_STEPS)
+        try:
+            return work(*arguments)
+        except (ModelError, EvaluationError, CycleError, LimitError, RecursionError):
+            return None
+        finally:
+            self._steps += steps - allowed
 
     def run(self, at: Token, work: Callable[..., T], *arguments: object) -> T:
         """The result of work that may be begun twice. Raises ModelError, and no other error."""

@@ -4,22 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
-from typing import TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 from spanproof.topics.processes.csp import terms
 from spanproof.topics.processes.cspm import dots, patterns, sets
 from spanproof.topics.processes.cspm.alphabet import channel_of
 from spanproof.topics.processes.cspm.definitions import is_process
-from spanproof.topics.processes.cspm.laziness import Code, Value, Values
+from spanproof.topics.processes.cspm.laziness import Code, Value, Values, forced, settled
 from spanproof.topics.processes.cspm.limits import EvaluationError
-from spanproof.topics.processes.cspm.processes import later
+from spanproof.topics.processes.cspm.processes import later, postponed, process
 from spanproof.topics.processes.cspm.scopes import Scope, placed
-from spanproof.topics.processes.cspm.syntax import Field, Prefix, chain
-from spanproof.topics.processes.cspm.values import Described, Symbol, atoms, dotted
+from spanproof.topics.processes.cspm.syntax import Field, Name, Prefix, chain
+from spanproof.topics.processes.cspm.values import Described, Symbol, Tuple, atoms, dotted
 
 # The atoms of an event so far, the environment, and the values that `$` fields have chosen.
 _Instance: TypeAlias = tuple[Values, Values, Values]
 _Step: TypeAlias = Callable[[list[_Instance]], list[_Instance]]
+_Offers: TypeAlias = Callable[[Values], list["_Offer"]]
+
+_OUTPUTS: Final = frozenset("!.")
+_REMEMBERED: Final = 1 << 18  # events of one prefix, over all values of its variables
 
 
 def prefix(node: Prefix, scope: Scope) -> Code:
@@ -28,55 +32,128 @@ def prefix(node: Prefix, scope: Scope) -> Code:
             "expected an event before `->`, found a process",
             "run one process after another with P ; Q",
         )
-    head, label = scope.code(node.head), scope.program.alphabet.label
     if not node.fields:
+        head, label = scope.code(node.head), scope.program.alphabet.label
         if isinstance(symbol := patterns.constant(node.head, scope), Symbol) and symbol.fields:
             raise node.at.error(
                 f"{symbol} is not a complete event", f"add its fields: {symbol}!x or {symbol}?x"
             )
         event, then = placed(node.at, label, head), later(node.then, scope)
-        return lambda environment: terms.Prefix(((event(environment), then(environment)),))
-    steps, inner = _steps(node.fields, scope)
-    then, chooses = later(node.then, inner), any(field.at.kind == "$" for field in node.fields)
+        return lambda environment: terms.Prefix.of((event(environment),), then(environment))
+    fields = [
+        field._replace(content=part)
+        for field in node.fields
+        for part in ([field.content] if field.among else chain(field.content, "."))
+    ]
+    return _with_inputs(node, fields, scope)
 
-    def instances(environment: Values) -> list[_Instance]:
+
+class _Offer(NamedTuple):
+    """The events of a prefix, and for each the values of the variables that its inputs bind."""
+
+    events: tuple[str, ...]
+    bound: list[Values]
+    used: Tuple  # for each event, those of the values that the continuation uses
+
+
+def _with_inputs(node: Prefix, fields: list[Field], scope: Scope) -> Code:
+    """The events depend on some variables and the continuation on others: each has a closure."""
+    before, behind = scope.closure(), scope.closure()
+    head, label = before.code(node.head), scope.program.alphabet.label
+    steps, inner = _steps(fields, before)
+    n_bound, chooses = inner.n_locals, any(field.at.kind == "$" for field in fields)
+    inner = behind
+    for field in fields:
+        if field.at.kind not in _OUTPUTS:
+            inner = inner.with_locals(patterns.variables([field.content], inner))
+    closure = inner.closure()
+    is_named = isinstance(node.then, Name) and is_process(node.then, inner)
+    then = process(node.then, inner) if is_named else postponed(node.then, closure)
+    used = [index for index in (closure.captured or {}).values() if 0 <= index < n_bound]
+    capture = behind.capture()
+
+    def offer(found: list[_Instance]) -> _Offer:
+        bound = [settled(environment[:n_bound]) for _, environment, _ in found]
+        return _Offer(
+            tuple([label(dotted(event)) for event, _, _ in found]),
+            bound,
+            Tuple(tuple([values[index] for values in bound for index in used])),
+        )
+
+    def offers(environment: Values) -> list[_Offer]:
         channel_of(begun := head(environment))
         found: list[_Instance] = [(atoms(begun), environment, ())]
         for step in steps:
             found = step(found)
+        return list(map(offer, _choices(found))) if chooses else [offer(found)]
+
+    offered = _memoised(offers, before)
+
+    def term(offer: _Offer, free: Values) -> terms.Term:
+        events, bound, used = offer
+        if not events:
+            return terms.Prefix(())
+        if is_named:
+            return terms.Prefix.of(events, then(bound[0] + free))
+        free = settled(free)
+        return terms.Prefix.of(events, (then, used, free), lambda i: then(bound[i] + free))
+
+    def run(environment: Values) -> terms.Term:
+        try:
+            found, free = offered(environment), capture(environment)
+            if chooses:
+                return terms.Internal(tuple([term(each, free) for each in found]))
+            return term(found[0], free)
+        except EvaluationError as error:
+            raise error.at(node.at) from None
+
+    return run
+
+
+def _choices(found: list[_Instance]) -> Iterable[list[_Instance]]:
+    """The instances, grouped by what their `$` fields chose."""
+    choices: dict[Values, list[_Instance]] = {}
+    for each in found:
+        choices.setdefault(each[2], []).append(each)
+    if not choices:
+        raise EvaluationError(
+            "`$` cannot choose from the empty set", "test for the empty set first"
+        )
+    return choices.values()
+
+
+def _memoised(offers: _Offers, closure: Scope) -> _Offers:
+    """Enumerates once for equal values of the closure's variables, if those are quickly found."""
+    capture, attempt = closure.capture(), closure.program.meter.attempt
+    known: dict[Values, list[_Offer]] = {}
+    n_events = 0
+
+    def entry(free: Values) -> list[_Offer]:
+        return known.setdefault(tuple(map(forced, free)), [])
+
+    def run(environment: Values) -> list[_Offer]:
+        nonlocal n_events
+        if (found := attempt(entry, free := capture(environment))) is None:
+            return offers(free)
+        if not found:
+            found[:] = offers(free)
+            n_events += sum([1 + len(offer.events) for offer in found])
+            if n_events > _REMEMBERED:
+                known.clear()
+                n_events = 0
         return found
 
-    def offer(found: list[_Instance]) -> terms.Term:
-        return terms.Prefix(
-            tuple([(label(dotted(event)), then(bound)) for event, bound, _ in found])
-        )
-
-    def choose(found: list[_Instance]) -> terms.Term:
-        choices: dict[Values, list[_Instance]] = {}
-        for each in found:
-            choices.setdefault(each[2], []).append(each)
-        if not choices:
-            raise EvaluationError(
-                "`$` cannot choose from the empty set", "test for the empty set first"
-            )
-        return terms.Internal(tuple(map(offer, choices.values())))
-
-    return placed(node.at, choose if chooses else offer, instances)
+    return run
 
 
-def _steps(fields: tuple[Field, ...], scope: Scope) -> tuple[list[_Step], Scope]:
-    """A step for each field, where `?x.y` is `?x?y`; and the scope with all their variables."""
-    single = [
-        field._replace(content=part)
-        for field in fields
-        for part in ([field.content] if field.among else chain(field.content, "."))
-    ]
+def _steps(fields: list[Field], scope: Scope) -> tuple[list[_Step], Scope]:
+    """A step for each field, and the scope with all their variables."""
     steps = []
-    for index, field in enumerate(single, 1):
-        if field.at.kind in {"!", "."}:
+    for index, field in enumerate(fields, 1):
+        if field.at.kind in _OUTPUTS:
             steps.append(_output(scope.code(field.content)))
         else:
-            steps.append(_input(field, len(single) - index, scope))
+            steps.append(_input(field, len(fields) - index, scope))
             scope = scope.with_locals(patterns.variables([field.content], scope))
     return steps, scope
 

@@ -36,9 +36,13 @@ def later(node: Node, scope: Scope) -> Code:
     """Gives a term that is evaluated when it is reached, identified by its free variables."""
     if isinstance(node, Name) and is_process(node, scope):
         return process(node, scope)
-    closure, at = scope.closure(), node.at
-    code, capture = process(node, closure), closure.capture()
-    run, place = scope.program.meter.run, terms.Place(at.source, at.offset)
+    return postponed(node, scope.closure())
+
+
+def postponed(node: Node, closure: Scope) -> Code:
+    """Gives a `Call` of the expression, from the environment around its closure."""
+    at, code, capture = node.at, process(node, closure), closure.capture()
+    run, place = closure.program.meter.run, terms.Place(at.source, at.offset)
 
     def call(environment: Values) -> Term:
         free = settled(capture(environment))
