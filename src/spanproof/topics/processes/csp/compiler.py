@@ -26,7 +26,7 @@ from spanproof.topics.processes.csp.flattening import Flat
 from spanproof.topics.processes.csp.machines import At, Machine, OverBudgetError, Space, unchanged
 from spanproof.topics.processes.csp.semantics import CHASING, Semantics
 from spanproof.topics.processes.csp.states import States
-from spanproof.topics.processes.csp.structure import bottom_up, operands, rebuilt
+from spanproof.topics.processes.csp.structure import bottom_up, is_flat, operands, rebuilt
 from spanproof.topics.processes.csp.terms import Term
 from spanproof.topics.processes.csp.watchdogs import watchdog
 from spanproof.topics.processes.lts.bounds import DEFAULT, BoundError, Bounds
@@ -207,8 +207,10 @@ class _Folded(Process[Term]):
         self.name, self.initial, self._semantics, self._fold = name, fold(state), semantics, fold
 
     def moves(self, state: Term) -> Sequence[tuple[str, Term]]:
-        moves = self._semantics.transitions(state)
-        return list(dict.fromkeys([(move.label, self._fold(move.target)) for move in moves]))
+        moves, fold = self._semantics.moves(state), self._fold
+        if fold is not unchanged:
+            moves = [(label, to if is_flat(to) else fold(to)) for label, to in moves]
+        return list(dict.fromkeys(moves)) if len(moves) > 1 else moves
 
 
 def _core(state: Term) -> Term:

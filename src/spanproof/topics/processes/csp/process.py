@@ -29,7 +29,7 @@ class CspProcess(Process[Term]):
         self.initial = self._semantics.states.start(term)
 
     def moves(self, state: Term) -> Sequence[tuple[str, Term]]:
-        return list(dict.fromkeys([move[:2] for move in self._semantics.transitions(state)]))
+        return list(dict.fromkeys(self._semantics.moves(state)))
 
     def show(self, state: Term) -> str:
         return shown(state)

@@ -5,7 +5,9 @@ Every ✓ leads to Ω. A transition keeps its premises, so it says which compone
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import repeat
 from typing import Final, NamedTuple
 
 from spanproof.topics.processes.csp import terms as t
@@ -20,6 +22,8 @@ from spanproof.topics.processes.lts.sources import ModelError
 
 CHASING: Final = ("chase", "chase_nocache", "deter")  # operators, not compressions: they refine
 _REMEMBERED: Final = 50_000  # states whose transitions are kept
+_RECURSION_MAX: Final = 24  # nested operators whose transitions are derived on Python's stack
+_RESOLVED: Final = frozenset([t.External, t.Timeout])  # by any event of a running operand
 
 
 class Transition(NamedTuple):
@@ -28,6 +32,9 @@ class Transition(NamedTuple):
     label: str
     target: Term
     premises: tuple[tuple[int, Transition], ...] = ()
+
+
+_transition: Final[Callable[[tuple[object, ...]], Transition]] = partial(tuple.__new__, Transition)
 
 
 class Semantics:
@@ -43,37 +50,68 @@ class Semantics:
         if len(self._known) > _REMEMBERED:
             self._known = {}
         try:
-            return bottom_up(state, operands, self._derived, self._known)
+            if state.depth > _RECURSION_MAX:
+                return bottom_up(state, operands, self._derived, self._known)
+            return self._recursively(state)
         except RecursionError:
             raise BoundError("a process calls itself inside a function such as chase") from None
 
+    def moves(self, state: Term) -> list[tuple[str, Term]]:
+        """The label and the target of each of the `transitions`, which is less work."""
+        if type(state) is t.Prefix:
+            return self._branches(state)
+        if type(state) is t.External and state.depth == 1:
+            moves = []
+            for option in state.options:
+                if type(option) is not t.Prefix:
+                    break
+                moves += self._branches(option)
+            else:
+                check_width(len(moves), "transitions")
+                return moves
+        return [(label, target) for label, target, _ in self.transitions(state)]
+
+    def _recursively(self, state: Term) -> list[Transition]:
+        if (found := self._known.get(state)) is None:
+            below = list(map(self._recursively, operands(state)))
+            found = self._known[state] = self._derived(state, below)
+        return found
+
     def _derived(self, state: Term, below: list[list[Transition]]) -> list[Transition]:
         if not below:
-            return [Transition(*move) for move in self._axioms(state)]
-        if isinstance(state, t.Compressed):
+            return [_transition((label, target, ())) for label, target in self._axioms(state)]
+        if type(state) is t.Compressed:
             return self._chasing(state)
-        if isinstance(state, t.Parallel):
-            found = list(self._parallel(state, below))
+        if type(state) is t.Parallel:
+            found = self._parallel(state, below)
         else:
             found = [
-                Transition(label, target, ((place, move),))
+                _transition((label, target, ((place, move),)))
                 for place, moves in enumerate(below)
                 for move in moves
                 for label, target in self._lifted(state, place, move)
             ]
-        if isinstance(state, t.Timeout):
+        if type(state) is t.Timeout:
             found.append(Transition(TAU, self._next(state.then)))
-        elif isinstance(state, t.Urgent) and any(move.label == TAU for move in found):
+        elif type(state) is t.Urgent and any(move.label == TAU for move in found):
             found = [m for m in found if m.label in (TAU, TICK) or m.label not in state.events]
         check_width(len(found), "transitions")
         return found
+
+    def _branches(self, prefix: t.Prefix) -> list[tuple[str, Term]]:
+        events, after, start = prefix.events, prefix.target, self._next
+        if after:
+            return [(event, start(after(index))) for index, event in enumerate(events)]
+        if len(events) == 1:
+            return [(events[0], start(prefix.key))]
+        return list(zip(events, repeat(start(prefix.key))))
 
     def _axioms(self, state: Term) -> Sequence[tuple[str, Term]]:
         """The moves of a term without running operands."""
         moves: Sequence[tuple[str, Term]] = ()
         match state:
-            case t.Prefix(branches):
-                moves = branches
+            case t.Prefix():
+                return self._branches(state)
             case At(machine, number):
                 return [(a, machine.at(target)) for a, target in machine.lts.moves(number)]
             case t.Internal(options):
@@ -93,32 +131,29 @@ class Semantics:
     def _lifted(self, state: Term, place: int, move: Transition) -> list[tuple[str, Term]]:
         """What an operator makes of a move of one operand."""
         label, target, _ = move
-        labels = [label]
-        match state:
-            case _ if label == TAU:
-                pass
-            case t.Sequential() if label == TICK:
-                return [(TAU, self._next(state.then))]
-            case _ if label == TICK:
-                return [(TICK, OMEGA)]
-            case t.External() | t.Timeout():
+        if label == TICK:
+            return [(TAU, self._next(state.then)) if type(state) is t.Sequential else (TICK, OMEGA)]
+        if label != TAU:
+            if type(state) in _RESOLVED or (place and type(state) is t.Interrupt):
                 return [(label, target)]
-            case t.Interrupt() if place:
-                return [(label, target)]
-            case t.Throw() if label in state.events:
+            if type(state) is t.Throw and label in state.events:
                 return [(label, self._next(state.then))]
-            case t.Hide() if label in state.events:
-                labels = [TAU]
-            case t.Rename():
-                labels = state.relation.renamed(label)
-        after = self._advanced(state, [(place, move)])
-        return [(label, after) for label in labels]
+        after = self._advanced(state, ((place, move),))
+        if label != TAU:
+            if type(state) is t.Hide and label in state.events:
+                return [(TAU, after)]
+            if type(state) is t.Rename:
+                return [(renamed, after) for renamed in state.relation.renamed(label)]
+        return [(label, after)]
 
-    def _parallel(self, state: t.Parallel, below: list[list[Transition]]) -> Iterator[Transition]:
-        for label, premises in together(state.sync, below):
-            yield Transition(label, self._advanced(state, premises), premises)
-        if all(part is OMEGA for part in state.parts):
-            yield Transition(TICK, OMEGA)
+    def _parallel(self, state: t.Parallel, below: list[list[Transition]]) -> list[Transition]:
+        found = [
+            _transition((label, self._advanced(state, premises), premises))
+            for label, premises in together(state.sync, below)
+        ]
+        if not found and all(part is OMEGA for part in state.parts):
+            found.append(Transition(TICK, OMEGA))
+        return found
 
     def _advanced(self, state: Term, premises: Sequence[tuple[int, Transition]]) -> Term:
         parts = list(operands(state))

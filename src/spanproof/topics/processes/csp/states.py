@@ -7,6 +7,7 @@ external choices: otherwise `P = (a -> P) \ {a}` would gain a layer with every s
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from operator import attrgetter
 from typing import Final
 
 from spanproof.topics.processes.csp import terms as t
@@ -18,6 +19,15 @@ from spanproof.topics.processes.lts.bounds import BoundError, Bounds
 _DEPTH_MAX: Final = 400
 WIDTH_MAX: Final = 200_000  # operands, transitions or rules of one operator
 _CHECK_EVERY: Final = 1 << 16  # operands of new states
+_RECURSION_MAX: Final = 24  # calls and operators that `start` descends on Python's stack
+_MERGING: Final = frozenset([t.External, t.Hide, t.Rename])
+_APPLIED: Final = frozenset([t.Compressed, t.Watchdog])
+_ONLY_PREFIXES: Final = {t.Prefix}
+_DEPTH: Final = attrgetter("depth")
+
+
+class _TooDeepError(Exception):
+    """Recursion will not do for this term: it may be deep, cyclic, or start a search."""
 
 
 class States:
@@ -28,30 +38,76 @@ class States:
         self._bodies: dict[Term, Term] = {}
         self._started: dict[Term, Term] = {}
         self._made: dict[Term, Term] = {}
-        self._depths: dict[int, int] = {}  # by the id of a term in _made
         self._unchecked = 0
 
     def start(self, term: Term) -> Term:
         """The first state of a process: no running operand of it is a call."""
+        try:
+            return self._started.get(term) or self._start(term, _RECURSION_MAX)
+        except _TooDeepError:
+            pass
         return bottom_up(term, self._below, self._begun, self._started)
 
     def made(self, term: Term) -> Term:
         """The state for an operator whose operands are states."""
-        term = _merged(term)
+        if type(term) in _MERGING:
+            term = _merged(term)
         state = self._made.setdefault(term, term)
         if state is term and (below := operands(term)):
-            self._depths[id(term)] = 1 + max([self._depths.get(id(part), 0) for part in below])
-            self._unchecked += len(below)
-            if self._unchecked > _CHECK_EVERY:
-                self._unchecked = 0
-                check_width(len(below), "operands")
-                Bounds(memory=self._bounds.memory).check("unfolding a process", 0)
+            term.depth = 1 + max(map(_DEPTH, below))
+            self._count(len(below))
         return state
 
     def check_depth(self, state: Term) -> None:
         """Raises BoundError for a state that recursion through an operator has piled up."""
-        if self._depths.get(id(state), 0) > _DEPTH_MAX:
+        if state.depth > _DEPTH_MAX:
             raise BoundError(f"a state has operators nested more than {_DEPTH_MAX} deep")
+
+    def _count(self, n_operands: int) -> None:
+        self._unchecked += n_operands
+        if self._unchecked > _CHECK_EVERY:
+            self._unchecked = 0
+            check_width(n_operands, "operands")
+            Bounds(memory=self._bounds.memory).check("unfolding a process", 0)
+
+    def _start(self, term: Term, room: int) -> Term:
+        """What `bottom_up` gives for a term that is not started yet, at a fraction of its cost."""
+        if not room or type(term) in _APPLIED:
+            raise _TooDeepError
+        started = self._started
+        if isinstance(term, t.Call):
+            body = term.body()
+            try:
+                if type(body) is t.Prefix:
+                    state = self._made.setdefault(body, body)
+                elif type(body) is t.External and (choice := self._of_prefixes(body)):
+                    state = choice
+                else:
+                    state = started.get(body) or self._start(body, room - 1)
+            except _TooDeepError:
+                self._bodies.setdefault(term, body)
+                raise
+        else:
+            below = [started.get(part) or self._start(part, room - 1) for part in operands(term)]
+            state = self._begun(term, below)
+        started[term] = state
+        return state
+
+    def _of_prefixes(self, choice: t.External) -> Term | None:
+        """The state for the most common body: a choice between guarded prefixes."""
+        options = choice.options
+        if set(map(type, options)) != _ONLY_PREFIXES:
+            options = tuple([option for option in options if option is not t.STOP])
+            if set(map(type, options)) != _ONLY_PREFIXES:
+                return None
+        if len(distinct := dict.fromkeys(options)) == 1:
+            return self._made.setdefault(options[0], options[0])
+        if len(distinct) < len(choice.options):
+            choice = t.External(tuple(distinct))
+        if (state := self._made.setdefault(choice, choice)) is choice:
+            choice.depth = 1
+            self._count(len(distinct))
+        return state
 
     def _below(self, term: Term) -> Sequence[Term]:
         if not isinstance(term, t.Call):
@@ -59,18 +115,16 @@ class States:
         return (self._bodies.get(term) or self._bodies.setdefault(term, term.body()),)
 
     def _begun(self, term: Term, started: list[Term]) -> Term:
-        match term:
-            case t.Call():
-                return started[0]
-            case t.Parallel(parts, sync):
-                names = term.names or tuple(map(self._name, parts))
-                return self.made(t.Parallel(tuple(started), sync, names)) if parts else t.SKIP
-            case t.Compressed(function):
-                return self.made(self._apply(t.Compressed(function, started[0])))
-            case t.Watchdog():
-                return self.start(self._apply(term))
-            case _:
-                return self.made(rebuilt(term, started))
+        if isinstance(term, t.Call):
+            return started[0]
+        if type(term) is t.Parallel:
+            names = term.names or tuple(map(self._name, term.parts))
+            return self.made(t.Parallel(tuple(started), term.sync, names)) if started else t.SKIP
+        if type(term) is t.Compressed:
+            return self.made(self._apply(t.Compressed(term.function, started[0])))
+        if type(term) is t.Watchdog:
+            return self.start(self._apply(term))
+        return self.made(rebuilt(term, started))
 
     def _name(self, term: Term) -> t.Call | None:
         """The outermost named call, seen through operators that have one running operand."""
@@ -88,17 +142,15 @@ def check_width(n: int, what: str) -> None:
 
 
 def _merged(term: Term) -> Term:
-    match term:
-        case t.Parallel() | t.Prefix():
-            pass
-        case t.Hide(t.Hide(process, inner), outer):
-            return t.Hide(process, union(inner, outer))
-        case t.Rename(process, relation) if not relation.pairs:
-            return process
-        case t.Rename(t.Rename(process, first), second):
-            return t.Rename(process, first.then(second))
-        case t.External(options):
-            return _choice(options)
+    if type(term) is t.External:
+        return _choice(term.options)
+    if type(term) is t.Hide and type(inner := term.process) is t.Hide:
+        return t.Hide(inner.process, union(inner.events, term.events))
+    if type(term) is t.Rename:
+        if not term.relation.pairs:
+            return term.process
+        if type(inner := term.process) is t.Rename:
+            return t.Rename(inner.process, inner.relation.then(term.relation))
     return term
 
 

@@ -3,45 +3,51 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from spanproof.topics.processes.csp import terms as t
 from spanproof.topics.processes.csp.terms import Term
 from spanproof.topics.processes.lts.bounds import BoundError
 
 _Result = TypeVar("_Result")
-_UNARY: Final = (t.Hide, t.Rename, t.Sequential, t.Timeout, t.Throw, t.Compressed, t.Urgent)
 _PATH_MAX: Final = 100_000
+_UNARY: Final = frozenset(
+    [t.Hide, t.Rename, t.Sequential, t.Timeout, t.Throw, t.Compressed, t.Urgent]
+)
+_REBUILDERS: Final[dict[type[Term], Callable[[Any, Sequence[Term]], Term]]] = {
+    t.Parallel: lambda old, new: t.Parallel(tuple(new), old.sync, old.names),
+    t.External: lambda _, new: t.External(tuple(new)),
+    t.Interrupt: lambda _, new: t.Interrupt(*new),
+    t.Hide: lambda old, new: t.Hide(new[0], old.events),
+    t.Rename: lambda old, new: t.Rename(new[0], old.relation),
+    t.Sequential: lambda old, new: t.Sequential(new[0], old.then),
+    t.Timeout: lambda old, new: t.Timeout(new[0], old.then),
+    t.Throw: lambda old, new: t.Throw(new[0], old.events, old.then),
+    t.Compressed: lambda old, new: t.Compressed(old.function, new[0]),
+    t.Urgent: lambda old, new: t.Urgent(new[0], old.events),
+}
 
 
 def operands(term: Term) -> tuple[Term, ...]:
     """The subterms whose transitions make those of the term."""
-    if isinstance(term, t.Parallel):
+    if type(term) is t.Parallel:
         return term.parts
-    if isinstance(term, t.External):
+    if type(term) is t.External:
         return term.options
-    if isinstance(term, _UNARY):
-        return (term.process,)
-    return (term.process, term.by) if isinstance(term, t.Interrupt) else ()
+    if type(term) in _UNARY:
+        return (term.process,)  # type: ignore[attr-defined] # each of them has this field
+    return (term.process, term.by) if type(term) is t.Interrupt else ()
+
+
+def is_flat(state: Term) -> bool:
+    """Whether a state has no running operands, or is a choice between such states."""
+    return state.depth == 1 if type(state) is t.External else type(state) not in _REBUILDERS
 
 
 def rebuilt(term: Term, new: Sequence[Term]) -> Term:
     """The same operator on other `operands`."""
-    match term:
-        case t.Parallel():
-            return t.Parallel(tuple(new), term.sync, term.names)
-        case t.External():
-            return t.External(tuple(new))
-        case t.Interrupt():
-            return t.Interrupt(*new)
-        case t.Compressed():
-            return t.Compressed(term.function, *new)
-        case _ if new:  # its first field runs
-            others = [getattr(term, field) for field in term.__match_args__[1:]]
-            operator: Callable[..., Term] = type(term)
-            return operator(new[0], *others)
-        case _:
-            return term
+    rebuild = _REBUILDERS.get(type(term))
+    return rebuild(term, new) if rebuild else term
 
 
 def bottom_up(

@@ -25,28 +25,30 @@ class Place(NamedTuple):
 
 
 class Term:
-    """A process, and a state of one."""
+    """A process, and a state of one. Its fields never change."""
 
-    __slots__ = ("_hash",)
+    __slots__ = ("depth", "hashed")
     __match_args__: ClassVar[tuple[str, ...]] = ()
-    _hash: int
+    depth: int  # of the running operators in a state; `States.made` fills it in
+    hashed: int
     identity: ClassVar[attrgetter[object]]
     compared: ClassVar[slice] = slice(None)  # the fields that tell two terms apart
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "_hash", hash(self.identity(self)))
+        self.hashed = hash(self.identity(self))
+        self.depth = 0
 
     def __hash__(self) -> int:
-        return self._hash
+        return self.hashed
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Term) and self.identity(self) == other.identity(other)
 
 
-@dataclass_transform(frozen_default=True, eq_default=False)
+@dataclass_transform(eq_default=False)
 def term(kind: type[_Kind]) -> type[_Kind]:
-    """Declare a kind of `Term` by its fields."""
-    made: Any = dataclass(frozen=True, eq=False, slots=True)(kind)
+    """Declare a kind of `Term` by its fields. A frozen class would be twice as slow to build."""
+    made: Any = dataclass(eq=False, slots=True)(kind)
     made.identity = attrgetter("__class__", *made.__match_args__[made.compared])
     return cast("type[_Kind]", made)
 
@@ -123,16 +125,16 @@ class Prefix(Term):
         targets = tuple([target for _, target in branches])
         is_uniform = len(set(targets)) == 1
         self.key, self.target = (targets[0], None) if is_uniform else (targets, targets.__getitem__)
-        self.__post_init__()
+        self.hashed, self.depth = hash((self.events, self.key)), 0
 
     @staticmethod
     def of(
         events: tuple[str, ...], key: Hashable, target: Callable[[int], Term] | None = None
     ) -> Prefix:
         """At least one event. `target` makes each continuation; without it, that is `key`."""
-        made = Prefix.__new__(Prefix)
+        made = object.__new__(Prefix)
         made.events, made.key, made.target = events, key, target
-        made.__post_init__()
+        made.hashed, made.depth = hash((events, key)), 0
         return made
 
     def after(self, index: int) -> Term:

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import gc
 from abc import ABC, abstractmethod
 from array import array
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Final, Generic, NamedTuple
 
 import numpy as np
@@ -17,6 +20,7 @@ from spanproof.topics.processes.lts.process import Process, State
 _GROWTH: Final = 4
 _PATIENCE: Final = 256  # first instalments to spend on a shorter trace, if no bound is given
 _CHECK_EVERY: Final = 2048  # transitions
+_ALLOCATIONS: Final = 100_000  # of objects, between two garbage collections
 
 
 class Prefix(NamedTuple):
@@ -165,23 +169,38 @@ class Unfolding(Growing, Generic[State]):
 
     def _expand(self, states: Int32) -> None:
         first, last, label, target = self._columns
-        terms, limit = self.states, self._bounds.limit(terms=True)
-        for state in states.data:
-            if state >= len(terms):
-                return
-            if first[state]:
-                continue
-            if len(target) > self._due or len(terms) > limit:
-                self._bounds.check(f"exploring {self._process.name}", len(terms), terms=True)
-                self._due = len(target) + _CHECK_EVERY
-            moves = self._process.moves(terms[state])
-            for name, successor in moves:
-                number = self._numbers.setdefault(successor, len(terms))
-                if number == len(terms):
-                    terms.append(successor)
-                    first.append(0)
-                    last.append(0)
-                label.append(self._labels.setdefault(name, len(self._labels)))
-                target.append(number)
-            first[state], last[state] = len(target) - len(moves), len(target)
-            self.n_expanded += 1
+        terms, numbers, labels = self.states, self._numbers, self._labels
+        moves, limit = self._process.moves, self._bounds.limit(terms=True)
+        with _rare_collections():
+            for state in states.data:
+                if state >= (n_states := len(terms)):
+                    return
+                if first[state]:
+                    continue
+                if (row := len(target)) > self._due or n_states > limit:
+                    self._bounds.check(f"exploring {self._process.name}", n_states, terms=True)
+                    self._due = row + _CHECK_EVERY
+                for name, successor in moves(terms[state]):
+                    if (number := numbers.setdefault(successor, n_states)) == n_states:
+                        n_states += 1
+                        terms.append(successor)
+                        first.append(0)
+                        last.append(0)
+                    label.append(labels.setdefault(name, len(labels)))
+                    target.append(number)
+                first[state], last[state] = row, len(target)
+                self.n_expanded += 1
+
+
+@contextmanager
+def _rare_collections() -> Iterator[None]:
+    """States are kept, so Python's search for garbage among them would only take time."""
+    usual = gc.get_threshold()
+    if not 0 < usual[0] < _ALLOCATIONS:
+        yield
+        return
+    gc.set_threshold(_ALLOCATIONS, *usual[1:])
+    try:
+        yield
+    finally:
+        gc.set_threshold(*usual)
