@@ -31,25 +31,34 @@ def channel_of(value: Value) -> Symbol:
     return first
 
 
+class _Labels(dict[Value, tuple[str]]):
+    """The label of each event, in the form that a prefix takes. It is checked on first use."""
+
+    def __init__(self, values: dict[str, Value]) -> None:
+        self._values = values
+
+    def __missing__(self, value: Value) -> tuple[str]:
+        channel = channel_of(value)
+        if dots.checked(atoms(value)):
+            hint = f"{dots.declaration(channel)}; in a set, write {{| {brief(value)} |}}"
+            raise EvaluationError(f"{brief(value)} is not a complete event", hint)
+        self[value] = found = (event(show(value)),)
+        self._values[found[0]] = value
+        return found
+
+
 class Alphabet:
     """Every method checks that it is given events, and raises EvaluationError."""
 
     def __init__(self) -> None:
         self.channels: dict[Symbol, None] = {}
         self.values: dict[str, Value] = {}  # of every label given out
-        self._labels: dict[Value, str] = {}
+        self.single = _Labels(self.values)
         self.event_set = lru_cache(maxsize=1024)(self._event_set)
         self.renaming = lru_cache(maxsize=1024)(self._renaming)
 
     def label(self, value: Value) -> str:
-        if (label := self._labels.get(value)) is None:
-            channel = channel_of(value)
-            if dots.checked(atoms(value)):
-                hint = f"{dots.declaration(channel)}; in a set, write {{| {brief(value)} |}}"
-                raise EvaluationError(f"{brief(value)} is not a complete event", hint)
-            label = self._labels[value] = event(show(value))
-            self.values[label] = value
-        return label
+        return self.single[value][0]
 
     def labels(self, events: Value) -> tuple[str, ...]:
         return tuple(map(self.label, sets.members(events)))

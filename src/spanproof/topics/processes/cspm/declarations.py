@@ -104,7 +104,7 @@ class _Linker:
             scope.declare(at.text, at, Binding(at))
 
         def compile_body() -> None:
-            for at, thunk in zip(names, compile_maker()([]), strict=True):
+            for at, thunk in zip(names, compile_maker()([], ()), strict=True):
                 scope.names[at.text].value = thunk
 
         self.bodies.append(compile_body)

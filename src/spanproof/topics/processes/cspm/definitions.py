@@ -7,13 +7,13 @@ for later. That is what makes recursive processes finite values and gives compon
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from functools import partial
-from itertools import islice
+from itertools import compress, islice
 from typing import Final, TypeAlias
 
 from spanproof.errors import suggestion
-from spanproof.topics.processes.csp.terms import Call, Place, Term
+from spanproof.topics.processes.csp.terms import Term
 from spanproof.topics.processes.cspm import patterns
+from spanproof.topics.processes.cspm.closures import Closure, Site
 from spanproof.topics.processes.cspm.laziness import Code, Thunk, Value, Values, forced, settled
 from spanproof.topics.processes.cspm.library import EXTERNAL
 from spanproof.topics.processes.cspm.limits import EvaluationError
@@ -33,10 +33,11 @@ from spanproof.topics.processes.cspm.syntax import (
     Timed,
 )
 from spanproof.topics.processes.cspm.tokens import Token
-from spanproof.topics.processes.cspm.values import Function, brief, expect
+from spanproof.topics.processes.cspm.values import Function, Tuple, brief
 
-Maker: TypeAlias = Callable[[list[Thunk]], list[Thunk]]  # appends those that need the environment
-_Entry: TypeAlias = Callable[[Values, Values], Value]  # from the environment and all arguments
+# Gives a value or a thunk for each name that a declaration defines, from the variables captured
+# around it. It appends to the list the thunks that still need their environment.
+Maker: TypeAlias = Callable[[list[Thunk], Values], Iterable[Value]]
 
 PROCESS_OPERATORS: Final = frozenset(
     ["\\", "|\\", "|||", "[|", "|>", "||", "<->", "|~|", "[]", "[+",
@@ -105,14 +106,36 @@ def _local_scope(declarations: tuple[Declaration, ...], scope: Scope) -> Scope:
 def thunks(declaration: Declaration, scope: Scope, qualifier: str = "") -> Maker:
     """Compile a declaration to what makes a thunk for each of its `defined_names`."""
     if isinstance(declaration, Destructuring):
-        return destructuring(declaration.pattern, scope.code(declaration.body), scope)
+        return _unpacking(declaration, scope)
     if not isinstance(declaration, Definition):
-        return lambda _: []
+        return lambda _waiting, _captured: []
     code = _defined(declaration, scope, qualifier + declaration.name)
 
-    def make(waiting: list[Thunk]) -> list[Thunk]:
+    def make(waiting: list[Thunk], _captured: Values) -> list[Thunk]:
         waiting.append(Thunk(code, (), declaration.at))
         return waiting[-1:]
+
+    return make
+
+
+def _unpacking(node: Destructuring, scope: Scope) -> Maker:
+    """`(x, y) = t` needs no thunks if the variable `t` already has its value."""
+    _, pattern, body = node
+    lazily, index = destructuring(pattern, scope.code(body), scope), scope.local(body)
+    parts = (
+        pattern.operands if isinstance(pattern, Operation) and pattern.operator == "tuple" else ()
+    )
+    if index is None or index >= 0 or not parts:
+        return lazily
+    if not all(isinstance(part, Name) and not patterns.constant(part, scope) for part in parts):
+        return lazily
+    is_kept = [patterns.is_variable(part, scope) for part in parts]
+
+    def make(waiting: list[Thunk], captured: Values) -> Iterable[Value]:
+        value = captured[index].value if type(captured[index]) is Thunk else captured[index]
+        if type(value) is Tuple and len(value.items) == len(parts):
+            return compress(value.items, is_kept)
+        return lazily(waiting, captured)
 
     return make
 
@@ -130,7 +153,7 @@ def destructuring(pattern: Node, body: Code, scope: Scope) -> Maker:
             )
         return bound
 
-    def make(waiting: list[Thunk]) -> list[Thunk]:
+    def make(waiting: list[Thunk], _captured: Values) -> list[Thunk]:
         waiting.append(bound := Thunk(match))
         return [Thunk(lambda n: forced(bound.force()[n]), n, at) for n, at in enumerate(names)]
 
@@ -145,8 +168,11 @@ def let(node: Let, scope: Scope) -> Code:
 
     def run(environment: Values) -> Value:
         waiting: list[Thunk] = []
-        declared = tuple([thunk for make in makers for thunk in make(waiting)])
-        shared = declared + capture(environment)
+        captured = capture(environment)
+        values: list[Value] = []
+        for make in makers:
+            values += make(waiting, captured)
+        shared = (declared := tuple(values)) + captured
         for thunk in waiting:
             thunk.environment = shared
         return body(declared + environment)
@@ -168,33 +194,48 @@ def _defined(node: Definition, scope: Scope, name: str) -> Code:
         shown = map(brief, arguments)
         return name + "".join(f"({', '.join(islice(shown, arity))})" for arity in arities)
 
-    enter = _clauses(node, scope, title)
-    if is_process(node, scope, len(arities)):
-        enter = _postponed(enter, node.at, scope, title)
+    code, step = _clauses(node, scope, title), scope.program.meter.step
+    site = Site(node.at, code, scope, title) if is_process(node, scope, len(arities)) else None
 
-    def curried(environment: Values, n_calls: int, given: Values) -> Value:
-        def apply(arguments: Values) -> Value:
-            if n_calls + 1 == len(arities):
-                return enter(environment, given + arguments)
-            return curried(environment, n_calls + 1, given + arguments)
+    def entry(environment: Values, given: Values) -> Callable[[Values], Value]:
+        """What takes the last arguments."""
 
-        return Function(
+        def evaluate(arguments: Values) -> Value:
+            step()
+            return code(given + arguments + environment)
+
+        if site is None:
+            return evaluate
+        if not environment and not given:
+            return lambda arguments: Closure(site, arguments, arguments)
+
+        def postpone(arguments: Values) -> Term:
+            arguments = settled(given) + arguments
+            held = arguments + settled(environment[n_siblings:])
+            return Closure(site, held, arguments + environment)
+
+        return postpone
+
+    def curried(environment: Values, given: Values = (), n_calls: int = 0) -> Value:
+        is_last = n_calls + 1 == len(arities)
+        function = Function(
             name,
             arities[n_calls],
-            apply,
-            (node.at.offset, enter, n_calls),
+            entry(environment, given)
+            if is_last
+            else lambda arguments: curried(environment, given + arguments, n_calls + 1),
+            (node.at.offset, entry, n_calls),
             environment[n_siblings:] + given,
         )
+        function.settles = is_last and site is not None
+        return function
 
-    return (
-        (lambda environment: curried(environment, 0, ()))
-        if arities
-        else lambda environment: enter(environment, ())
-    )
+    return curried if arities else lambda environment: entry(environment, ())(())
 
 
-def _clauses(node: Definition, scope: Scope, title: Callable[[Values], str]) -> _Entry:
-    step, clauses = scope.program.meter.step, []
+def _clauses(node: Definition, scope: Scope, title: Callable[[Values], str]) -> Code:
+    """Its environment starts with all the arguments."""
+    clauses, n_arguments = [], sum(node.arities)
     for clause in node.clauses:
         parameters = sum(clause.parameters, ())
         is_plain = all(patterns.is_variable(each, scope) for each in parameters)
@@ -205,33 +246,16 @@ def _clauses(node: Definition, scope: Scope, title: Callable[[Values], str]) -> 
             )
         )
 
-    def enter(environment: Values, arguments: Values) -> Value:
-        step()
+    def enter(environment: Values) -> Value:
         for matches, body in clauses:
             if matches is None:
-                return body(arguments + environment)
+                return body(environment)
             bound: list[Value] = []
-            if matches(arguments, bound):
-                return body((*bound, *environment))
+            if matches(environment, bound):
+                return body(tuple(bound) + environment[n_arguments:])
         raise EvaluationError(
-            f"no clause matches {title(arguments)}",
+            f"no clause matches {title(environment)}",
             f"add a clause to the definition on line {node.at.line}",
         )
 
-    return enter
-
-
-def _postponed(enter: _Entry, at: Token, scope: Scope, title: Callable[[Values], str]) -> _Entry:
-    run, place, n_siblings = scope.program.meter.run, Place(at.source, at.offset), scope.n_locals
-
-    def body(environment: Values, arguments: Values) -> Term:
-        return expect(Term, enter(environment, arguments))
-
-    def call(environment: Values, arguments: Values) -> Term:
-        arguments = settled(arguments)
-        key = (body, arguments, settled(environment[n_siblings:]))
-        return Call(
-            key, partial(run, at, body, environment, arguments), partial(title, arguments), place
-        )
-
-    return call
+    return enter if clauses[0][0] else clauses[0][1]

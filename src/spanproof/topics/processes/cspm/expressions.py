@@ -7,7 +7,6 @@ wrong number of arguments, and a process where a value is needed, even in unused
 from __future__ import annotations
 
 import itertools
-import operator
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
@@ -23,11 +22,13 @@ from spanproof.topics.processes.cspm.laziness import (
     counted,
     streamed,
 )
-from spanproof.topics.processes.cspm.library import at_most, equal, length
+from spanproof.topics.processes.cspm.library import length
 from spanproof.topics.processes.cspm.limits import (
     INTEGER_MAX,
     EvaluationError,
 )
+from spanproof.topics.processes.cspm.memo import memoised
+from spanproof.topics.processes.cspm.operators import binary, branch
 from spanproof.topics.processes.cspm.patterns import generator, truth
 from spanproof.topics.processes.cspm.prefixes import prefix
 from spanproof.topics.processes.cspm.scopes import Scope, placed, together
@@ -56,23 +57,6 @@ from spanproof.topics.processes.cspm.values import (
     pair,
 )
 
-_ARITHMETIC: Final[dict[str, Callable[[int, int], int]]] = {
-    "+": operator.add,
-    "-": operator.sub,
-    "*": operator.mul,
-    "/": operator.floordiv,
-    "%": operator.mod,
-}
-_COMPARISONS: Final[
-    dict[str, tuple[Callable[[Value, Value], bool], ...]]
-] = {  # integers, any values
-    "==": (operator.eq, equal),
-    "!=": (operator.ne, lambda a, b: not equal(a, b)),
-    "<=": (operator.le, at_most),
-    ">=": (operator.ge, lambda a, b: at_most(b, a)),
-    "<": (operator.lt, lambda a, b: at_most(a, b) and a != b),
-    ">": (operator.gt, lambda a, b: at_most(b, a) and a != b),
-}
 _UNARY: Final[dict[str, Code]] = {
     "not": lambda value: FALSE if truth(value) else TRUE,
     "negate": lambda value: -expect(int, value),
@@ -108,12 +92,12 @@ def _variable(node: Name, scope: Scope) -> Code:
     if not binding.height:
         if (known := binding.value) is not None and not isinstance(known, Thunk):
             return lambda _: known
-        return lambda _: binding.value.force()
+        return lambda _: binding.value.value or binding.value.force()
     index = scope.index(node.name, binding)
 
     def local(environment: Values) -> Value:
         value = environment[index]
-        return value.force() if isinstance(value, Thunk) else value
+        return (value.value or value.force()) if isinstance(value, Thunk) else value
 
     return local
 
@@ -124,13 +108,7 @@ def _operation(node: Operation, scope: Scope) -> Code:
         case "call":
             return _call(node, scope)
         case "if":
-            condition, (one, other) = (
-                scope.converted(operands[0], truth),
-                map(scope.code, operands[1:]),
-            )
-            return lambda environment: (
-                one(environment) if condition(environment) else other(environment)
-            )
+            return branch(operands[0].at, *map(scope.code, operands))
         case "tuple":
             items = together(map(scope.lazy, operands))
             return lambda environment: Tuple(items(environment))
@@ -153,52 +131,30 @@ def _operation(node: Operation, scope: Scope) -> Code:
             one, other = (scope.converted(each, truth) for each in operands)
             return lambda environment: TRUE if one(environment) or other(environment) else FALSE
         case "^":
-            one, other = (scope.converted(each, _as_sequence) for each in operands)
-            return lambda environment: one(environment).then(Thunk(other, environment))
+            return _concatenation(operands[0], operands[1], scope)
         case "..":
             return placed(at, _range, together(map(scope.code, operands)))
     if name in _UNARY:
         return scope.converted(operands[0], _UNARY[name])
-    binary = _arithmetic if name in _ARITHMETIC else _comparison
-    return binary(at, scope.code(operands[0]), scope.code(operands[1]))
+    return binary(node, scope)
+
+
+def _concatenation(left: Node, right: Node, scope: Scope) -> Code:
+    """The right side is evaluated when it is reached, unless that is no work."""
+    one, code = scope.converted(left, _as_sequence), scope.code(right)
+    ready, other = scope.lazy(right, code), placed(right.at, _as_sequence, code)
+
+    def run(environment: Values) -> Value:
+        first, second = one(environment), ready(environment)
+        if type(second) is Sequence:
+            return first.joined(second)
+        return first.then(Thunk(other, environment))
+
+    return run
 
 
 def _range(ends: Values) -> range:
     return range(expect(int, ends[0]), (expect(int, ends[1]) if ends[1:] else INTEGER_MAX) + 1)
-
-
-def _arithmetic(at: Token, left: Code, right: Code) -> Code:
-    calculate = _ARITHMETIC[at.kind]
-
-    def run(environment: Values) -> int:
-        one, other = left(environment), right(environment)
-        if type(one) is not int or type(other) is not int:
-            raise mismatch("an integer", other if type(one) is int else one).at(at)
-        try:
-            result = calculate(one, other)
-        except ZeroDivisionError:
-            raise at.error("division by zero", "check that the divisor is not 0") from None
-        if abs(result) > INTEGER_MAX:
-            raise at.error(
-                "integer overflow: the result needs more than 64 bits", "keep numbers small with %"
-            )
-        return result
-
-    return run
-
-
-def _comparison(at: Token, left: Code, right: Code) -> Code:
-    of_integers, of_values = _COMPARISONS[at.kind]
-
-    def run(environment: Values) -> Value:
-        one, other = left(environment), right(environment)
-        compare = of_integers if type(one) is type(other) is int else of_values
-        try:
-            return TRUE if compare(one, other) else FALSE
-        except EvaluationError as error:
-            raise error.at(at) from None
-
-    return run
 
 
 def _wrong_arity(name: str, arity: int, n_given: int) -> EvaluationError:
@@ -210,7 +166,7 @@ def _wrong_arity(name: str, arity: int, n_given: int) -> EvaluationError:
 
 def _call(node: Operation, scope: Scope) -> Code:
     callee, *given = node.operands
-    at, n_given, is_strict = node.at, len(given), False
+    at, n_given = node.at, len(given)
     if isinstance(callee, Name):
         binding = scope.binding(callee)
         if binding.arities and binding.arities[0] != n_given:
@@ -221,11 +177,10 @@ def _call(node: Operation, scope: Scope) -> Code:
             )
         if definitions.is_process(callee, scope):
             raise at.error(f"the process {callee.name} takes no arguments", "remove them")
-        is_strict = binding.at is None
-    code, arguments = (
-        scope.code(callee),
-        together(map(scope.code if is_strict else scope.lazy, given)),
-    )
+        if binding.strict:
+            return _built_in(at, binding.strict, together(map(scope.code, given)))
+    code, codes = scope.code(callee), [scope.code(each) for each in given]
+    lazy, settled = (together(map(how, given, codes)) for how in (scope.lazy, scope.settled))
 
     def run(environment: Values) -> Value:
         function = code(environment)
@@ -234,26 +189,44 @@ def _call(node: Operation, scope: Scope) -> Code:
         if function.arity != n_given:
             raise _wrong_arity(function.name, function.arity, n_given).at(at)
         try:
-            return function.apply(arguments(environment))
+            return function.apply(settled(environment) if function.settles else lazy(environment))
         except EvaluationError as error:
             raise error.at(at) from None
 
     return run
 
 
+def _built_in(at: Token, function: Callable[..., Value], arguments: Code) -> Code:
+    def run(environment: Values) -> Value:
+        try:
+            result = function(*arguments(environment))
+        except EvaluationError as error:
+            raise error.at(at) from None
+        return (TRUE if result else FALSE) if type(result) is bool else result
+
+    return run
+
+
 def _shared(node: Collection, scope: Scope) -> Code:
-    """A collection that mentions no local variable is evaluated once."""
+    """A collection is evaluated once if it mentions no local variable.
+
+    A set that takes more than listing its items is evaluated once for equal variables.
+    """
     closure = scope.closure()
     code, capture = _collection(node, closure), closure.capture()
     if closure.is_closed:
         once = Thunk(code)
-        return lambda _: once.force()
+        return lambda _: once.value or once.force()
+    if node.bracket == "{|" or (node.bracket == "{" and (node.statements or node.has_range)):
+        code = memoised(code, lambda found: len(found) if type(found) is frozenset else 0)
     return lambda environment: code(capture(environment))
 
 
 def _collection(node: Collection, scope: Scope) -> Code:
     at, bracket, items, statements = node
-    is_range = any(isinstance(item, Operation) and item.operator == ".." for item in items)
+    is_range = node.has_range
+    if bracket == "{" and not statements and not is_range:
+        return placed(at, frozenset, together(map(scope.code, items)))
     if bracket == "<" and not statements:
         return (
             scope.converted(items[0], counted)

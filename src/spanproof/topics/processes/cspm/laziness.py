@@ -17,7 +17,9 @@ Value: TypeAlias = Any  # one of the kinds in `values`, never None; checked wher
 Values: TypeAlias = tuple[Value, ...]
 Code: TypeAlias = Callable[[Any], Value]  # of an expression: from its environment to its value
 
+FAILURES: Final = (ModelError, EvaluationError, CycleError)  # of a value, not of a limit
 _PIECE: Final = 256  # elements that are counted, or hashed, at once
+_JOINED_MAX: Final = 1024  # elements that `^` copies
 
 
 class Thunk:
@@ -57,9 +59,10 @@ class Unsettled(Thunk):
 
     __slots__ = ("_reason", "_thunk")
 
-    def __init__(self, thunk: Thunk, reason: Hashable) -> None:
+    def __init__(self, thunk: Thunk, error: Exception) -> None:
         super().__init__(Thunk.force, thunk)
-        self._thunk, self._reason = thunk, reason
+        self._thunk = thunk  # no other thunk can take its id
+        self._reason: Hashable = id(thunk) if isinstance(error, CycleError) else error.args
 
     def __hash__(self) -> int:
         return hash(self._reason)
@@ -68,24 +71,26 @@ class Unsettled(Thunk):
         return isinstance(other, Unsettled) and self._reason == other._reason
 
 
+_LAZY: Final = frozenset([Thunk, Unsettled])
+
+
 def forced(value: Value) -> Value:
     return value.force() if isinstance(value, Thunk) else value
 
 
 def settled(values: Values) -> Values:
     """The values as part of a state: evaluated, so that equal states are recognised."""
-    if not values:
-        return ()
-    return tuple([_settle(value) if type(value) is Thunk else value for value in values])
+    for value in values:
+        if type(value) is Thunk:
+            return tuple([settle(each) if type(each) is Thunk else each for each in values])
+    return values
 
 
-def _settle(thunk: Thunk) -> Value:
+def settle(thunk: Thunk) -> Value:
     try:
         return thunk.force()
-    except (ModelError, EvaluationError) as error:
-        return Unsettled(thunk, error.args)
-    except CycleError:
-        return Unsettled(thunk, id(thunk))
+    except FAILURES as error:
+        return Unsettled(thunk, error)
 
 
 class Sequence:
@@ -109,6 +114,19 @@ class Sequence:
         if not self.rest:
             return Sequence(self.items, other, self.start)
         return Sequence(self.items, Thunk(_appended, (self.rest, other)), self.start)
+
+    def joined(self, other: Sequence) -> Value:
+        """`self ^ other`. Short sequences stay in one piece, which is faster to use."""
+        if not self.items:
+            return other
+        if self.rest or other.rest or len(self.items) + len(other.items) > _JOINED_MAX:
+            return self.then(Thunk(forced, other))
+        return Sequence(self.items[self.start :] + other.items[other.start :])
+
+    @property
+    def is_hashed(self) -> bool:
+        """Whether it is short, and all its items have been evaluated and hashed."""
+        return self._hash is not None and not self.rest and len(self.items) < _PIECE
 
     def whole(self) -> Values:
         """All items, from now on in one piece. Raises UnlistableError."""
@@ -135,7 +153,9 @@ class Sequence:
 
     def __hash__(self) -> int:
         if self._hash is None:
-            first = tuple(islice(self, _PIECE))
+            first = self.items[self.start : self.start + _PIECE]
+            if self.rest or not _LAZY.isdisjoint(map(type, first)):
+                first = tuple(islice(self, _PIECE))
             self._hash = hash(first)
             if len(first) < _PIECE:
                 self.items, self.rest, self.start = first, None, 0
@@ -146,7 +166,8 @@ class Sequence:
             return NotImplemented
         if self.rest is not other.rest:
             return all(mine == theirs for mine, theirs in zip_longest(self, other))
-        return self.items[self.start :] == other.items[other.start :]
+        mine, theirs = self.items[self.start :], other.items[other.start :]
+        return (self._hash is None or len(mine) == len(theirs)) and mine == theirs
 
 
 EMPTY: Final = Sequence(())

@@ -22,6 +22,7 @@ from spanproof.topics.processes.cspm.values import (
     Described,
     Function,
     Map,
+    Symbol,
     Tuple,
     brief,
     expect,
@@ -43,6 +44,8 @@ EXTERNAL: Final = (
 
 
 def equal(one: Value, other: Value) -> bool:
+    if type(one) is Symbol is type(other):
+        return one is other
     if type(one) is not type(other) or isinstance(one, Term | Function):
         kinds = {kind(one), kind(other)}
         if kinds & {"a process", "a function"} or len(kinds - {DOTTED}) > 1:
@@ -237,7 +240,10 @@ def _strict(name: str, function: Callable[..., Value], *, is_process: bool) -> B
 
     arity = function.__code__.co_argcount
     return Binding(
-        value=Function(name, arity, apply, name), arities=(arity,), is_process={1: is_process}
+        value=Function(name, arity, apply, name),
+        arities=(arity,),
+        strict=function,
+        is_process={1: is_process},
     )
 
 

@@ -10,8 +10,9 @@ from spanproof.topics.processes.csp import terms
 from spanproof.topics.processes.cspm import dots, patterns, sets
 from spanproof.topics.processes.cspm.alphabet import channel_of
 from spanproof.topics.processes.cspm.definitions import is_process
-from spanproof.topics.processes.cspm.laziness import Code, Value, Values, forced, settled
+from spanproof.topics.processes.cspm.laziness import Code, Value, Values, settled
 from spanproof.topics.processes.cspm.limits import EvaluationError
+from spanproof.topics.processes.cspm.memo import memoised
 from spanproof.topics.processes.cspm.processes import later, postponed, process
 from spanproof.topics.processes.cspm.scopes import Scope, placed
 from spanproof.topics.processes.cspm.syntax import Field, Name, Prefix, chain
@@ -20,10 +21,8 @@ from spanproof.topics.processes.cspm.values import Described, Symbol, Tuple, ato
 # The atoms of an event so far, the environment, and the values that `$` fields have chosen.
 _Instance: TypeAlias = tuple[Values, Values, Values]
 _Step: TypeAlias = Callable[[list[_Instance]], list[_Instance]]
-_Offers: TypeAlias = Callable[[Values], list["_Offer"]]
 
 _OUTPUTS: Final = frozenset("!.")
-_REMEMBERED: Final = 1 << 18  # events of one prefix, over all values of its variables
 
 
 def prefix(node: Prefix, scope: Scope) -> Code:
@@ -32,20 +31,41 @@ def prefix(node: Prefix, scope: Scope) -> Code:
             "expected an event before `->`, found a process",
             "run one process after another with P ; Q",
         )
-    if not node.fields:
-        head, label = scope.code(node.head), scope.program.alphabet.label
-        if isinstance(symbol := patterns.constant(node.head, scope), Symbol) and symbol.fields:
-            raise node.at.error(
-                f"{symbol} is not a complete event", f"add its fields: {symbol}!x or {symbol}?x"
-            )
-        event, then = placed(node.at, label, head), later(node.then, scope)
-        return lambda environment: terms.Prefix.of((event(environment),), then(environment))
+    symbol = patterns.constant(node.head, scope)
+    if not node.fields and isinstance(symbol, Symbol) and symbol.fields:
+        raise node.at.error(
+            f"{symbol} is not a complete event", f"add its fields: {symbol}!x or {symbol}?x"
+        )
     fields = [
         field._replace(content=part)
         for field in node.fields
         for part in ([field.content] if field.among else chain(field.content, "."))
     ]
-    return _with_inputs(node, fields, scope)
+    if any(field.at.kind not in _OUTPUTS for field in fields):
+        return _with_inputs(node, fields, scope)
+    event, then = _event(node, fields, scope), later(node.then, scope)
+    single, at, build = scope.program.alphabet.single, node.at, terms.Prefix.of
+
+    def run(environment: Values) -> terms.Term:
+        try:
+            return build(single[event(environment)], then(environment))
+        except EvaluationError as error:
+            raise error.at(at) from None
+
+    return run
+
+
+def _event(node: Prefix, outputs: list[Field], scope: Scope) -> Code:
+    head, codes = scope.code(node.head), [scope.code(field.content) for field in outputs]
+
+    def run(environment: Values) -> Value:
+        channel_of(begun := head(environment))
+        event = atoms(begun)
+        for code in codes:
+            event += value if type(value := code(environment)) is tuple else (value,)
+        return event
+
+    return run if outputs else head
 
 
 class _Offer(NamedTuple):
@@ -70,7 +90,7 @@ def _with_inputs(node: Prefix, fields: list[Field], scope: Scope) -> Code:
     is_named = isinstance(node.then, Name) and is_process(node.then, inner)
     then = process(node.then, inner) if is_named else postponed(node.then, closure)
     used = [index for index in (closure.captured or {}).values() if 0 <= index < n_bound]
-    capture = behind.capture()
+    capture_before, capture = before.capture(), behind.capture()
 
     def offer(found: list[_Instance]) -> _Offer:
         bound = [settled(environment[:n_bound]) for _, environment, _ in found]
@@ -87,7 +107,7 @@ def _with_inputs(node: Prefix, fields: list[Field], scope: Scope) -> Code:
             found = step(found)
         return list(map(offer, _choices(found))) if chooses else [offer(found)]
 
-    offered = _memoised(offers, before)
+    offered = memoised(offers, _n_events, scope.program.meter)
 
     def term(offer: _Offer, free: Values) -> terms.Term:
         events, bound, used = offer
@@ -100,7 +120,7 @@ def _with_inputs(node: Prefix, fields: list[Field], scope: Scope) -> Code:
 
     def run(environment: Values) -> terms.Term:
         try:
-            found, free = offered(environment), capture(environment)
+            found, free = offered(capture_before(environment)), capture(environment)
             if chooses:
                 return terms.Internal(tuple([term(each, free) for each in found]))
             return term(found[0], free)
@@ -108,6 +128,10 @@ def _with_inputs(node: Prefix, fields: list[Field], scope: Scope) -> Code:
             raise error.at(node.at) from None
 
     return run
+
+
+def _n_events(offers: list[_Offer]) -> int:
+    return sum([len(offer.events) for offer in offers])
 
 
 def _choices(found: list[_Instance]) -> Iterable[list[_Instance]]:
@@ -120,30 +144,6 @@ def _choices(found: list[_Instance]) -> Iterable[list[_Instance]]:
             "`$` cannot choose from the empty set", "test for the empty set first"
         )
     return choices.values()
-
-
-def _memoised(offers: _Offers, closure: Scope) -> _Offers:
-    """Enumerates once for equal values of the closure's variables, if those are quickly found."""
-    capture, attempt = closure.capture(), closure.program.meter.attempt
-    known: dict[Values, list[_Offer]] = {}
-    n_events = 0
-
-    def entry(free: Values) -> list[_Offer]:
-        return known.setdefault(tuple(map(forced, free)), [])
-
-    def run(environment: Values) -> list[_Offer]:
-        nonlocal n_events
-        if (found := attempt(entry, free := capture(environment))) is None:
-            return offers(free)
-        if not found:
-            found[:] = offers(free)
-            n_events += sum([1 + len(offer.events) for offer in found])
-            if n_events > _REMEMBERED:
-                known.clear()
-                n_events = 0
-        return found
-
-    return run
 
 
 def _steps(fields: list[Field], scope: Scope) -> tuple[list[_Step], Scope]:

@@ -10,11 +10,14 @@ from spanproof.topics.processes.csp import terms
 from spanproof.topics.processes.csp.events import Outside
 from spanproof.topics.processes.csp.terms import Alphabets, Links, Parallel, Shared, Term
 from spanproof.topics.processes.cspm import sets
+from spanproof.topics.processes.cspm.closures import Closure, Site
 from spanproof.topics.processes.cspm.definitions import is_process
 from spanproof.topics.processes.cspm.laziness import Code, Sequence, Values, settled
-from spanproof.topics.processes.cspm.patterns import constant, generator, truth
+from spanproof.topics.processes.cspm.limits import EvaluationError
+from spanproof.topics.processes.cspm.operators import branch
+from spanproof.topics.processes.cspm.patterns import constant, generator
 from spanproof.topics.processes.cspm.scopes import Scope, together, unsupported
-from spanproof.topics.processes.cspm.syntax import Name, Node, Operation, Replicated, chain
+from spanproof.topics.processes.cspm.syntax import Name, Node, Operation, Prefix, Replicated, chain
 from spanproof.topics.processes.cspm.values import expect, mismatch
 
 _UNSUPPORTED: Final = {
@@ -29,7 +32,36 @@ def process(node: Node, scope: Scope) -> Code:
         raise mismatch("a process", value).at(node.at)
     if isinstance(node, Name) and scope.binding(node).arities:
         raise node.at.error(f"{node.name} is used without its arguments", f"write {node.name}(…)")
-    return scope.converted(node, partial(expect, Term))
+    if _gives_term(node, scope):
+        return scope.code(node)
+    code, at = scope.code(node), node.at
+
+    def run(environment: Values) -> Term:
+        try:
+            term = code(environment)
+            return term if isinstance(term, Term) else expect(Term, term)
+        except EvaluationError as error:
+            raise error.at(at) from None
+
+    return run
+
+
+def _gives_term(node: Node, scope: Scope) -> bool:
+    """Whether the expression's code needs no check, and gives its errors a place."""
+    match node:
+        case Operation(_, "call", (Name() as callee, *_)):
+            definition = scope.binding(callee).definition
+            return definition is not None and all(
+                _is_guarded(clause.body) and len(clause.parameters) == 1
+                for clause in definition[0].clauses
+            )
+    return _is_guarded(node)
+
+
+def _is_guarded(node: Node) -> bool:
+    return isinstance(node, Prefix) or (
+        isinstance(node, Operation) and node.operator in {"&", "[]"}
+    )
 
 
 def later(node: Node, scope: Scope) -> Code:
@@ -40,13 +72,12 @@ def later(node: Node, scope: Scope) -> Code:
 
 
 def postponed(node: Node, closure: Scope) -> Code:
-    """Gives a `Call` of the expression, from the environment around its closure."""
-    at, code, capture = node.at, process(node, closure), closure.capture()
-    run, place = closure.program.meter.run, terms.Place(at.source, at.offset)
+    """Gives a `Closure` of the expression, from the environment around its scope."""
+    site, capture = Site(node.at, process(node, closure), closure), closure.capture()
 
     def call(environment: Values) -> Term:
         free = settled(capture(environment))
-        return terms.Call((code, free), partial(run, at, code, free), None, place)
+        return Closure(site, free, free)
 
     if closure.is_closed:
         only = call(())
@@ -93,8 +124,8 @@ def operation(node: Operation, scope: Scope) -> Code:
     if operator in _UNSUPPORTED:
         raise unsupported(at, _UNSUPPORTED[operator])
     if operator == "&":
-        condition, guarded = scope.converted(operands[0], truth), process(operands[1], scope)
-        return lambda environment: guarded(environment) if condition(environment) else terms.STOP
+        condition = scope.code(operands[0])
+        return branch(operands[0].at, condition, process(operands[1], scope), lambda _: terms.STOP)
     if operator == "[]":
         options = together(process(each, scope) for each in chain(node, "[]"))
         return lambda environment: terms.External(options(environment))

@@ -9,17 +9,34 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
+from functools import partial
 from operator import itemgetter
 from typing import Final, NamedTuple
 
 from spanproof.errors import suggestion
 from spanproof.topics.processes.cspm.alphabet import Alphabet
-from spanproof.topics.processes.cspm.laziness import Code, Thunk, Value, Values
+from spanproof.topics.processes.cspm.laziness import (
+    FAILURES,
+    Code,
+    Thunk,
+    Unsettled,
+    Value,
+    Values,
+    settle,
+)
 from spanproof.topics.processes.cspm.limits import EvaluationError, Meter
-from spanproof.topics.processes.cspm.syntax import Definition, Literal, Name, Node
+from spanproof.topics.processes.cspm.syntax import (
+    Collection,
+    Definition,
+    Literal,
+    Name,
+    Node,
+    Operation,
+)
 from spanproof.topics.processes.cspm.tokens import Token
 from spanproof.topics.processes.lts.sources import ModelError
 
+_SMALL: Final = 1 << 60
 UNSUPPORTED: Final = frozenset(
     [
         "prioritise",
@@ -59,6 +76,7 @@ class Binding:
     height: int = 0  # of a local: how many locals there are up to and including it
     arities: tuple[int, ...] = ()
     definition: tuple[Definition, Scope] | None = None
+    strict: Callable[..., Value] | None = None  # of a built-in function: it takes values
     is_process: dict[int, bool] = field(default_factory=dict)  # after so many calls
 
 
@@ -152,21 +170,56 @@ class Scope:
         """Gives the value of an expression, never a thunk."""
         return self.program.compile(node, self)
 
-    def lazy(self, node: Node) -> Code:
-        """Gives the value, or a thunk if finding it is any work."""
+    def local(self, node: Node) -> int | None:
+        """The index in the environment, if the expression is a local variable."""
+        if isinstance(node, Name) and (binding := self.binding(node)).height:
+            return self.index(node.name, binding)
+        return None
+
+    def lazy(self, node: Node, code: Code | None = None) -> Code:
+        """Gives the value, or a thunk if finding it is any work. `code` is the node's, if known."""
+        if (index := self.local(node)) is not None:
+            return itemgetter(index)
         if isinstance(node, Name):
             binding = self.binding(node)
-            return (
-                itemgetter(self.index(node.name, binding))
-                if binding.height
-                else lambda _: binding.value
+            return lambda _: binding.value
+        code = code or self.code(node)
+        match node:
+            case Literal() | Operation(operator="tuple"):
+                return code
+            case Collection(bracket="<", statements=()) if not node.has_range:
+                return code
+            case Operation(_, "+" | "-", (left, Literal(_, int(right)))) if abs(right) < _SMALL:
+                if (index := self.local(left)) is not None:
+                    return partial(_offset, code, index)
+        return partial(Thunk, code)
+
+    def settled(self, node: Node, code: Code) -> Code:
+        """Gives the value as part of a state: an error in it counts only if it is used."""
+        if isinstance(node, Name):
+            lazy = self.lazy(node)
+            return lambda environment: (
+                settle(value) if type(value := lazy(environment)) is Thunk else value
             )
-        code = self.code(node)
-        return code if isinstance(node, Literal) else lambda environment: Thunk(code, environment)
+
+        def run(environment: Values) -> Value:
+            try:
+                return code(environment)
+            except FAILURES as error:
+                return Unsettled(Thunk(code, environment), error)
+
+        return run
 
     def converted(self, node: Node, convert: Callable[[Value], Value]) -> Code:
         """Gives `convert(value)`, whose errors are placed at the expression."""
         return placed(node.at, convert, self.code(node))
+
+
+def _offset(code: Code, index: int, environment: Values) -> Value:
+    """`n + 1` cannot fail for a small integer, and is less work than a thunk for it."""
+    if type(n := environment[index]) is int and -_SMALL < n < _SMALL:
+        return code(environment)
+    return Thunk(code, environment)
 
 
 def placed(at: Token, convert: Callable[[Value], Value], code: Code) -> Code:
@@ -188,8 +241,12 @@ def unsupported(at: Token, what: str) -> ModelError:
 def together(codes: Iterable[Code]) -> Callable[[Values], Values]:
     """Gives the results of all the codes."""
     match every := list(codes):
+        case []:
+            return lambda _: ()
         case [only]:
             return lambda environment: (only(environment),)
         case [first, second]:
             return lambda environment: (first(environment), second(environment))
+        case [first, second, third]:
+            return lambda environment: (first(environment), second(environment), third(environment))
     return lambda environment: tuple([code(environment) for code in every])

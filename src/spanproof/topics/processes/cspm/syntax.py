@@ -48,6 +48,10 @@ class Collection(NamedTuple):
     items: tuple[Node, ...]
     statements: tuple[Statement, ...] = ()
 
+    @property
+    def has_range(self) -> bool:
+        return any(isinstance(item, Operation) and item.operator == ".." for item in self.items)
+
 
 class Let(NamedTuple):
     at: Token

@@ -15,6 +15,7 @@ from spanproof.findings.printable import printable
 from spanproof.topics.processes.csp.events import Relation
 from spanproof.topics.processes.csp.terms import Call, Constant, Term
 from spanproof.topics.processes.cspm.laziness import (
+    FAILURES,
     Sequence,
     Thunk,
     Value,
@@ -24,12 +25,10 @@ from spanproof.topics.processes.cspm.laziness import (
 )
 from spanproof.topics.processes.cspm.limits import (
     ELEMENTS_MAX,
-    CycleError,
     EvaluationError,
     UnlistableError,
     check_size,
 )
-from spanproof.topics.processes.lts.sources import ModelError
 
 T = TypeVar("T")
 _RANKS: Final = count()
@@ -55,14 +54,16 @@ TRUE: Final = Symbol("true")
 class Tuple:
     """Its items may be thunks. Hashed once: shared parts would cost exponential time."""
 
-    __slots__ = ("_hash", "items")
+    __slots__ = ("hashed", "items")
 
     def __init__(self, items: Values) -> None:
-        self.items, self._hash = items, 0
+        self.items, self.hashed = items, 0
 
     def __hash__(self) -> int:
-        self._hash = self._hash or hash(self.items)
-        return self._hash
+        if not self.hashed:
+            self.items = tuple([x.force() if type(x) is Thunk else x for x in self.items])
+            self.hashed = hash(self.items)
+        return self.hashed
 
     def __eq__(self, other: object) -> bool:
         return self.items == other.items if isinstance(other, Tuple) else NotImplemented
@@ -71,12 +72,20 @@ class Tuple:
 class Map(dict[Value, Value]):
     """Never changed once it is made."""
 
+    hashed = 0
+
     def __hash__(self) -> int:  # type: ignore[override] # dict declares itself unhashable
-        return hash(frozenset(self.items()))
+        self.hashed = self.hashed or hash(frozenset(self.items()))
+        return self.hashed
 
 
 class Function:
-    """`apply(arguments)`. In a state, it is identified by its `origin` and what it `holds`."""
+    """`apply(arguments)`. In a state, it is identified by its `origin` and what it `holds`.
+
+    If it `settles` its arguments, the caller does that: they are about to be part of a state.
+    """
+
+    __slots__ = ("_holds", "_identity", "_origin", "apply", "arity", "name", "settles")
 
     def __init__(
         self,
@@ -86,7 +95,7 @@ class Function:
         origin: object,
         holds: Values = (),
     ) -> None:
-        self.name, self.arity, self.apply = name, arity, apply
+        self.name, self.arity, self.apply, self.settles = name, arity, apply, False
         self._origin, self._holds = origin, holds
         self._identity: Values | None = None  # empty while it is being found
 
@@ -163,6 +172,7 @@ _KINDS: Final[dict[type, str]] = {
     int: "an integer", str: "a character", Tuple: "a tuple", Sequence: "a sequence", Map: "a map",
     frozenset: "a set", Described: "a set", Function: "a function", Term: "a process",
 }  # fmt: skip
+_WORDS: Final = frozenset([int, Symbol])
 DOTTED: Final = "an event or a dotted value"
 
 
@@ -210,14 +220,20 @@ def in_order(members: frozenset[Value]) -> Values:
 
 
 def rank(value: Value) -> Values:
-    return tuple(map(_rank_of_atom, atoms(value.force() if type(value) is Thunk else value)))
+    if type(value) is Thunk:
+        value = value.force()
+    return tuple(map(_rank_of_atom, value)) if type(value) is tuple else (_rank_of_atom(value),)
 
 
 def _rank_of_atom(atom: Value) -> Values:
+    if type(atom) is Symbol:
+        return "Symbol", atom.rank
+    if type(atom) is int:
+        return "int", atom
     parts: Iterable[Value]
     match atom:
-        case Symbol():
-            return "Symbol", atom.rank
+        case Tuple():
+            parts = atom.items
         case int() | str():
             return type(atom).__name__, atom
         case Described() if (members := atom.listed()) is not None:
@@ -228,14 +244,12 @@ def _rank_of_atom(atom: Value) -> Values:
             parts = in_order(atom)
         case Map():
             parts = in_order(frozenset(atom.items()))
-        case Tuple():
-            parts = atom.items
         case tuple() | Sequence():
             parts = atom
         case Function():
             parts = atom.name, *atom.identity()
         case Call():
-            parts = atom.place and atom.place.offset, atom.key
+            return "Call", rank(atom.place and atom.place.offset), rank(atom.key)
         case Term():
             parts = [getattr(atom, name) for name in getattr(atom, "__match_args__", ())]
         case _:
@@ -245,6 +259,8 @@ def _rank_of_atom(atom: Value) -> Values:
 
 def show(value: Value) -> str:
     """The value as CSPm writes it. Raises UnlistableError."""
+    if _WORDS.issuperset(map(type, parts := atoms(value))):
+        return ".".join(map(str, parts))
     words = list(islice(_words(value), 2 * ELEMENTS_MAX + 2))
     check_size(len(words) // 2, "the value")
     return "".join(words)
@@ -255,7 +271,7 @@ def brief(value: Value) -> str:
     words: list[str] = []
     try:
         words.extend(islice(_words(value), 100))
-    except (ModelError, EvaluationError, CycleError):
+    except FAILURES:
         words.append("…")
     return printable("".join(words), 80)
 

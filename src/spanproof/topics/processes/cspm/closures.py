@@ -1,0 +1,59 @@
+"""Processes that wait to be evaluated: a place in the script, and the values of its variables."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from spanproof.topics.processes.csp.terms import Call, Place, Term
+from spanproof.topics.processes.cspm.laziness import Code, Values
+from spanproof.topics.processes.cspm.scopes import Scope
+from spanproof.topics.processes.cspm.tokens import Token
+from spanproof.topics.processes.cspm.values import mismatch
+
+
+class Site:
+    """A process definition or a continuation. `title` names a call of it by its environment."""
+
+    def __init__(
+        self, at: Token, code: Code, scope: Scope, title: Callable[[Values], str] | None = None
+    ) -> None:
+        self.at, self.code, self.title = at, code, title
+        self.run = scope.program.meter.run
+
+
+class Closure(Call):
+    """Equal to another of the same site that holds equal values.
+
+    A search makes millions of these, so the fields of a `Call` are worked out on demand.
+    """
+
+    __slots__ = ("environment",)
+    key: tuple[Site, Values]
+
+    def __init__(self, site: Site, held: Values, environment: Values) -> None:
+        self.key = key = (site, held)
+        self.environment, self.hashed, self.depth = environment, hash(key), 0
+
+    def __hash__(self) -> int:
+        return self.hashed
+
+    def __eq__(self, other: object) -> bool:
+        return type(other) is Closure and self.key == other.key
+
+    def body(self) -> Term:
+        site = self.key[0]
+        term = site.run(site.at, site.code, self.environment)
+        if not isinstance(term, Term):
+            raise site.run(site.at, mismatch, "a process", term).at(site.at)
+        return term
+
+    @property
+    def name(self) -> Callable[[], str] | None:  # type: ignore[override] # a field of a Call
+        title = self.key[0].title
+        return title and partial(title, self.environment)
+
+    @property
+    def place(self) -> Place:  # type: ignore[override] # as above
+        at = self.key[0].at
+        return Place(at.source, at.offset)
