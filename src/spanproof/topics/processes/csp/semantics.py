@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from itertools import repeat
+from itertools import count, repeat
 from typing import Final, NamedTuple
 
 from spanproof.topics.processes.csp import terms as t
@@ -99,12 +99,12 @@ class Semantics:
         return found
 
     def _branches(self, prefix: t.Prefix) -> list[tuple[str, Term]]:
-        events, after, start = prefix.events, prefix.target, self._next
-        if after:
-            return [(event, start(after(index))) for index, event in enumerate(events)]
+        events, key, source = prefix.events, prefix.key, prefix.source
         if len(events) == 1:
-            return [(events[0], start(prefix.key))]
-        return list(zip(events, repeat(start(prefix.key))))
+            return [(events[0], self._next(source.after(key, 0) if source else key))]
+        if isinstance(key, Term):
+            return list(zip(events, repeat(self._next(key))))
+        return list(zip(events, map(self._next, map(prefix.after, count())), strict=False))
 
     def _axioms(self, state: Term) -> Sequence[tuple[str, Term]]:
         """The moves of a term without running operands."""

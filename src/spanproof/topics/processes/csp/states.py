@@ -22,7 +22,6 @@ _CHECK_EVERY: Final = 1 << 16  # operands of new states
 _RECURSION_MAX: Final = 24  # calls and operators that `start` descends on Python's stack
 _MERGING: Final = frozenset([t.External, t.Hide, t.Rename])
 _APPLIED: Final = frozenset([t.Compressed, t.Watchdog])
-_ONLY_PREFIXES: Final = {t.Prefix}
 _DEPTH: Final = attrgetter("depth")
 
 
@@ -95,15 +94,13 @@ class States:
 
     def _of_prefixes(self, choice: t.External) -> Term | None:
         """The state for the most common body: a choice between guarded prefixes."""
-        options = choice.options
-        if set(map(type, options)) != _ONLY_PREFIXES:
-            options = tuple([option for option in options if option is not t.STOP])
-            if set(map(type, options)) != _ONLY_PREFIXES:
-                return None
-        if len(distinct := dict.fromkeys(options)) == 1:
+        distinct: dict[Term, None] = {}
+        if not _gather_prefixes(choice, distinct) or not distinct:
+            return None
+        if len(options := tuple(distinct)) == 1:
             return self._made.setdefault(options[0], options[0])
-        if len(distinct) < len(choice.options):
-            choice = t.External(tuple(distinct))
+        if options != choice.options:
+            choice = t.External(options)
         if (state := self._made.setdefault(choice, choice)) is choice:
             choice.depth = 1
             self._count(len(distinct))
@@ -139,6 +136,22 @@ def check_width(n: int, what: str) -> None:
     """Raises BoundError if one operator has too many of something."""
     if n > WIDTH_MAX:
         raise BoundError(f"an operator has more than {WIDTH_MAX:,} {what}")
+
+
+def _gather_prefixes(
+    choice: t.External, found: dict[Term, None], *, is_inner: bool = False
+) -> bool:
+    """Add the options to `found`. False unless each is a prefix, STOP, or a choice of those."""
+    for option in choice.options:
+        if type(option) is t.Prefix:
+            found[option] = None
+        elif option is not t.STOP and (
+            is_inner
+            or type(option) is not t.External
+            or not _gather_prefixes(option, found, is_inner=True)
+        ):
+            return False
+    return True
 
 
 def _merged(term: Term) -> Term:

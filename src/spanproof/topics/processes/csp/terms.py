@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
+from functools import partial
 from operator import attrgetter
-from typing import Any, ClassVar, Final, NamedTuple, TypeVar, cast, dataclass_transform
+from typing import Any, ClassVar, Final, NamedTuple, Protocol, TypeVar, cast, dataclass_transform
 
 from spanproof.topics.processes.csp.events import EventSet, Relation
 from spanproof.topics.processes.lts.sources import ModelError, Source
@@ -106,45 +107,55 @@ class Chaos(Term):
     events: tuple[str, ...]
 
 
+class Continuations(Protocol):
+    """Makes the processes that follow the events of a prefix, from the prefix's key."""
+
+    def written(self, key: Any, index: int, /) -> Term:
+        """What follows an event, as it is written."""
+
+    def after(self, key: Any, index: int, /) -> Term:
+        """The same process, which may be further evaluated."""
+
+
 class Prefix(Term):
     """`c?x -> P(x)`: the `events` on offer, and `after(i)`, the process that follows the i-th.
 
-    Prefixes with equal events and equal keys are one process. If the same process follows every
-    event, that process is the key.
+    Prefixes with equal events and equal keys are one process. Without a `source` of
+    continuations, the key is the process that follows every event, or else a tuple of them.
     """
 
-    __slots__ = ("events", "key", "target")
+    __slots__ = ("events", "key", "source")
     __match_args__ = ("branches",)
     identity = attrgetter("__class__", "events", "key")
     events: tuple[str, ...]
     key: Any
-    target: Callable[[int], Term] | None
+    source: Continuations | None
 
     def __init__(self, branches: tuple[tuple[str, Term], ...]) -> None:
-        self.events = tuple([event for event, _ in branches])
+        self.events, self.source = tuple([event for event, _ in branches]), None
         targets = tuple([target for _, target in branches])
-        is_uniform = len(set(targets)) == 1
-        self.key, self.target = (targets[0], None) if is_uniform else (targets, targets.__getitem__)
+        self.key = targets[0] if len(set(targets)) == 1 else targets
         self.hashed, self.depth = hash((self.events, self.key)), 0
 
     @staticmethod
-    def of(
-        events: tuple[str, ...], key: Hashable, target: Callable[[int], Term] | None = None
-    ) -> Prefix:
-        """At least one event. `target` makes each continuation; without it, that is `key`."""
+    def of(events: tuple[str, ...], key: Hashable, source: Continuations | None = None) -> Prefix:
+        """A prefix with at least one event, whose branches are not listed."""
         made = object.__new__(Prefix)
-        made.events, made.key, made.target = events, key, target
+        made.events, made.key, made.source = events, key, source
         made.hashed, made.depth = hash((events, key)), 0
         return made
 
     def after(self, index: int) -> Term:
         """The continuation of one branch. This raises no error: starting it may."""
-        target: Term = self.target(index) if self.target else self.key
+        if self.source:
+            return self.source.after(self.key, index)
+        target: Term = self.key[index] if type(self.key) is tuple else self.key
         return target
 
     @property
     def branches(self) -> tuple[tuple[str, Term], ...]:
-        return tuple(zip(self.events, map(self.after, range(len(self.events))), strict=True))
+        then = partial(self.source.written, self.key) if self.source else self.after
+        return tuple([(event, then(index)) for index, event in enumerate(self.events)])
 
 
 @term

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+from typing import TypeAlias
 
+from spanproof.errors import TraceError
 from spanproof.topics.processes.csp.terms import Call, Place, Term
 from spanproof.topics.processes.cspm.laziness import Code, Values
+from spanproof.topics.processes.cspm.limits import CycleError
 from spanproof.topics.processes.cspm.scopes import Scope
 from spanproof.topics.processes.cspm.tokens import Token
-from spanproof.topics.processes.cspm.values import mismatch
+from spanproof.topics.processes.cspm.values import Tuple, mismatch
 
 
 class Site:
@@ -20,6 +23,46 @@ class Site:
     ) -> None:
         self.at, self.code, self.title = at, code, title
         self.run = scope.program.meter.run
+
+
+class Continuation(Site):
+    """What follows a prefix. The key of the prefix is this, its `Inputs`, and the other variables.
+
+    If it is a call with `is_quick` arguments, making the call is less work than remembering it.
+    """
+
+    def __init__(self, at: Token, code: Code, closure: Scope, *, is_quick: bool) -> None:
+        super().__init__(at, code, closure)
+        self._is_quick, self.capture = is_quick, closure.capture()
+
+    def written(self, key: PrefixKey, index: int) -> Term:
+        _, inputs, free = key
+        held = self.capture(inputs.bound[index] + free) if inputs else free
+        return Closure(self, held, held)
+
+    def after(self, key: PrefixKey, index: int) -> Term:
+        if self._is_quick:
+            _, inputs, free = key
+            try:
+                term: Term = self.code(self.capture(inputs.bound[index] + free) if inputs else free)
+            except (TraceError, CycleError, RecursionError):
+                pass  # the error waits until the process is started
+            else:
+                return term
+        return self.written(key, index)
+
+
+class Inputs(Tuple):
+    """For each event of a prefix, the values that are `bound`. Only those `used` later count."""
+
+    __slots__ = ("bound",)
+
+    def __init__(self, bound: list[Values], used: list[int]) -> None:
+        super().__init__(tuple([values[index] for values in bound for index in used]))
+        self.bound = bound
+
+
+PrefixKey: TypeAlias = tuple[Continuation, Inputs | None, Values]
 
 
 class Closure(Call):

@@ -28,6 +28,7 @@ from spanproof.topics.processes.cspm.values import (
 )
 
 _REMEMBERED: Final = 1 << 16
+_SHORT: Final = 1000  # atoms
 
 
 def fields(atom: Value) -> tuple[Set, ...]:
@@ -37,9 +38,18 @@ def fields(atom: Value) -> tuple[Set, ...]:
 def end_of(parts: Values, start: int = 0, n_values: int = 1) -> int:
     """The index after so many complete values; beyond the length if there are fewer."""
     while n_values and start < len(parts):
-        n_values += (arity(parts[start]) if type(parts[start]) is Symbol else 0) - 1
+        atom = parts[start]
+        n_values += arity(atom) - 1 if type(atom) is Symbol and atom.fields else -1
         start += 1
     return start + n_values
+
+
+def are_complete(parts: Values) -> bool:
+    """Whether each atom is a complete value by itself."""
+    for atom in parts:  # noqa: SIM110  a generator would double the cost
+        if type(atom) is Symbol and atom.fields:
+            return False
+    return True
 
 
 @lru_cache(maxsize=1024)
@@ -82,7 +92,7 @@ def _after(wanted: tuple[Set, ...], given: Values) -> tuple[Set, ...] | None:
         if (end := end_of(given, 0, width(field))) > len(given):
             rest = _rest_of(field, given)
             return None if rest is None else rest + wanted[index + 1 :]
-        if dotted(given[:end]) not in field:
+        if (given[0] if end == 1 else given[:end]) not in field:
             return None
         given = given[end:]
     return None if given else ()
@@ -143,6 +153,8 @@ def join(operands: Values) -> Value:
     parts: Values = ()
     for each in operands:
         parts += each if type(each) is tuple else (each,)
+    if len(parts) < _SHORT and are_complete(parts):
+        return parts
     try:
         if type(parts[0]) is not Symbol or missing(parts) is None:
             check_size(len(parts), "the dotted value")

@@ -67,7 +67,7 @@ def matcher(node: Node, scope: Scope) -> Matcher:
         case Operation(_, "tuple", parts):
             items, size = each_of(parts, scope), len(parts)
             return lambda value, bound: (
-                isinstance(found := forced(value), Tuple)
+                isinstance(found := value if type(value) is Tuple else forced(value), Tuple)
                 and len(found.items) == size
                 and items(found.items, bound)
             )
@@ -81,7 +81,7 @@ def matcher(node: Node, scope: Scope) -> Matcher:
         case Operation() | Collection():
             return _sequence(node, scope)
     if (wanted := constant(node, scope)) is not None:
-        return lambda value, _: forced(value) == wanted
+        return lambda value, _: value is wanted or forced(value) == wanted
     return _bind
 
 
@@ -95,8 +95,10 @@ def each_of(patterns: Iterable[Node], scope: Scope) -> Matcher:
     matchers = list(enumerate(matcher(node, scope) for node in patterns))
 
     def match(values: Values, bound: list[Value]) -> bool:
-        for index, matches in matchers:  # noqa: SIM110  a generator would double the cost of a call
-            if not matches(values[index], bound):
+        for index, matches in matchers:
+            if matches is _bind:
+                bound.append(values[index])
+            elif not matches(values[index], bound):
                 return False
         return True
 
@@ -134,8 +136,14 @@ def _dotted(parts: tuple[Node, ...], scope: Scope) -> Matcher:
         for part in parts[:-1]
     ]
 
+    is_plain = all(isinstance(part, Name | Literal) for part in parts)
+    n_tags = int(constant(parts[0], scope) is not None)
+    atom_by_atom = each_of(parts, scope) if is_plain else None
+
     def match(value: Value, bound: list[Value]) -> bool:
         given, start = atoms(forced(value)), 0
+        if atom_by_atom and len(given) == len(parts) and dots.are_complete(given[n_tags:-1]):
+            return atom_by_atom(given, bound)
         for matches, size in leading:
             end = dots.end_of(given, start, size.force()) if size else start + 1
             if end >= len(given) or not matches(dotted(given[start:end]), bound):
@@ -204,7 +212,9 @@ def generator(
                 for value in source(outer):
                     step()
                     bound: list[Value] = []
-                    if matches(value, bound):
+                    if matches is _bind:
+                        yield (value, *outer)
+                    elif matches(value, bound):
                         yield (*bound, *outer)
 
         return run

@@ -9,14 +9,23 @@ from typing import Final, NamedTuple, TypeAlias
 from spanproof.topics.processes.csp import terms
 from spanproof.topics.processes.cspm import dots, patterns, sets
 from spanproof.topics.processes.cspm.alphabet import channel_of
+from spanproof.topics.processes.cspm.closures import Continuation, Inputs
 from spanproof.topics.processes.cspm.definitions import is_process
 from spanproof.topics.processes.cspm.laziness import Code, Value, Values, settled
 from spanproof.topics.processes.cspm.limits import EvaluationError
 from spanproof.topics.processes.cspm.memo import memoised
-from spanproof.topics.processes.cspm.processes import later, postponed, process
+from spanproof.topics.processes.cspm.processes import is_named, process
 from spanproof.topics.processes.cspm.scopes import Scope, placed
-from spanproof.topics.processes.cspm.syntax import Field, Name, Prefix, chain
-from spanproof.topics.processes.cspm.values import Described, Symbol, Tuple, atoms, dotted
+from spanproof.topics.processes.cspm.syntax import (
+    Field,
+    Literal,
+    Name,
+    Node,
+    Operation,
+    Prefix,
+    chain,
+)
+from spanproof.topics.processes.cspm.values import Described, Symbol, atoms, dotted
 
 # The atoms of an event so far, the environment, and the values that `$` fields have chosen.
 _Instance: TypeAlias = tuple[Values, Values, Values]
@@ -43,16 +52,37 @@ def prefix(node: Prefix, scope: Scope) -> Code:
     ]
     if any(field.at.kind not in _OUTPUTS for field in fields):
         return _with_inputs(node, fields, scope)
-    event, then = _event(node, fields, scope), later(node.then, scope)
-    single, at, build = scope.program.alphabet.single, node.at, terms.Prefix.of
+    event, single = _event(node, fields, scope), scope.program.alphabet.single
+    at, build = node.at, terms.Prefix.of
+    source = None if is_named(node.then, scope) else _continuation(node.then, scope.closure())
+    then = source.capture if source else process(node.then, scope)
 
     def run(environment: Values) -> terms.Term:
         try:
-            return build(single[event(environment)], then(environment))
+            events, following = single[event(environment)], then(environment)
+            return build(
+                events, (source, None, settled(following)) if source else following, source
+            )
         except EvaluationError as error:
             raise error.at(at) from None
 
     return run
+
+
+def _continuation(node: Node, closure: Scope) -> Continuation:
+    code = process(node, closure)
+    match node:
+        case Operation(_, "call", (Name() as callee, *arguments)) if is_process(node, closure):
+            is_quick = bool(closure.binding(callee).at) and all(map(_is_arithmetic, arguments))
+        case _:
+            is_quick = False
+    return Continuation(node.at, code, closure, is_quick=is_quick)
+
+
+def _is_arithmetic(node: Node) -> bool:
+    if isinstance(node, Operation) and node.operator in {"+", "-", "*", "/", "%"}:
+        return all(map(_is_arithmetic, node.operands))
+    return isinstance(node, Name | Literal)
 
 
 def _event(node: Prefix, outputs: list[Field], scope: Scope) -> Code:
@@ -72,8 +102,7 @@ class _Offer(NamedTuple):
     """The events of a prefix, and for each the values of the variables that its inputs bind."""
 
     events: tuple[str, ...]
-    bound: list[Values]
-    used: Tuple  # for each event, those of the values that the continuation uses
+    inputs: Inputs
 
 
 def _with_inputs(node: Prefix, fields: list[Field], scope: Scope) -> Code:
@@ -87,18 +116,14 @@ def _with_inputs(node: Prefix, fields: list[Field], scope: Scope) -> Code:
         if field.at.kind not in _OUTPUTS:
             inner = inner.with_locals(patterns.variables([field.content], inner))
     closure = inner.closure()
-    is_named = isinstance(node.then, Name) and is_process(node.then, inner)
-    then = process(node.then, inner) if is_named else postponed(node.then, closure)
+    named = process(node.then, inner) if is_named(node.then, inner) else None
+    source = None if named else _continuation(node.then, closure)
     used = [index for index in (closure.captured or {}).values() if 0 <= index < n_bound]
     capture_before, capture = before.capture(), behind.capture()
 
     def offer(found: list[_Instance]) -> _Offer:
         bound = [settled(environment[:n_bound]) for _, environment, _ in found]
-        return _Offer(
-            tuple([label(dotted(event)) for event, _, _ in found]),
-            bound,
-            Tuple(tuple([values[index] for values in bound for index in used])),
-        )
+        return _Offer(tuple([label(dotted(event)) for event, _, _ in found]), Inputs(bound, used))
 
     def offers(environment: Values) -> list[_Offer]:
         channel_of(begun := head(environment))
@@ -110,13 +135,12 @@ def _with_inputs(node: Prefix, fields: list[Field], scope: Scope) -> Code:
     offered = memoised(offers, _n_events, scope.program.meter)
 
     def term(offer: _Offer, free: Values) -> terms.Term:
-        events, bound, used = offer
+        events, inputs = offer
         if not events:
             return terms.Prefix(())
-        if is_named:
-            return terms.Prefix.of(events, then(bound[0] + free))
-        free = settled(free)
-        return terms.Prefix.of(events, (then, used, free), lambda i: then(bound[i] + free))
+        if named:
+            return terms.Prefix.of(events, named(inputs.bound[0] + free))
+        return terms.Prefix.of(events, (source, inputs, settled(free)), source)
 
     def run(environment: Values) -> terms.Term:
         try:

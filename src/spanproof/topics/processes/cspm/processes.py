@@ -64,15 +64,16 @@ def _is_guarded(node: Node) -> bool:
     )
 
 
+def is_named(node: Node, scope: Scope) -> bool:
+    """Whether the expression is the name of a process, which waits to be evaluated by itself."""
+    return isinstance(node, Name) and is_process(node, scope)
+
+
 def later(node: Node, scope: Scope) -> Code:
     """Gives a term that is evaluated when it is reached, identified by its free variables."""
-    if isinstance(node, Name) and is_process(node, scope):
+    if is_named(node, scope):
         return process(node, scope)
-    return postponed(node, scope.closure())
-
-
-def postponed(node: Node, closure: Scope) -> Code:
-    """Gives a `Closure` of the expression, from the environment around its scope."""
+    closure = scope.closure()
     site, capture = Site(node.at, process(node, closure), closure), closure.capture()
 
     def call(environment: Values) -> Term:

@@ -71,6 +71,8 @@ def checked(value: Value) -> Set:
 
 def finite(value: Value) -> frozenset[Value] | None:
     """The members, if they can be listed."""
+    if type(value) is frozenset:
+        return value
     found = checked(value)
     return found.listed() if isinstance(found, Described) else found
 
@@ -85,7 +87,7 @@ def listed(value: Value) -> frozenset[Value]:
 
 
 def members(value: Value) -> Values:
-    return in_order(listed(value))
+    return in_order(value if type(value) is frozenset else listed(value))
 
 
 def cardinality(value: Value) -> int:
@@ -143,6 +145,8 @@ def intersection_of(parts: Value) -> Value:
 
 
 def difference(one: Value, other: Value) -> Set:
+    if type(one) is frozenset is type(other):
+        return one - other
     if (few := finite(one)) is None:
         return _combined("diff", operator.gt, one, checked(other))
     return frozenset(itertools.filterfalse(checked(other).__contains__, few))
