@@ -1,28 +1,38 @@
 """The state space of a network, each state packed into words of 62 bits.
 
-The components are one transition system in which no two share a state or a label. A rule is
-a run of `parts`, the labels that must happen together. It is filed under the first of them,
-so a state costs what its components offer, however many rules there are.
-Source: supercombinators (Roscoe, Understanding Concurrent Systems, 2010).
-Oracle: tests/oracles/refinement.py.
+The low bits of a state name its format: a list of components, and rules for them. The components
+of all formats are one transition system in which no two share a state or a label. A rule is a
+run of `parts`, the labels that must happen together. It is filed under the first of them, so a
+state costs what its components offer, however many rules there are. A rule may end with a jump,
+which carries the state over into another format.
+
+The tables may have gaps: a component's state that is not expanded, a transition without a target,
+a jump that was never taken. The search then stops with requests, and goes on when they are met.
+Source: supercombinators (Gibson-Robinson, Armstrong, Boulgakov & Roscoe, FDR3, TACAS 2014).
+Oracles: tests/oracles/refinement.py, tests/oracles/csp.py.
 """
 
-from spanproof.kernels._jit import i4, i8, inline, kernel, out, ro
-from spanproof.kernels._steps import find_sorted
+from spanproof.kernels._jit import b1, i4, i8, inline, kernel, out, ro
+from spanproof.kernels._steps import find_sorted, hash_key
 
-WORD_BITS = 62
+WORD_BITS, FORMAT_BITS = 62, 14
+FORMAT_MASK = (1 << FORMAT_BITS) - 1
+FIELDS, N_FIELDS, RESHAPE, FORMAT = 0, 1, 2, 3  # where a format's fields are; its jump for NESTED
 WORD, SHIFT, MASK, BASE, FIELD = 0, 1, 2, 3, 4  # where a component's state is; its state 0
-RESULT, BEGIN, END, NEXT, RULE = 0, 1, 2, 3, 4  # a rule's label, its parts, the next in its file
-N_STATES, N_EXPANDED, N_HASHED, N_ROWS = 0, 1, 2, 3
-DONE, PAUSED, STATES_FULL, TRANSITIONS_FULL = 0, 1, 2, 3
+ROWS, ROWS_END, LEADS, LEADS_END, SPAN = 0, 1, 2, 3, 4  # a state's transitions; those that lead
+UNEXPANDED, NESTED = -1, -2  # in place of ROWS; a NESTED state needs another format
+RESULT, BEGIN, END, NEXT, JUMP, RULE = 0, 1, 2, 3, 4, 5  # NEXT: in its file; JUMP: 0 if none
+EXPAND, FOLLOW, TRANSFER = 0, 1, 2  # requests: a state; a row, a state; a jump, a packed state
+N_STATES, N_EXPANDED, N_ROWS, N_JOBS, N_UNSEEN, N_REQUESTS, N_COUNTS = 0, 1, 2, 3, 4, 5, 6
+DONE, PAUSED, STATES_FULL, TRANSITIONS_FULL, REQUESTED = 0, 1, 2, 3, 4
 
 
 @inline
-def slot_of(state, words, width, slots):
-    """The slot that holds a state equal to this one, or else the empty one where it belongs."""
+def slot_of(key, at, width, words, slots):
+    """The slot that holds the state key[at:at + width], or else the empty one where it belongs."""
     h = 0
     for w in range(width):
-        word = int(words[state * width + w])
+        word = int(key[at + w])
         h = ((h ^ word) & 0x7FFFFFFF) * 0x61C88647 + (word >> 31) * 0x2C1B3C6D
         h = ((h ^ h >> 29) & 0x7FFFFFFF) * 0x297A2D39
         h ^= h >> 27
@@ -32,7 +42,7 @@ def slot_of(state, words, width, slots):
         if other < 0:
             return h
         w = 0
-        while w < width and words[other * width + w] == words[state * width + w]:
+        while w < width and words[other * width + w] == key[at + w]:
             w += 1
         if w == width:
             return h
@@ -40,61 +50,116 @@ def slot_of(state, words, width, slots):
 
 
 @inline
-def first_with(wanted, state, offsets, label):
-    """The first transition of a state with this label, or −1."""
-    return find_sorted(label, offsets[state], offsets[state + 1], wanted)
+def entry_of(node, value, trie):
+    """Where the edge of a node for a value is in a hash table of (key + 1, next node), or belongs."""
+    key = (int(node) << 31 | int(value)) + 1
+    at = 2 * hash_key(key) & trie.size - 1
+    while trie[at] != 0 and trie[at] != key:
+        at = at + 2 & trie.size - 1
+    return at
+
+
+@inline
+def value_of(words, at, fields, f):
+    """What field f holds in the state that begins at words[at]."""
+    return int(words[at + fields[f + WORD]]) >> int(fields[f + SHIFT]) & int(fields[f + MASK])
+
+
+@inline
+def take_jump(jump, key, at, width, fields, fields_at, jumps, trie):
+    """Carry the state at key[at] over into its next format, unless that is not known yet.
+
+    A jump lists the components that decide where it leads. Their states lead through the trie to a
+    transfer: the words of the new state, and pairs of fields to copy into them.
+    """
+    node = int(trie[entry_of(0, jump, trie) + 1])
+    for k in range(jump + 1, jump + 1 + jumps[jump]):
+        if node != 0:
+            value = value_of(key, at, fields, fields_at + jumps[k] * FIELD)
+            node = int(trie[entry_of(node, value, trie) + 1])
+    if node == 0:
+        return False
+    n_words, n_copies = int(jumps[node]), int(jumps[node + 1])
+    for w in range(width):
+        key[at + width + w] = key[at + w]
+        key[at + w] = jumps[node + 2 + w] if w < n_words else 0
+    for k in range(node + 2 + n_words, node + 2 + n_words + 2 * n_copies, 2):
+        value, f = value_of(key, at + width, fields, jumps[k]), jumps[k + 1]
+        key[at + fields[f + WORD]] |= value << int(fields[f + SHIFT])
+    return True
+
+
+@inline
+def request(kind, subject, detail, at, size, width, requests, counts):
+    """Add a request if there is room; its further arguments are detail[at:at + size]."""
+    begin = int(counts[N_REQUESTS]) * (width + 2)
+    if begin + width + 2 <= requests.size:
+        requests[begin], requests[begin + 1] = kind, subject
+        for w in range(size):
+            requests[begin + 2 + w] = detail[at + w]
+        counts[N_REQUESTS] += 1
 
 
 @kernel(
     i8(
-        ro(i4), ro(i4), ro(i4), ro(i4), ro(i8), ro(i4), ro(i4), ro(i4), ro(i4), ro(i4), ro(i4),
-        i8, i8, out(i8), out(i4), out(i4), out(i4), out(i4), out(i4), out(i8), out(i8),
+        ro(i4), ro(i4), ro(i4), ro(i4), ro(i4), ro(i4), ro(i4), ro(i4), ro(i4), ro(i8), ro(i8),
+        ro(i8), ro(i4), i8, i8, i8, b1, out(i8), out(i4), out(i4), out(i4), out(i4), out(i4),
+        out(i8), out(i8), out(i8), out(i8),
     )
 )  # fmt: skip
 def explore(
-    offsets, label, target, owner, fields, filed, rules, parts, led, leading, wanted, limit, steps,
-    words, slots, first_out, last_out, label_out, target_out, counts, scratch,
+    spans, label, target, leading, owner, filed, rules, parts, formats, fields, jumps,
+    trie, wanted, width, limit, steps, ahead, words, slots, first_out, last_out, label_out,
+    target_out, unseen, counts, requests, scratch,
 ):  # fmt: skip
-    """Expand the wanted states; pause if more than `limit` are known or `steps` are spent.
+    """Expand wanted[N_JOBS:]; pause if more than `limit` states are known or `steps` are spent.
 
-    offsets, label, target  int32  read  the components, each state's transitions by label
-    owner    int32[labels]     read     the component of each label
-    fields   int64[c·FIELD]    read
+    spans    int32[s·SPAN]     read     the components' states
+    label, target  int32       read     their transitions, each state's by label; target < 0: unknown
+    leading  int32             read     the transitions whose labels may have rules filed
+    owner    int32[labels]     read     the component of each label, by its place in its format
     filed    int32[labels]     read     where the first rule of a label is in `rules`, or −1
     rules    int32[r·RULE]     read
     parts    int32             read     labels
-    led, leading  int32        read     leading[led[s]:led[s+1]]: s's transitions with rules filed
+    formats  int32[f·FORMAT], fields  int64[c·FIELD], jumps, trie  int64  read
     wanted   int32             read     it ends early with a state that is not known by then
+    ahead    only read `words` and `slots`, so that threads can share them. Then `first_out` and
+             `last_out` are by job, and target −1 − k stands for state k of `unseen`: see `enter`
     words    int64[n·width]    both     the states
-    slots    int32[2n]         both     hash table of the first N_HASHED states, each plus 1
+    slots    int32[2n]         both     hash table of the states, each plus 1
     first_out, last_out, label_out, target_out  int32  both  N_ROWS transitions, from 1 on
-    counts   int64[4]          both
+    unseen   int64[≥ 2·width]  written
+    counts   int64[N_COUNTS]   both
+    requests int64[≥ width+2]  written  each is its kind and width + 1 arguments
     scratch  int64[3c]         scratch
-    Returns DONE, PAUSED or what to enlarge. O(c + parts of the rules tried) a state and O(width)
-    a transition, expected.
+    Returns DONE, PAUSED, REQUESTED or what to enlarge. O(c + parts of the rules tried) a state
+    and O(width) a transition, expected.
     """
-    n_components = fields.size // FIELD
-    width = int(fields[fields.size - FIELD + WORD]) + 1
-    local, first, chosen = scratch, scratch[n_components:], scratch[2 * n_components :]
-    n, m = int(counts[N_STATES]), int(counts[N_ROWS])
-    for old in range(counts[N_HASHED], n):
-        slots[slot_of(old, words, width, slots)] = old + 1
-    counts[N_HASHED] = n
-    for job in range(wanted.size):
+    local, first, chosen = scratch, scratch[scratch.size // 3 :], scratch[2 * (scratch.size // 3) :]
+    n, m, at = int(counts[N_STATES]), int(counts[N_ROWS]), 0
+    counts[N_REQUESTS] = 0
+    for job in range(counts[N_JOBS], wanted.size):
+        counts[N_JOBS] = job
         state = int(wanted[job])
         if state >= n:
-            break
-        if first_out[state] > 0:
+            return DONE
+        own = job if ahead else state
+        if not ahead and first_out[state] > 0:
             continue
         if n > limit or steps < 0:
             return PAUSED
+        form = (int(words[state * width]) & FORMAT_MASK) * FORMAT
+        fields_at, n_components = int(formats[form + FIELDS]), int(formats[form + N_FIELDS])
         steps -= n_components
         for c in range(n_components):
-            f = c * FIELD
-            word = words[state * width + fields[f + WORD]]
-            local[c] = fields[f + BASE] + (word >> fields[f + SHIFT] & fields[f + MASK])
+            f = fields_at + c * FIELD
+            local[c] = fields[f + BASE] + value_of(words, state * width, fields, f)
+            if spans[local[c] * SPAN + ROWS] == UNEXPANDED:
+                request(EXPAND, local[c], local, 0, 0, width, requests, counts)
+        if counts[N_REQUESTS] > 0:
+            return REQUESTED
         for c in range(n_components):
-            for k in range(led[local[c]], led[local[c] + 1]):
+            for k in range(spans[local[c] * SPAN + LEADS], spans[local[c] * SPAN + LEADS_END]):
                 chosen[0] = leading[k]
                 rule = int(filed[label[leading[k]]])
                 while rule >= 0:
@@ -104,37 +169,106 @@ def explore(
                     p = 1
                     while 0 < p < size:
                         part = parts[begin + p]
-                        first[p] = chosen[p] = first_with(part, local[owner[part]], offsets, label)
+                        span = local[owner[part]] * SPAN
+                        low, high = spans[span + ROWS], spans[span + ROWS_END]
+                        first[p] = chosen[p] = find_sorted(label, low, high, part)
                         p = p + 1 if first[p] >= 0 else 0
                     while p > 0:  # once for each way in which the partners can take part
-                        if 2 * (n + 1) >= slots.size:
+                        if at + 2 * width > unseen.size or 2 * (n + 1) >= slots.size:
                             return STATES_FULL
                         if m == target_out.size:
                             return TRANSITIONS_FULL
                         for w in range(width):
-                            words[n * width + w] = words[state * width + w]
+                            unseen[at + w] = words[state * width + w]
+                        jump, known = int(rules[rule + JUMP]), True
                         for q in range(size):
-                            mover = int(owner[parts[begin + q]])
-                            f = mover * FIELD
-                            change = int(target[chosen[q]]) - int(local[mover])
-                            words[n * width + fields[f + WORD]] += change << int(fields[f + SHIFT])
-                        slot = slot_of(n, words, width, slots)
-                        if slots[slot] == 0:
-                            n += 1
-                            slots[slot] = counts[N_STATES] = counts[N_HASHED] = n
-                        label_out[m], target_out[m] = rules[rule + RESULT], slots[slot] - 1
-                        m += 1
+                            mover, after = int(owner[parts[begin + q]]), int(target[chosen[q]])
+                            if after < 0:
+                                request(FOLLOW, chosen[q], local, mover, 1, width, requests, counts)
+                                known = False
+                                continue
+                            f, change = fields_at + mover * FIELD, after - int(local[mover])
+                            unseen[at + fields[f + WORD]] += change << int(fields[f + SHIFT])
+                            if jump == 0 and spans[after * SPAN + ROWS] == NESTED:
+                                jump = int(formats[form + RESHAPE])
+                        if known and jump > 0:
+                            if not take_jump(jump, unseen, at, width, fields, fields_at, jumps, trie):
+                                request(TRANSFER, jump, unseen, at, width, width, requests, counts)
+                        if counts[N_REQUESTS] == 0:  # else the numbers would depend on the gaps
+                            slot = slot_of(unseen, at, width, words, slots)
+                            number = int(slots[slot]) - 1
+                            if number < 0 and ahead:
+                                number, at = -1 - at // width, at + width
+                            elif number < 0:
+                                for w in range(width):
+                                    words[n * width + w] = unseen[w]
+                                number, n = n, n + 1
+                                slots[slot] = counts[N_STATES] = n
+                            label_out[m], target_out[m] = rules[rule + RESULT], number
+                            m += 1
+                        elif (counts[N_REQUESTS] + 1) * (width + 2) > requests.size or steps < 0:
+                            return REQUESTED
                         steps -= width + size
                         p = size - 1
                         while p > 0:  # the next way, as an odometer counts
                             part = parts[begin + p]
                             chosen[p] += 1
-                            if chosen[p] < offsets[local[owner[part]] + 1]:
+                            if chosen[p] < spans[local[owner[part]] * SPAN + ROWS_END]:
                                 if label[chosen[p]] == part:
                                     break
                             chosen[p] = first[p]
                             p -= 1
                     rule = int(rules[rule + NEXT])
-        first_out[state], last_out[state], counts[N_ROWS] = counts[N_ROWS], m, m
+        if counts[N_REQUESTS] > 0:
+            return REQUESTED
+        first_out[own], last_out[own], counts[N_ROWS] = counts[N_ROWS], m, m
         counts[N_EXPANDED] += 1
+        counts[N_UNSEEN] = at // width
+    counts[N_JOBS] = wanted.size
     return DONE
+
+
+@kernel(
+    i8(
+        ro(i4), ro(i4), ro(i4), ro(i4), ro(i8), i8,
+        out(i8), out(i4), out(i4), out(i4), out(i4), out(i4), out(i8),
+    )
+)  # fmt: skip
+def enter(
+    expanded, last, label, target, unseen, width,
+    words, slots, first_out, last_out, label_out, target_out, counts,
+):  # fmt: skip
+    """Add what `explore` found ahead. States get the numbers that it would have given them.
+
+    expanded  int32[j]  read  the states; last, label, target, unseen: what it wrote for them
+    The others are those of `explore`, with room for all. Returns the number of states.
+    O(width) a transition, expected.
+    """
+    n, m, k = int(counts[N_STATES]), int(counts[N_ROWS]), 1
+    for job in range(expanded.size):
+        first_out[expanded[job]] = m
+        while k < last[job]:
+            number = int(target[k])
+            if number < 0:
+                at = (-1 - number) * width
+                slot = slot_of(unseen, at, width, words, slots)
+                if slots[slot] == 0:
+                    for w in range(width):
+                        words[n * width + w] = unseen[at + w]
+                    n += 1
+                    slots[slot] = n
+                number = int(slots[slot]) - 1
+            label_out[m], target_out[m] = label[k], number
+            m, k = m + 1, k + 1
+        last_out[expanded[job]] = m
+    counts[N_STATES], counts[N_ROWS] = n, m
+    counts[N_EXPANDED] += expanded.size
+    return n
+
+
+@kernel(i8(ro(i8), i8, i8, out(i4)))
+def index(words, width, n, slots):
+    """Enter the first n states of `words` into the empty hash table `slots`. O(n·width)."""
+    for state in range(n):
+        slots[slot_of(words, state * width, width, words, slots)] = state + 1
+    return n

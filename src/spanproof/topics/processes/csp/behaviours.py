@@ -71,9 +71,11 @@ class Replay:
     def _replayed(self, walk: Walk, at: Position) -> list[Act]:
         acts: list[Act] = []
         state = walk.initial
-        for label, target in (*walk.path, *walk.cycle):
-            moves = self._semantics.transitions(state)
-            ways = [m for m in moves if m.label == label and walk.folded(m.target) == target]
+        for label, key in (*walk.path, *walk.cycle):
+            moves = [move for move in self._semantics.transitions(state) if move.label == label]
+            reached = [walk.follow(state, move) for move in moves]
+            target = walk.term(key)  # only now: the first of equal states names the components
+            ways = [move for move, end in zip(moves, reached, strict=True) if end == target]
             assert ways, f"the semantics does not allow step {len(acts) + 1}, {label}"
             acts.append(act(self._semantics, state, ways[0], at))
             state = target

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import partial
-from typing import NamedTuple, cast
+from typing import NamedTuple
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.csp.assertions import Assertion, Mistake
 from spanproof.topics.processes.csp.behaviours import Behaviour, Replay
 from spanproof.topics.processes.csp.compiler import Compiler
 from spanproof.topics.processes.csp.components import Names
-from spanproof.topics.processes.csp.machines import OverBudgetError, Space, Walk
+from spanproof.topics.processes.csp.machines import Space, Walk
 from spanproof.topics.processes.csp.terms import Call, Term, Urgent
 from spanproof.topics.processes.lts.bounds import DEFAULT, BoundError, Bounds
 from spanproof.topics.processes.lts.labels import TAU, TICK
@@ -87,8 +87,8 @@ class Checker:
         found = checks.has_trace(process, assertion.trace, assertion.model, self._bounds)
         if found is None:
             return _result(assertion, None)
-        path, cycle = (cast("list[tuple[str, Term]]", part) for part in (found.path, found.cycle))
-        return _result(assertion, self._explained(name, found, Walk(process.initial, path, cycle)))
+        walk = Walk(process.initial, found.path, found.cycle)
+        return _result(assertion, self._explained(name, found, walk))
 
     def _searched(self, assertion: Assertion, space: Space, *specification: Space) -> Result:
         system, model, bounds = space.system, assertion.model, self._bounds
@@ -104,16 +104,14 @@ class Checker:
         visited = system.n_expanded, system.prefix.lts.n_transitions
         if found is None:
             return _result(assertion, None, visited)
-        if not found.shortest and any(side.provisional for side in (space, *specification)):
-            raise OverBudgetError("a larger space may have a shorter counterexample")
         walk = space.walk(found.path, found.cycle)
         return _result(assertion, self._explained(_name(assertion.process), found, walk), visited)
 
     def _explained(self, name: str, found: Counterexample, walk: Walk) -> Failure:
+        behaviour = Replay(self._compiler.semantics).behaviour(walk)
         offers = self._offers(walk.last)
         if found.kind not in ("trace", "divergence"):
             assert TICK in offers or offers <= set(found.offered), f"the semantics offers {offers}"
-        behaviour = Replay(self._compiler.semantics).behaviour(walk)
         positions = [s.position for act in behaviour.acts + behaviour.loop for s in act.shares]
         positions += [position for position, _ in behaviour.ends]
         names = Names(name, sorted(positions, key=lambda position: [i for i, _ in position]))

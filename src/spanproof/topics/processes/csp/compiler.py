@@ -1,32 +1,27 @@
-"""Compile a term to its state space: packed states where its shape is fixed, terms elsewhere.
+"""Compile a term to its state space: packed states where networks run, terms elsewhere.
 
-A network is a tree of parallel, hiding and renaming. Its leaves are explored separately and become
-machines, the tree becomes a list of synchronisation rules, and a kernel explores states that have
-a bit field for each machine. If a leaf is finite, or free of errors, only in its context, the
-operational semantics explores the whole term instead.
-
-Automatic compression reduces these by divergence-preserving branching bisimilarity:
-
-- every leaf of a network;
-- every inner network that hides or links events, up to `_AUTOMATIC_BUDGET` states;
-- the first `_FOLDS_MAX` networks that start inside a sequential process, as in `a -> (P ||| Q)`.
+A process is interpreted until a network starts in it. From then on its states are packed, with a
+format for each tree of operators that runs. If the formats are many and have few states each,
+building them costs more than it saves, and searches with and without them take turns. The
+interpreter alone is the last resort, for a network with too many rules.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Final, TypeVar
 
 from spanproof.topics.processes.csp import terms as t
-from spanproof.topics.processes.csp.compression import AUTOMATIC, Compressor
-from spanproof.topics.processes.csp.flattening import Flat
-from spanproof.topics.processes.csp.machines import At, Machine, OverBudgetError, Space, unchanged
+from spanproof.topics.processes.csp.formats import Shapes, is_network
+from spanproof.topics.processes.csp.machines import Machine, Restart, Space
+from spanproof.topics.processes.csp.offers import Offers
+from spanproof.topics.processes.csp.packed import Strategy, TermSearch, Toolkit
+from spanproof.topics.processes.csp.reduction import NETWORK_MAX, Machines, Reduction, Starts
 from spanproof.topics.processes.csp.semantics import CHASING, Semantics
 from spanproof.topics.processes.csp.states import States
-from spanproof.topics.processes.csp.structure import bottom_up, operands, rebuilt
 from spanproof.topics.processes.csp.terms import Term
 from spanproof.topics.processes.csp.watchdogs import watchdog
 from spanproof.topics.processes.lts.bounds import DEFAULT, BoundError, Bounds
@@ -35,9 +30,14 @@ from spanproof.topics.processes.lts.sources import ModelError
 from spanproof.topics.processes.refinement.prefixes import Unfolding
 
 _Answer = TypeVar("_Answer")
-_LEAF_BUDGETS: Final = (1_000, 16_000, 64_000, 256_000)  # states of a leaf, in successive attempts
-_AUTOMATIC_BUDGET: Final = 64_000  # states of a network that nobody asked to compress
-_FOLDS_MAX: Final = 64  # networks below one sequential process that become machines
+_TURNS: Final = (
+    Strategy(n_formats=128),
+    Strategy(n_terms=2_048),
+    Strategy(n_formats=2_048),
+    Strategy(),
+)
+_SEQUENTIAL_MAX: Final = 1_000  # states of a process without a network that lazynorm compresses
+_LAST_WORK: Final = 16  # transitions of leaves, for each state that the user allows
 _NESTING_MAX: Final = 12  # compressions that start while another one explores
 _LAZY: Final = {"lazynorm": "normal", "lazyenumerate": "explicate"}
 
@@ -52,129 +52,47 @@ class Compiler:
         self.bounds, self._compress = bounds, compress
         self._states = States(self._applied, bounds)
         self.semantics = Semantics(self._states, bounds)
-        self._compressor = Compressor(bounds)
-        self._compiled: dict[Term, Term] = {}
-        self._too_large: set[Term] = set()
+        self._kit = Toolkit(self.semantics, Offers(self.semantics), Shapes(self._states), bounds)
+        self._machines = Machines(self._kit, compress=compress)
         self._compressing: list[Term] = []
 
     def ask(self, question: Callable[..., _Answer], *processes: tuple[Term, str]) -> _Answer:
         """Ask a question of the spaces of some (term, name). Raises ModelError and BoundError.
 
-        If it reaches a bound, it is asked again while there is a better space to try.
+        It is asked again whenever a space gives way to a better one.
         """
-        attempts = [self._spaces(self._states.start(term), name) for term, name in processes]
-        spaces = [next(attempt) for attempt in attempts]
+        attempts = [
+            _Attempts(self._machines, self._states.start(term), name) for term, name in processes
+        ]
         while True:
             try:
-                return question(*spaces)
+                return question(*[attempt.space for attempt in attempts])
+            except Restart as restart:
+                [attempt] = [a for a in attempts if a.space.system is restart.system]
+                attempt.restart(again=restart.again)
             except BoundError:
-                better = [next(*pair) for pair in zip(attempts, spaces, strict=True)]
-                if better == spaces:
+                if not any([attempt.compress_further() for attempt in attempts]):
                     raise
-                spaces = better
 
-    def machine(self, function: str, term: Term, name: str) -> Machine:
+    def machine(self, function: str, term: Term, name: str, budget: int = sys.maxsize) -> Machine:
         """A whole process, compressed. Raises ModelError and BoundError."""
-        state = self._states.start(term)
-        if flat := self._small_leaves(state):
-            return self._of_network(function, flat, name)
-        return self.ask(partial(self._of_space, function), (state, name))
+        state, reduction = self._states.start(term), Reduction(self._machines)
+        tree = reduction.reduce(state)
+        if is_network(tree) and not reduction.waiting:
+            with suppress(Restart):  # it has too many rules
+                return self._machines.of_network(function, tree, name, budget)
+        return self.ask(partial(self._machines.of_space, function, budget=budget), (state, name))
 
     def process(self, term: Term, name: str) -> Process[Term]:
         """On the fly over compiled components, for a search that follows one trace."""
-        state = self._states.start(term)
-        flat = self._small_leaves(state)
-        return _Folded(self.semantics, flat.tree if flat else state, name, unchanged)
+        state = Reduction(self._machines).reduce(self._states.start(term))
+        return _Interpreted(self.semantics, state, name)
 
-    def _spaces(self, state: Term, name: str) -> Iterator[Space]:
-        """Spaces of one process. All but the last are provisional."""
-        if not _is_network(state):
-            yield self._unfolded(state, name, self._folding() if self._compress else unchanged)
-            return
-        for budget in _LEAF_BUDGETS:
-            try:
-                flat = self._flat(state, budget)
-            except OverBudgetError:
-                yield self._unfolded(state, name, limit=budget // 2)
-            except (ModelError, BoundError):
-                break
-            else:
-                yield flat.space(name, self.bounds)
-                return
-        yield self._unfolded(state, name)
-
-    def _unfolded(
-        self, state: Term, name: str, fold: Callable[[Term], Term] = unchanged, limit: int = 0
-    ) -> Space:
-        bounds = replace(self.bounds, states=limit) if limit else self.bounds
-        unfolding = Unfolding(_Folded(self.semantics, state, name, fold), bounds)
-        return Space(unfolding, unfolding.states.__getitem__, fold, provisional=limit > 0)
-
-    def _small_leaves(self, state: Term) -> Flat | None:
-        """The state as a network, if it is one and its leaves are quickly explored."""
-        try:
-            return self._flat(state, _LEAF_BUDGETS[0]) if _is_network(state) else None
-        except (ModelError, BoundError):
-            return None
-
-    def _flat(self, network: Term, budget: int) -> Flat:
-        """A network over machines; the root is left alone, since a check may not need all of it."""
-        compiled = partial(self._component, budget)
-        parts = [bottom_up(p, _in_network, compiled, self._compiled) for p in operands(network)]
-        return Flat(self._states.made(rebuilt(network, parts)), self._states)
-
-    def _component(self, budget: int, state: Term, parts: list[Term]) -> Term:
-        if isinstance(state, At):
-            return state
-        if not parts:
-            function = AUTOMATIC if self._compress else "explicate"
-            return self._of_space(function, self._unfolded(state, "a component"), budget).initial
-        tree = self._states.made(rebuilt(state, parts))
-        if not self._too_large.isdisjoint(parts):
-            self._too_large.add(tree)
-        elif self._compress and _hides(tree):
-            try:
-                flat = Flat(tree, self._states)
-                return self._of_network(AUTOMATIC, flat, "a component", _AUTOMATIC_BUDGET).initial
-            except BoundError:
-                self._too_large.add(tree)
-        return tree
-
-    def _of_space(self, function: str, space: Space, budget: int = sys.maxsize) -> Machine:
-        return Machine(self._compressor.system(function, space.whole(budget)), lambda: space)
-
-    def _of_network(
-        self, function: str, flat: Flat, name: str, budget: int = sys.maxsize
-    ) -> Machine:
-        origin = partial(flat.space, name, self.bounds)
-        lts = self._compressor.network(function, flat, lambda: origin().whole(budget))
-        return Machine(lts, origin, 1 + flat.size)
-
-    def _folding(self) -> Callable[[Term], Term]:
-        """Puts machines for the networks that start below other operators, as in `a -> (P ||| Q)`.
-
-        It stops at the first that is too large: each of its states would be another network.
-        """
-        n_left = _FOLDS_MAX
-
-        def folded(state: Term, parts: list[Term]) -> Term:
-            nonlocal n_left
-            if n_left and isinstance(_core(state), t.Parallel):
-                machine = self._if_small(AUTOMATIC, state, self.bounds.limit(terms=True))
-                n_left = n_left - 1 if machine else 0
-                return machine.initial if machine else state
-            return self._states.made(rebuilt(state, parts)) if parts else state
-
-        return partial(bottom_up, below=_above_network, combine=folded, done={})
-
-    def _if_small(self, function: str, state: Term, budget: int) -> Machine | None:
+    def _if_small(self, function: str, state: Term) -> Machine | None:
         """A process compressed, unless it is large or has an error that may never be reached."""
+        budget = NETWORK_MAX if is_network(state) else _SEQUENTIAL_MAX
         try:
-            if not _is_network(state):
-                space = self._unfolded(state, "a component")
-                return self._of_space(function, space, _LEAF_BUDGETS[0])
-            flat = self._flat(state, _LEAF_BUDGETS[0])
-            return self._of_network(function, flat, "a component", budget)
+            return self.machine(function, state, "a component", budget)
         except (ModelError, BoundError):
             return None
 
@@ -192,7 +110,7 @@ class Compiler:
             if isinstance(term, t.Watchdog):
                 return watchdog(term, self.machine("normal", term.process, "a watchdog").lts)
             if term.function in _LAZY:
-                machine = self._if_small(_LAZY[term.function], term.process, _AUTOMATIC_BUDGET)
+                machine = self._if_small(_LAZY[term.function], term.process)
                 return machine.initial if machine else term.process
             name = f"the argument of {term.function}"
             return self.machine(term.function, term.process, name).initial
@@ -200,36 +118,73 @@ class Compiler:
             self._compressing.pop()
 
 
-class _Folded(Process[Term]):
+class _Attempts:
+    """The `space` of one process, and those to try after it."""
+
+    def __init__(self, machines: Machines, state: Term, name: str) -> None:
+        self._machines, self._kit, self._state, self._name = machines, machines.kit, state, name
+        self._starts = Starts(machines)
+        self._reduction: Reduction | None = None
+        self._turn = 0 if self._kit.shapes.is_compound(state) else -1
+        self.restart(again=True)
+
+    def restart(self, *, again: bool) -> None:
+        """Take a new space: with the same strategy `again`, or else with the next."""
+        while True:
+            self._turn += not again
+            try:
+                self.space = self._build()
+            except Restart as restart:
+                again = restart.again
+            else:
+                return
+
+    def compress_further(self) -> bool:
+        """Whether a bound that the user set may be met with machines for more leaves."""
+        reduction, allowed = self._reduction, self._kit.bounds.states or 0
+        self._reduction = None
+        if not (reduction and reduction.explore_leaves(_LAST_WORK * min(allowed, NETWORK_MAX))):
+            return False
+        self.restart(again=True)
+        return True
+
+    def _build(self) -> Space:
+        state, self._reduction = self._state, None
+        if self._turn < 0:
+            return self._interpret(lambda _, state: self._kit.shapes.is_compound(state))
+        if self._turn == len(_TURNS):
+            return self._interpret(lambda *_: False)
+        strategy = _TURNS[self._turn]
+        if not (strategy.n_formats or is_network(state)):
+            return self._interpret(lambda n_expanded, _: n_expanded == strategy.n_terms)
+        if self._machines.compress:
+            reduction = Reduction(self._machines, self._starts if strategy.n_formats else None)
+            state, self._reduction = reduction.reduce(state), reduction
+            strategy = strategy._replace(reduce=reduction.reduce, watch=reduction.catch_up)
+        else:  # a machine beside lazy components would repeat states that they can reach
+            reduction, strategy = Reduction(self._machines), strategy._replace(exact=True)
+            if is_network(state) and (tree := reduction.reduce(state)) and not reduction.waiting:
+                state, strategy = tree, Strategy()
+        return TermSearch(self._kit, state, self._name, strategy).space
+
+    def _interpret(self, gives_up: Callable[[int, Term], bool]) -> Space:
+        """`gives_up` is given the number of states that were expanded, and the next one."""
+
+        def watch(state: Term) -> None:
+            if gives_up(unfolding.n_expanded + 1, state):
+                raise Restart(unfolding)
+
+        process = _Interpreted(self._kit.semantics, self._state, self._name, watch)
+        unfolding = Unfolding(process, self._kit.bounds)
+        return Space(unfolding, unfolding.states.__getitem__)
+
+
+class _Interpreted(Process[Term]):
     def __init__(
-        self, semantics: Semantics, state: Term, name: str, fold: Callable[[Term], Term]
+        self, semantics: Semantics, state: Term, name: str, watch: Callable[[Term], object] = id
     ) -> None:
-        self.name, self.initial, self._semantics, self._fold = name, fold(state), semantics, fold
+        self.name, self.initial, self._semantics, self._watch = name, state, semantics, watch
 
     def moves(self, state: Term) -> Sequence[tuple[str, Term]]:
-        moves = self._semantics.transitions(state)
-        return list(dict.fromkeys([(move.label, self._fold(move.target)) for move in moves]))
-
-
-def _core(state: Term) -> Term:
-    while isinstance(state, t.Hide | t.Rename):
-        state = state.process
-    return state
-
-
-def _is_network(state: Term) -> bool:
-    return isinstance(_core(state), t.Parallel | At)
-
-
-def _in_network(state: Term) -> Sequence[Term]:
-    return operands(state) if _is_network(state) else ()
-
-
-def _above_network(state: Term) -> Sequence[Term]:
-    """Stops at chasing and priority too: they see τ, so nothing below them may be reduced."""
-    ends = _is_network(state) or isinstance(state, t.Compressed | t.Urgent)
-    return () if ends else operands(state)
-
-
-def _hides(tree: Term) -> bool:
-    return isinstance(tree.sync, t.Links) if isinstance(tree, t.Parallel) else type(tree) is t.Hide
+        self._watch(state)
+        return list(dict.fromkeys([move[:2] for move in self._semantics.transitions(state)]))

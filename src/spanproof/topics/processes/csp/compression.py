@@ -14,7 +14,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.topics.processes.bisimulation.quotients import quotient
-from spanproof.topics.processes.csp.flattening import Flat
+from spanproof.topics.processes.csp.formats import Rule
 from spanproof.topics.processes.csp.machines import terminating
 from spanproof.topics.processes.lts.bounds import Bounds
 from spanproof.topics.processes.lts.columns import Lts
@@ -54,14 +54,20 @@ class Compressor:
         """A transition system, compressed."""
         return self._once(function, _shape(lts), lts.ids, lambda: lts)
 
-    def network(self, function: str, flat: Flat, explore: Callable[[], Lts]) -> Lts:
+    def network(
+        self,
+        function: str,
+        components: Sequence[Lts],
+        rules: Sequence[Rule],
+        explore: Callable[[], Lts],
+    ) -> Lts:
         """A network, compressed. It is explored only if its shape is new."""
-        ids, numbers = [component.ids for component in flat.components], {TAU: 0}
-        rules = [
+        ids, numbers = [component.ids for component in components], {TAU: 0}
+        numbered = [
             (numbers.setdefault(rule.label, len(numbers)), *[(c, ids[c][a]) for c, a in rule.parts])
-            for rule in flat.rules
+            for rule in rules
         ]
-        return self._once(function, (*map(_shape, flat.components), *rules), numbers, explore)
+        return self._once(function, (*map(_shape, components), *numbered), numbers, explore)
 
     def _once(
         self, function: str, shape: Hashable, numbers: dict[str, int], explore: Callable[[], Lts]

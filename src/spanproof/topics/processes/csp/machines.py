@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
@@ -17,9 +17,23 @@ from spanproof.topics.processes.lts.labels import TICK
 from spanproof.topics.processes.refinement.counterexamples import Path
 from spanproof.topics.processes.refinement.prefixes import Growing
 
+if TYPE_CHECKING:
+    from spanproof.topics.processes.csp.semantics import Transition
+
 
 class OverBudgetError(BoundError):
     """An attempt was given up, and there is another way to go on."""
+
+
+class Restart(Exception):  # noqa: N818 - not an error
+    """A `system` gives way to another of the same process.
+
+    With `again`, that one is built in the same way, from what has been learned meanwhile.
+    """
+
+    def __init__(self, system: Growing | None = None, *, again: bool = False) -> None:
+        super().__init__()
+        self.system, self.again = system, again
 
 
 def unchanged(state: Term) -> Term:
@@ -27,37 +41,37 @@ def unchanged(state: Term) -> Term:
     return state
 
 
-class Walk(NamedTuple):
-    """A path from the initial state and then a cycle, as (label, state).
+def _take_target(_state: Term, move: Transition) -> Term:
+    return move.target
 
-    A transition of the semantics to `target` leads here to the state `folded(target)`.
+
+class Walk(NamedTuple):
+    """A path from the initial state and then a cycle, as (label, key); `term` gives each state.
+
+    A transition of the semantics leads here to the state `follow(state, transition)`.
     """
 
     initial: Term
-    path: Sequence[tuple[str, Term]]
-    cycle: Sequence[tuple[str, Term]]
-    folded: Callable[[Term], Term] = unchanged
+    path: Sequence[tuple[str, Any]]
+    cycle: Sequence[tuple[str, Any]]
+    term: Callable[[Any], Term] = unchanged
+    follow: Callable[[Term, Transition], Term] = _take_target
 
     @property
     def last(self) -> Term:
-        return self.path[-1][1] if self.path else self.initial
+        return self.term(self.path[-1][1]) if self.path else self.initial
 
 
 class Space(NamedTuple):
-    """The states of a process, numbered as far as they are explored, and the term of each.
-
-    A `provisional` space has a tight bound of its own, and a better one can be built.
-    """
+    """The states of a process, numbered as far as they are explored, and the term of each."""
 
     system: Growing
     term: Callable[[int], Term]
-    folded: Callable[[Term], Term] = unchanged
-    provisional: bool = False
+    follow: Callable[[Term, Transition], Term] = _take_target
 
     def walk(self, path: Path, cycle: Path) -> Walk:
-        """With terms for the numbers of states."""
-        stem, loop = ([(a, self.term(state)) for a, state in part] for part in (path, cycle))
-        return Walk(self.term(0), stem, loop, self.folded)
+        """Along the numbers of states."""
+        return Walk(self.term(0), path, cycle, self.term, self.follow)
 
     def whole(self, budget: int = sys.maxsize) -> Lts:
         """All of it. Raises OverBudgetError, or BoundError, if it has more states."""
