@@ -11,6 +11,7 @@ from spanproof.topics.processes.lts.bounds import BoundError
 
 _Result = TypeVar("_Result")
 _PATH_MAX: Final = 100_000
+_PREFIX: Final = frozenset([t.Prefix])
 _UNARY: Final = frozenset(
     [t.Hide, t.Rename, t.Sequential, t.Timeout, t.Throw, t.Compressed, t.Urgent]
 )
@@ -39,9 +40,11 @@ def operands(term: Term) -> tuple[Term, ...]:
     return (term.process, term.by) if type(term) is t.Interrupt else ()
 
 
-def is_flat(state: Term) -> bool:
-    """Whether a state has no running operands, or is a choice between such states."""
-    return state.depth == 1 if type(state) is t.External else type(state) not in _REBUILDERS
+def is_guarded(state: Term) -> bool:
+    """Whether it is a prefix, or a choice between prefixes, as most states are."""
+    if type(state) is t.External:
+        return _PREFIX.issuperset(map(type, state.options))
+    return type(state) is t.Prefix
 
 
 def rebuilt(term: Term, new: Sequence[Term]) -> Term:
