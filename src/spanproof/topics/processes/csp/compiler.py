@@ -188,4 +188,4 @@ class _Interpreted(Process[Term]):
     def moves(self, state: Term) -> Sequence[tuple[str, Term]]:
         self._watch(state)
         moves = self._semantics.moves(state)
-        return list(dict.fromkeys(moves)) if len(moves) > 1 else moves
+        return moves if len(dict(moves)) == len(moves) else list(dict.fromkeys(moves))

@@ -38,8 +38,8 @@ class _Labels(dict[Value, tuple[str]]):
         self._values = values
 
     def __missing__(self, value: Value) -> tuple[str]:
-        channel = channel_of(value)
-        if dots.checked(atoms(value)):
+        channel, parts = channel_of(value), atoms(value)
+        if not dots.is_plain_value(parts) and dots.checked(parts):
             hint = f"{dots.declaration(channel)}; in a set, write {{| {brief(value)} |}}"
             raise EvaluationError(f"{brief(value)} is not a complete event", hint)
         self[value] = found = (event(show(value)),)

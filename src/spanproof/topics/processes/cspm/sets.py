@@ -43,9 +43,12 @@ class Integers(Described):
         super().__init__(
             names[0] if len(names) == 1 else f"Union({{{', '.join(names)}}})",
             (),
-            lambda value: type(value) is int and bisect_right(edges, value) % 2 == 1,
+            self.__contains__,
             (lambda: itertools.chain(*self.ranges)) if self.size <= ELEMENTS_MAX else None,
         )
+
+    def __contains__(self, value: Value) -> bool:
+        return type(value) is int and bisect_right(self.edges, value) % 2 == 1
 
 
 def _range_text(numbers: range) -> str:
