@@ -176,7 +176,7 @@ class _Splice:
         acts = [inner for one, owners in self._acts for inner in _expanded(one, owners)]
         loop = [inner for one, owners in self._loop for inner in _expanded(one, owners)]
         for episode, inner in opened.items():
-            acts += episode.pending
+            acts += episode.pending if episode.end is not None else ()  # else it is gone by then
             loop += inner.loop
         ends = [x for leaf, e in self._ends for x in (e.inner.ends if e and e.inner else [leaf])]
         return Behaviour(acts, loop, ends)
