@@ -23,19 +23,26 @@ ROWS, ROWS_END, LEADS, LEADS_END, SPAN = 0, 1, 2, 3, 4  # a state's transitions;
 UNEXPANDED, NESTED = -1, -2  # in place of ROWS; a NESTED state needs another format
 RESULT, BEGIN, END, NEXT, JUMP, RULE = 0, 1, 2, 3, 4, 5  # NEXT: in its file; JUMP: 0 if none
 EXPAND, FOLLOW, TRANSFER = 0, 1, 2  # requests: a state; a row, a state; a jump, a packed state
-N_STATES, N_EXPANDED, N_ROWS, N_JOBS, N_UNSEEN, N_REQUESTS, N_COUNTS = 0, 1, 2, 3, 4, 5, 6
+N_STATES, N_EXPANDED, N_ROWS, N_JOBS, N_REQUESTS, N_COUNTS = 0, 1, 2, 3, 4, 5
+BATCH = 64  # states that are looked up together
 DONE, PAUSED, STATES_FULL, TRANSITIONS_FULL, REQUESTED = 0, 1, 2, 3, 4
 
 
 @inline
-def slot_of(key, at, width, words, slots):
-    """The slot that holds the state key[at:at + width], or else the empty one where it belongs."""
+def hash_of(key, at, width):
+    """Of the state key[at:at + width]."""
     h = 0
     for w in range(width):
         word = int(key[at + w])
         h = ((h ^ word) & 0x7FFFFFFF) * 0x61C88647 + (word >> 31) * 0x2C1B3C6D
         h = ((h ^ h >> 29) & 0x7FFFFFFF) * 0x297A2D39
         h ^= h >> 27
+    return h
+
+
+@inline
+def slot_of(h, key, at, width, words, slots):
+    """The slot that holds such a state with the hash h, or else the empty one where it belongs."""
     while True:
         h &= slots.size - 1
         other = int(slots[h]) - 1
@@ -47,6 +54,36 @@ def slot_of(key, at, width, words, slots):
         if w == width:
             return h
         h += 1
+
+
+@inline
+def add(h, key, at, width, n, words, slots, target_out, row):
+    """Make such a state the target of a row. Returns how many states there are, from n before."""
+    slot = slot_of(h, key, at, width, words, slots)
+    if slots[slot] == 0:
+        for w in range(width):
+            words[n * width + w] = key[at + w]
+        n += 1
+        slots[slot] = n
+    target_out[row] = slots[slot] - 1
+    return n
+
+
+@inline
+def prefetch(keys, begin, end, width, words, slots, hashes):
+    """Hash states begin to end of `keys`, and read what looking them up will read first.
+
+    These reads do not wait for each other, so their cache misses overlap. The sum that is
+    left in `hashes` keeps the compiler from dropping them.
+    """
+    total = 0
+    for k in range(end - begin):
+        hashes[k] = hash_of(keys, (begin + k) * width, width) & slots.size - 1
+    for k in range(end - begin):
+        hashes[BATCH + k] = slots[hashes[k]]
+    for k in range(end - begin):
+        total += int(words[max(int(hashes[BATCH + k]) - 1, 0) * width]) & 1
+    hashes[BATCH] = total
 
 
 @inline
@@ -110,7 +147,7 @@ def request(kind, subject, detail, at, size, width, requests, counts):
 def explore(
     spans, label, target, leading, owner, filed, rules, parts, formats, fields, jumps,
     trie, wanted, width, limit, steps, ahead, words, slots, first_out, last_out, label_out,
-    target_out, unseen, counts, requests, scratch,
+    target_out, found, counts, requests, scratch,
 ):  # fmt: skip
     """Expand wanted[N_JOBS:]; pause if more than `limit` states are known or `steps` are spent.
 
@@ -123,12 +160,12 @@ def explore(
     parts    int32             read     labels
     formats  int32[f·FORMAT], fields  int64[c·FIELD], jumps, trie  int64  read
     wanted   int32             read     it ends early with a state that is not known by then
-    ahead    only read `words` and `slots`, so that threads can share them. Then `first_out` and
-             `last_out` are by job, and target −1 − k stands for state k of `unseen`: see `enter`
+    ahead    only read `words`, so that threads can share them. Then `first_out` and `last_out`
+             are by job, and the targets are left in `found` for `look_up` and `enter`
     words    int64[n·width]    both     the states
     slots    int32[2n]         both     hash table of the states, each plus 1
     first_out, last_out, label_out, target_out  int32  both  N_ROWS transitions, from 1 on
-    unseen   int64[≥ 2·width]  written
+    found    int64[≥ 2·width]  written
     counts   int64[N_COUNTS]   both
     requests int64[≥ width+2]  written  each is its kind and width + 1 arguments
     scratch  int64[3c]         scratch
@@ -174,12 +211,12 @@ def explore(
                         first[p] = chosen[p] = find_sorted(label, low, high, part)
                         p = p + 1 if first[p] >= 0 else 0
                     while p > 0:  # once for each way in which the partners can take part
-                        if at + 2 * width > unseen.size or 2 * (n + 1) >= slots.size:
+                        if at + 2 * width > found.size or 2 * (n + 1) >= slots.size:
                             return STATES_FULL
                         if m == target_out.size:
                             return TRANSITIONS_FULL
                         for w in range(width):
-                            unseen[at + w] = words[state * width + w]
+                            found[at + w] = words[state * width + w]
                         jump, known = int(rules[rule + JUMP]), True
                         for q in range(size):
                             mover, after = int(owner[parts[begin + q]]), int(target[chosen[q]])
@@ -188,23 +225,20 @@ def explore(
                                 known = False
                                 continue
                             f, change = fields_at + mover * FIELD, after - int(local[mover])
-                            unseen[at + fields[f + WORD]] += change << int(fields[f + SHIFT])
+                            found[at + fields[f + WORD]] += change << int(fields[f + SHIFT])
                             if jump == 0 and spans[after * SPAN + ROWS] == NESTED:
                                 jump = int(formats[form + RESHAPE])
                         if known and jump > 0:
-                            if not take_jump(jump, unseen, at, width, fields, fields_at, jumps, trie):
-                                request(TRANSFER, jump, unseen, at, width, width, requests, counts)
+                            if not take_jump(jump, found, at, width, fields, fields_at, jumps, trie):
+                                request(TRANSFER, jump, found, at, width, width, requests, counts)
                         if counts[N_REQUESTS] == 0:  # else the numbers would depend on the gaps
-                            slot = slot_of(unseen, at, width, words, slots)
-                            number = int(slots[slot]) - 1
-                            if number < 0 and ahead:
-                                number, at = -1 - at // width, at + width
-                            elif number < 0:
-                                for w in range(width):
-                                    words[n * width + w] = unseen[w]
-                                number, n = n, n + 1
-                                slots[slot] = counts[N_STATES] = n
-                            label_out[m], target_out[m] = rules[rule + RESULT], number
+                            if ahead:
+                                at += width
+                            else:
+                                h = hash_of(found, 0, width)
+                                n = add(h, found, 0, width, n, words, slots, target_out, m)
+                                counts[N_STATES] = n
+                            label_out[m] = rules[rule + RESULT]
                             m += 1
                         elif (counts[N_REQUESTS] + 1) * (width + 2) > requests.size or steps < 0:
                             return REQUESTED
@@ -223,52 +257,61 @@ def explore(
             return REQUESTED
         first_out[own], last_out[own], counts[N_ROWS] = counts[N_ROWS], m, m
         counts[N_EXPANDED] += 1
-        counts[N_UNSEEN] = at // width
     counts[N_JOBS] = wanted.size
     return DONE
 
 
-@kernel(
-    i8(
-        ro(i4), ro(i4), ro(i4), ro(i4), ro(i8), i8,
-        out(i8), out(i4), out(i4), out(i4), out(i4), out(i4), out(i8),
-    )
-)  # fmt: skip
-def enter(
-    expanded, last, label, target, unseen, width,
-    words, slots, first_out, last_out, label_out, target_out, counts,
-):  # fmt: skip
-    """Add what `explore` found ahead. States get the numbers that it would have given them.
+@kernel(i8(i8, i8, ro(i8), ro(i4), out(i8), out(i4), out(i4), out(i8)))
+def look_up(n_found, width, words, slots, found, target, rows, hashes):
+    """Give rows 1 to `n_found` their targets, where the states that `explore` found are known.
 
-    expanded  int32[j]  read  the states; last, label, target, unseen: what it wrote for them
-    The others are those of `explore`, with room for all. Returns the number of states.
-    O(width) a transition, expected.
+    found   int64  both     the others are moved to its beginning
+    rows    int32  written  the row of each of those
+    hashes  int64[2·BATCH]  scratch
+    Returns how many they are. O(width) a row, expected.
     """
-    n, m, k = int(counts[N_STATES]), int(counts[N_ROWS]), 1
-    for job in range(expanded.size):
-        first_out[expanded[job]] = m
-        while k < last[job]:
-            number = int(target[k])
-            if number < 0:
-                at = (-1 - number) * width
-                slot = slot_of(unseen, at, width, words, slots)
-                if slots[slot] == 0:
-                    for w in range(width):
-                        words[n * width + w] = unseen[at + w]
-                    n += 1
-                    slots[slot] = n
-                number = int(slots[slot]) - 1
-            label_out[m], target_out[m] = label[k], number
-            m, k = m + 1, k + 1
-        last_out[expanded[job]] = m
-    counts[N_STATES], counts[N_ROWS] = n, m
-    counts[N_EXPANDED] += expanded.size
+    n_left = 0
+    for begin in range(0, n_found, BATCH):
+        end = min(begin + BATCH, n_found)
+        prefetch(found, begin, end, width, words, slots, hashes)
+        for k in range(begin, end):
+            slot = slot_of(int(hashes[k - begin]), found, k * width, width, words, slots)
+            target[k + 1] = slots[slot] - 1
+            if slots[slot] == 0:
+                for w in range(width):
+                    found[n_left * width + w] = found[k * width + w]
+                rows[n_left] = k + 1
+                n_left += 1
+    return n_left
+
+
+@kernel(i8(ro(i8), ro(i4), i8, i8, out(i8), out(i4), out(i4), out(i8)))
+def enter(found, rows, width, n, words, slots, target, hashes):
+    """Add what `look_up` left to the n states, which have room for it, as `explore` would have.
+
+    Returns the number of states. O(width) a row, expected.
+    """
+    for begin in range(0, rows.size, BATCH):
+        end = min(begin + BATCH, rows.size)
+        prefetch(found, begin, end, width, words, slots, hashes)
+        for k in range(begin, end):
+            h = int(hashes[k - begin])
+            n = add(h, found, k * width, width, n, words, slots, target, rows[k])
     return n
 
 
-@kernel(i8(ro(i8), i8, i8, out(i4)))
-def index(words, width, n, slots):
+@kernel(i8(ro(i8), i8, i8, out(i4), out(i8)))
+def index(words, width, n, slots, hashes):
     """Enter the first n states of `words` into the empty hash table `slots`. O(n·width)."""
-    for state in range(n):
-        slots[slot_of(words, state * width, width, words, slots)] = state + 1
+    for begin in range(0, n, BATCH):
+        end = min(begin + BATCH, n)
+        for state in range(begin, end):
+            hashes[state - begin] = hash_of(words, state * width, width) & slots.size - 1
+        for k in range(end - begin):  # as in `prefetch`
+            hashes[BATCH + k] = slots[hashes[k]]
+        for state in range(begin, end):
+            h = int(hashes[state - begin])
+            while slots[h] != 0:
+                h = h + 1 & slots.size - 1
+            slots[h] = state + 1
     return n

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from spanproof.topics.processes.csp.components import Act, Position, Share, act, leaves
 from spanproof.topics.processes.csp.machines import At, Machine, Walk
-from spanproof.topics.processes.csp.semantics import Semantics
+from spanproof.topics.processes.csp.offers import Offers
 from spanproof.topics.processes.csp.terms import Term
 from spanproof.topics.processes.lts.bounds import BoundError
 from spanproof.topics.processes.lts.columns import Lts
@@ -56,8 +56,8 @@ class _Episode:
 class Replay:
     """Explains one counterexample, within a budget for looking into machines."""
 
-    def __init__(self, semantics: Semantics) -> None:
-        self._semantics = semantics
+    def __init__(self, offers: Offers) -> None:
+        self._semantics, self._offers = offers.semantics, offers
         self._n_searched = self._n_replayed = 0
 
     def behaviour(self, walk: Walk, at: Position = ()) -> Behaviour:
@@ -72,12 +72,11 @@ class Replay:
         acts: list[Act] = []
         state = walk.initial
         for label, key in (*walk.path, *walk.cycle):
-            moves = [move for move in self._semantics.transitions(state) if move.label == label]
-            reached = [walk.follow(state, move) for move in moves]
+            moves = walk.moves(state, label) if walk.moves else self._semantics.transitions(state)
             target = walk.term(key)  # only now: the first of equal states names the components
-            ways = [move for move, end in zip(moves, reached, strict=True) if end == target]
+            ways = [move for move in moves if move.label == label and move.target == target]
             assert ways, f"the semantics does not allow step {len(acts) + 1}, {label}"
-            acts.append(act(self._semantics, state, ways[0], at))
+            acts.append(act(self._offers, state, ways[0], at))
             state = target
         assert state == walk.last, "the cycle does not close"
         self._n_replayed += len(acts)

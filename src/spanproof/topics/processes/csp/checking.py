@@ -108,7 +108,7 @@ class Checker:
         return _result(assertion, self._explained(_name(assertion.process), found, walk), visited)
 
     def _explained(self, name: str, found: Counterexample, walk: Walk) -> Failure:
-        behaviour = Replay(self._compiler.semantics).behaviour(walk)
+        behaviour = Replay(self._compiler.offers).behaviour(walk)
         offers = self._offers(walk.last)
         if found.kind not in ("trace", "divergence"):
             assert TICK in offers or offers <= set(found.offered), f"the semantics offers {offers}"
@@ -130,7 +130,7 @@ class Checker:
         return list(found.values())
 
     def _offers(self, state: Term) -> set[str]:
-        return {move.label for move in self._compiler.semantics.transitions(state)}
+        return set(self._compiler.offers.labels(state))
 
 
 def _result(

@@ -38,6 +38,7 @@ _TURNS: Final = (
 )
 _SEQUENTIAL_MAX: Final = 1_000  # states of a process without a network that lazynorm compresses
 _LAST_WORK: Final = 16  # transitions of leaves, for each state that the user allows
+_KEPT_MIN: Final = 20_000  # states of a space that is worth keeping for later questions
 _NESTING_MAX: Final = 12  # compressions that start while another one explores
 _LAZY: Final = {"lazynorm": "normal", "lazyenumerate": "explicate"}
 
@@ -49,11 +50,13 @@ class Compiler:
     """
 
     def __init__(self, bounds: Bounds = DEFAULT, *, compress: bool = True) -> None:
-        self.bounds, self._compress = bounds, compress
+        self.bounds = bounds
         self._states = States(self._applied, bounds)
         self.semantics = Semantics(self._states, bounds)
-        self._kit = Toolkit(self.semantics, Offers(self.semantics), Shapes(self._states), bounds)
-        self._machines = Machines(self._kit, compress=compress)
+        self.offers = Offers(self.semantics)
+        kit = Toolkit(self.semantics, self.offers, Shapes(self._states), bounds)
+        self._machines = Machines(kit, compress=compress)
+        self._kept: dict[Term, _Attempts] = {}  # the oldest first
         self._compressing: list[Term] = []
 
     def ask(self, question: Callable[..., _Answer], *processes: tuple[Term, str]) -> _Answer:
@@ -61,18 +64,33 @@ class Compiler:
 
         It is asked again whenever a space gives way to a better one.
         """
+        states = [(self._states.start(term), name) for term, name in processes]
         attempts = [
-            _Attempts(self._machines, self._states.start(term), name) for term, name in processes
+            self._kept.pop(state, None) or _Attempts(self._machines, state, name)
+            for state, name in states
         ]
         while True:
             try:
-                return question(*[attempt.space for attempt in attempts])
+                answer = question(*[attempt.space for attempt in attempts])
             except Restart as restart:
                 [attempt] = [a for a in attempts if a.space.system is restart.system]
                 attempt.restart(again=restart.again)
             except BoundError:
-                if not any([attempt.compress_further() for attempt in attempts]):
+                if self._kept:  # it may be their memory that is missing
+                    self._kept.clear()
+                elif not any([attempt.compress_further() for attempt in attempts]):
                     raise
+            else:
+                self._keep(attempts)
+                return answer
+
+    def _keep(self, attempts: list[_Attempts]) -> None:
+        """Large spaces that are complete, since the next assertion is often of the same process."""
+        for attempt in attempts:
+            if _KEPT_MIN <= attempt.space.system.n_expanded == attempt.space.system.n_states:
+                self._kept[attempt.state] = attempt
+        while sum(kept.n_bytes for kept in self._kept.values()) > self.bounds.memory // 4:
+            del self._kept[next(iter(self._kept))]
 
     def machine(self, function: str, term: Term, name: str, budget: int = sys.maxsize) -> Machine:
         """A whole process, compressed. Raises ModelError and BoundError."""
@@ -122,11 +140,17 @@ class _Attempts:
     """The `space` of one process, and those to try after it."""
 
     def __init__(self, machines: Machines, state: Term, name: str) -> None:
-        self._machines, self._kit, self._state, self._name = machines, machines.kit, state, name
+        self._machines, self._kit, self.state, self._name = machines, machines.kit, state, name
         self._starts = Starts(machines)
         self._reduction: Reduction | None = None
         self._turn = 0 if self._kit.shapes.is_compound(state) else -1
         self.restart(again=True)
+
+    @property
+    def n_bytes(self) -> int:
+        """Roughly what a complete space holds: its states, and its transitions twice."""
+        lts = self.space.system.prefix.lts
+        return 48 * lts.n_states + 24 * lts.n_transitions
 
     def restart(self, *, again: bool) -> None:
         """Take a new space: with the same strategy `again`, or else with the next."""
@@ -149,7 +173,7 @@ class _Attempts:
         return True
 
     def _build(self) -> Space:
-        state, self._reduction = self._state, None
+        state, self._reduction = self.state, None
         if self._turn < 0:
             return self._interpret(lambda _, state: self._kit.shapes.is_compound(state))
         if self._turn == len(_TURNS):
@@ -174,7 +198,7 @@ class _Attempts:
             if gives_up(unfolding.n_expanded + 1, state):
                 raise Restart(unfolding)
 
-        process = _Interpreted(self._kit.semantics, self._state, self._name, watch)
+        process = _Interpreted(self._kit.semantics, self.state, self._name, watch)
         unfolding = Unfolding(process, self._kit.bounds)
         return Space(unfolding, unfolding.states.__getitem__)
 

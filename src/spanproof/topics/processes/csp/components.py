@@ -6,7 +6,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from spanproof.topics.processes.csp.semantics import Semantics, Transition
+from spanproof.topics.processes.csp.offers import Offers
+from spanproof.topics.processes.csp.semantics import Transition
 from spanproof.topics.processes.csp.structure import operands
 from spanproof.topics.processes.csp.terms import Call, Compressed, Parallel, Term
 from spanproof.topics.processes.lts.labels import TAU
@@ -32,7 +33,7 @@ class Act(NamedTuple):
     hidden: str = ""
 
 
-def act(semantics: Semantics, state: Term, move: Transition, position: Position = ()) -> Act:
+def act(offers: Offers, state: Term, move: Transition, position: Position = ()) -> Act:
     """Read a derivation down to its axioms."""
     label, hidden, shares = move.label, "", []
     stack = [(position, state, move)]
@@ -41,16 +42,16 @@ def act(semantics: Semantics, state: Term, move: Transition, position: Position 
         if label == TAU and not hidden and move.label != TAU:
             hidden = move.label
         if not move.premises:
-            shares.append(Share(position, state, move, _n_options(semantics, state, move.label)))
+            shares.append(Share(position, state, move, _n_options(offers, state, move.label)))
         for place, premise in reversed(move.premises):
             stack.append((_inside(position, state, place), operands(state)[place], premise))
     return Act(label, tuple(shares), hidden)
 
 
-def _n_options(semantics: Semantics, state: Term, label: str) -> int:
+def _n_options(offers: Offers, state: Term, label: str) -> int:
     """How many events of the label's channel a leaf offers: a sender has one, a receiver more."""
     channel = label.partition(".")[0]
-    return sum(move.label.partition(".")[0] == channel for move in semantics.transitions(state))
+    return sum([other.partition(".")[0] == channel for other in offers.labels(state)])
 
 
 def leaves(state: Term, position: Position = ()) -> Iterator[tuple[Position, Term]]:

@@ -41,21 +41,17 @@ def unchanged(state: Term) -> Term:
     return state
 
 
-def _take_target(_state: Term, move: Transition) -> Term:
-    return move.target
-
-
 class Walk(NamedTuple):
     """A path from the initial state and then a cycle, as (label, key); `term` gives each state.
 
-    A transition of the semantics leads here to the state `follow(state, transition)`.
+    `moves` gives a state's transitions with a label, where they are not those of the semantics.
     """
 
     initial: Term
     path: Sequence[tuple[str, Any]]
     cycle: Sequence[tuple[str, Any]]
     term: Callable[[Any], Term] = unchanged
-    follow: Callable[[Term, Transition], Term] = _take_target
+    moves: Callable[[Term, str], list[Transition]] | None = None
 
     @property
     def last(self) -> Term:
@@ -67,11 +63,11 @@ class Space(NamedTuple):
 
     system: Growing
     term: Callable[[int], Term]
-    follow: Callable[[Term, Transition], Term] = _take_target
+    moves: Callable[[Term, str], list[Transition]] | None = None
 
     def walk(self, path: Path, cycle: Path) -> Walk:
         """Along the numbers of states."""
-        return Walk(self.term(0), path, cycle, self.term, self.follow)
+        return Walk(self.term(0), path, cycle, self.term, self.moves)
 
     def whole(self, budget: int = sys.maxsize) -> Lts:
         """All of it. Raises OverBudgetError, or BoundError, if it has more states."""

@@ -30,7 +30,7 @@ class Offers:
     """The transitions of `semantics`, in the same order. Raises ModelError and BoundError."""
 
     def __init__(self, semantics: Semantics) -> None:
-        self._semantics = semantics
+        self.semantics = semantics
         self._known: dict[Term, _Offer] = {}
         self._size = 0
 
@@ -38,30 +38,30 @@ class Offers:
         """The label of each transition."""
         return self._offer(state).labels
 
-    def target(self, state: Term, index: int) -> Term:
-        """Where one of them leads."""
-        semantics, offer, above = self._semantics, self._offer(state), []
+    def transition(self, state: Term, index: int) -> Transition:
+        """One of them, whole."""
+        semantics, offer, above = self.semantics, self._offer(state), []
         while offer.below and (offer.origins or index < offer.ends[-1]):
-            index = offer.origins[index] if offer.origins else index
+            label, index = offer.labels[index], offer.origins[index] if offer.origins else index
             place = bisect_right(offer.ends, index)
+            above.append((state, place, label))
             index -= offer.ends[place - 1] if place else 0
-            offer = offer.below[place]
-            above.append((state, place, offer.labels[index]))
-            state = operands(state)[place]
+            state, offer = operands(state)[place], offer.below[place]
         if isinstance(state, t.Prefix):
-            target = semantics._next(state.after(index))
+            move = Transition(state.events[index], semantics._next(state.after(index)))
         elif isinstance(state, t.Timeout):
-            target = semantics._next(state.then)
+            move = Transition(TAU, semantics._next(state.then))
         else:
-            target = semantics.transitions(state)[index].target
+            move = semantics.transitions(state)[index]
         for operator, place, label in reversed(above):
-            target = semantics._lifted(operator, place, Transition(label, target))[0][1]
-        return target
+            target = semantics._lifted(operator, place, move)[0][1]
+            move = Transition(label, target, ((place, move),))
+        return move
 
     def _offer(self, state: Term) -> _Offer:
         if (known := self._known.get(state)) is not None:
             return known
-        self._semantics.states.check_depth(state)
+        self.semantics.states.check_depth(state)
         if self._size > _REMEMBERED:
             self._known, self._size = {}, 0
         return bottom_up(state, _delaying, self._combine, self._known)
@@ -72,7 +72,7 @@ class Offers:
         elif below:
             offer = _lift(state, below)
         else:
-            offer = _Offer(tuple([move.label for move in self._semantics.transitions(state)]))
+            offer = _Offer(tuple([move.label for move in self.semantics.transitions(state)]))
         check_width(len(offer.labels), "transitions")
         self._size += 16 + len(offer.labels)
         return offer

@@ -19,7 +19,7 @@ from spanproof.topics.processes.csp.formats import (
 from spanproof.topics.processes.csp.machines import At, Restart, Space, unchanged
 from spanproof.topics.processes.csp.offers import Offers
 from spanproof.topics.processes.csp.semantics import Semantics, Transition
-from spanproof.topics.processes.csp.structure import operands, rebuilt
+from spanproof.topics.processes.csp.structure import bottom_up, operands, rebuilt
 from spanproof.topics.processes.csp.terms import OMEGA, Term
 from spanproof.topics.processes.lts.bounds import BoundError, Bounds
 from spanproof.topics.processes.lts.labels import TICK
@@ -97,6 +97,7 @@ class TermSearch(PackedSearch):
         self._jumps: dict[int, tuple[Edits, list[int]]] = {}
         self._transfers: set[tuple[int, ...]] = set()
         self._terms: dict[int, tuple[_Lazy, Term]] = {}  # by the number of each lazy state
+        self._taken: dict[Term, list[int]] = {}  # the transitions of each that were evaluated
         first, words, _ = self._pack(state)
         super().__init__(self._packing, words, name, kit.bounds)
         if first.lazy:  # as for the interpreter, since a state may cost as much
@@ -104,7 +105,7 @@ class TermSearch(PackedSearch):
 
     @property
     def space(self) -> Space:
-        return Space(self, self._term, self._follow)
+        return Space(self, self._term, self._find_moves if self._strategy.n_formats else None)
 
     @property
     def patience(self) -> int:
@@ -146,7 +147,9 @@ class TermSearch(PackedSearch):
     def _add_target(self, row: int, source: int) -> None:
         if (index := self._packing.find_gap(row)) is not None:
             lazy, state = self._terms[source]
-            self._packing.set_target(row, self._number(lazy, self._kit.offers.target(state, index)))
+            target = self._kit.offers.transition(state, index).target
+            self._packing.set_target(row, self._number(lazy, target))
+            self._taken.setdefault(state, []).append(index)
 
     def _number(self, lazy: _Lazy, state: Term) -> int:
         if (number := lazy.numbers.get(state)) is None:
@@ -247,10 +250,25 @@ class TermSearch(PackedSearch):
             return OMEGA
         return self._kit.shapes.states.made(rebuilt(node, parts))
 
+    def _find_moves(self, state: Term, label: str) -> list[Transition]:
+        """The transitions of an expanded state with a label, derived by the semantics.
+
+        Of a lazy component, only those count that its context has allowed somewhere.
+        """
+        semantics, offers = self._kit.semantics, self._kit.offers
+
+        def derive(node: Term, below: list[list[Transition]]) -> list[Transition]:
+            if below or isinstance(node, At):
+                return semantics._derived(node, below)
+            return [offers.transition(node, i) for i in sorted(set(self._taken.get(node, ())))]
+
+        moves = bottom_up(state, lambda node: operands(node) if self._opens(node) else (), derive, {})
+        return [m._replace(target=self._follow(state, m)) for m in moves if m.label == label]
+
     def _follow(self, state: Term, move: Transition) -> Term:
         """The target of a transition, with the processes that start in it reduced."""
         semantics, reduce = self._kit.semantics, self._strategy.reduce
-        if isinstance(state, At) or not self._strategy.n_formats:
+        if isinstance(state, At):
             return move.target
         if not (move.premises and self._opens(state)):
             return reduce(move.target)

@@ -25,7 +25,8 @@ class CspProcess(Process[Term]):
 
     def __init__(self, term: Term, name: str, bounds: Bounds = DEFAULT) -> None:
         self.name, self._term = name, term
-        self._semantics = Compiler(bounds, compress=False).semantics
+        self._offers = Compiler(bounds, compress=False).offers
+        self._semantics = self._offers.semantics
         self.initial = self._semantics.states.start(term)
 
     def moves(self, state: Term) -> Sequence[tuple[str, Term]]:
@@ -36,7 +37,7 @@ class CspProcess(Process[Term]):
 
     def steps(self, state: Term) -> Sequence[tuple[Step, Term]]:
         steps = [
-            (self._names.step(act(self._semantics, state, move)), move.target)
+            (self._names.step(act(self._offers, state, move)), move.target)
             for move in self._semantics.transitions(state)
         ]
         return list(dict.fromkeys(steps))

@@ -28,7 +28,8 @@ from spanproof.topics.processes.lts.sources import ModelError
 from spanproof.topics.processes.refinement.prefixes import Unfolding
 
 NETWORK_MAX: Final = 64_000  # states of a network that nobody asked to compress
-_FIRST_WORK: Final = 2_000  # transitions of a leaf that are explored before the search begins
+_FIRST_WORK: Final = 3_000  # transitions and evaluated terms of a leaf, before the search begins
+_VARIANTS_MAX: Final = 16  # machines for one place of a network that starts in many states
 _STATES_PER_WORK: Final = 32  # packed states that earn one more
 _COMPOUND_COST: Final = 4  # work for a transition of a leaf in which a network runs
 
@@ -47,8 +48,10 @@ class _Leaf(Process[Term]):
         cost *= _COMPOUND_COST if self._kit.shapes.is_compound(state) else 1
         if cost > self.work:
             raise OverBudgetError("its work is spent")
-        self.work -= cost
-        return list(dict.fromkeys(self._kit.semantics.moves(state)))
+        semantics, n_started = self._kit.semantics, self._kit.semantics.states.n_started
+        moves = semantics.moves(state)
+        self.work -= cost + semantics.states.n_started - n_started
+        return list(dict.fromkeys(moves))
 
 
 class Machines:
@@ -127,7 +130,8 @@ class Starts:
         self._machines = machines
         self._shapes: dict[Term, Term] = {}
         self._first: dict[Term, Term] = {}  # by its shape
-        self._varying: set[tuple[Term, Term]] = set()  # (first network, a leaf of it)
+        self._variants: dict[tuple[Term, Term], set[Term]] = {}  # by (first network, a leaf of it)
+        self._varying: set[tuple[Term, Term]] = set()
 
     def find_varying(self, network: Term) -> set[Term]:
         """Its leaves that stay terms. Raises Restart if an earlier network had a machine there."""
@@ -135,8 +139,10 @@ class Starts:
         first, n_known = self._first.setdefault(shape, network), len(self._varying)
         pairs = list(_pair_leaves(first, network))
         for old, new in pairs:
-            if old != new and (first, old) not in self._varying and self._overlap(old, new):
-                self._varying.add((first, old))
+            if old is not new and (place := (first, old)) not in self._varying:
+                (variants := self._variants.setdefault(place, {old})).add(new)
+                if len(variants) > _VARIANTS_MAX or self._overlap(old, new):
+                    self._varying.add(place)
         if len(self._varying) > n_known:
             raise Restart(again=True)
         return {new for old, new in pairs if (first, old) in self._varying}

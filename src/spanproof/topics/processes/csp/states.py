@@ -57,6 +57,11 @@ class States:
             self._count(len(below))
         return state
 
+    @property
+    def n_started(self) -> int:
+        """How many terms were evaluated and started: a measure of work."""
+        return len(self._started)
+
     def check_depth(self, state: Term) -> None:
         """Raises BoundError for a state that recursion through an operator has piled up."""
         if state.depth > _DEPTH_MAX:

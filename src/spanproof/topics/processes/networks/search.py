@@ -9,7 +9,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64
 from spanproof.kernels import network_states as kernel
-from spanproof.kernels.network_states import N_EXPANDED, N_JOBS, N_ROWS, N_STATES, N_UNSEEN
+from spanproof.kernels.network_states import N_EXPANDED, N_JOBS, N_ROWS, N_STATES
 from spanproof.scale.machine import count_cores
 from spanproof.topics.processes.lts.bounds import Bounds
 from spanproof.topics.processes.networks.packing import Layout, Packing
@@ -26,14 +26,16 @@ _ALONE: Final = 200_000  # steps of one thread between two looks for work to sha
 
 
 class _Workspace:
-    """What one thread writes besides states and transitions."""
+    """What one thread writes besides the shared tables, for so many transitions."""
 
-    def __init__(self, packing: Packing, n_unseen: int = 0) -> None:
-        self.unseen = np.empty((n_unseen + 2) * packing.width, np.int64)
+    def __init__(self, packing: Packing, n_rows: int) -> None:
+        self.log = Log._make(np.empty((4, n_rows), np.int32))
+        self.found = np.empty((n_rows + 2) * packing.width, np.int64)
         self.counts = np.zeros(kernel.N_COUNTS, np.int64)
         self.requests = np.zeros(_REQUESTS_MAX * (packing.width + 2), np.int64)
         self.scratch = np.empty(3 * packing.n_components, np.int64)
-        self.arrays = self.unseen, self.counts, self.requests, self.scratch
+        self.rows, self.n_new = np.empty(n_rows, np.int32), 0  # those whose targets were not known
+        self.hashes = np.empty(2 * kernel.BATCH, np.int64)
 
 
 class PackedSearch(Growing):
@@ -51,12 +53,12 @@ class PackedSearch(Growing):
         self._words = np.zeros(n * packing.width, np.int64)
         self._words[: len(initial)] = initial
         self._slots = np.zeros(2 * n, np.int32)
-        kernel.index(self._words, self._width, 1, self._slots)
         self._log = Log._make(np.zeros(size, np.int32) for size in (n, n, 4 * n, 4 * n))
-        self._own = _Workspace(packing)
-        self._counts = self._own.counts
+        self._counts = np.zeros(kernel.N_COUNTS, np.int64)
         self._counts[N_STATES] = self._counts[N_ROWS] = 1
-        self._shares: list[tuple[Log, _Workspace]] = []
+        self._own = _Workspace(packing, 0)
+        self._spaces: list[_Workspace] = []  # of the threads
+        self._index()
         self._n_threads = min(count_cores(), _THREADS_MAX)
 
     @property
@@ -90,13 +92,14 @@ class PackedSearch(Growing):
                 self._widen()
             if status == kernel.PAUSED:  # and not right after a request: more are likely
                 self._expand_in_threads(states)
+            own = self._own
             status = kernel.explore(
                 *self._packing.tables, states, self._width, limit, _ALONE, False,
-                self._words, self._slots, *self._log, *self._own.arrays,
+                self._words, self._slots, *self._log, own.found, counts, own.requests, own.scratch,
             )  # fmt: skip
             self.n_expanded = int(counts[N_EXPANDED])
             if status == kernel.REQUESTED:
-                requests = self._own.requests[: counts[kernel.N_REQUESTS] * (self._width + 2)]
+                requests = own.requests[: counts[kernel.N_REQUESTS] * (self._width + 2)]
                 self._answer(requests.reshape(-1, self._width + 2).tolist())
             elif status != kernel.DONE:
                 self._make_room(
@@ -106,24 +109,23 @@ class PackedSearch(Growing):
 
     def _expand_in_threads(self, states: Int32) -> None:
         """Go on while enough of the next states are known, and their tables have no gap."""
-        if self._n_threads == 1 or not self._next_shares(states):
+        if not self._next_shares(states):
             return
         from concurrent.futures import ThreadPoolExecutor
 
-        self._shares = self._shares or [
-            (Log._make(np.empty((4, _SHARE_ROWS), np.int32)), _Workspace(self._packing, _SHARE_ROWS))
-            for _ in range(self._n_threads)
-        ]
-        with ThreadPoolExecutor(self._n_threads - 1) as pool:
+        spaces = self._spaces
+        spaces += [_Workspace(self._packing, _SHARE_ROWS) for _ in range(self._n_threads - len(spaces))]
+        with ThreadPoolExecutor(self._n_threads) as pool:
             while shares := self._next_shares(states):
+                jobs = list(zip(shares, spaces, strict=False))
                 try:
-                    others = [pool.submit(self._look_ahead, *job) for job in enumerate(shares) if job[0]]
+                    others = [pool.submit(self._look_ahead, *job) for job in jobs[1:]]
                 except RuntimeError:  # a limit on threads is no reason to fail
                     self._n_threads = 1
                     return
-                statuses = [self._look_ahead(0, shares[0]), *[other.result() for other in others]]
-                for share, status, (log, space) in zip(shares, statuses, self._shares, strict=True):
-                    if not self._enter(share, log, space) or status == kernel.REQUESTED:
+                statuses = [self._look_ahead(*jobs[0]), *[other.result() for other in others]]
+                for job, status in zip(jobs, statuses, strict=True):
+                    if not self._enter(*job) or status == kernel.REQUESTED:
                         return
                     if status != kernel.DONE:
                         break
@@ -142,26 +144,36 @@ class PackedSearch(Growing):
             due = due[: ready.argmin()]
         return np.array_split(due, n) if len(due) >= n * min(_SHARE_MIN, max(fitting, 1)) else []
 
-    def _look_ahead(self, thread: int, share: Int32) -> int:
-        log, space = self._shares[thread]
-        space.counts[:] = 0
-        space.counts[N_STATES], space.counts[N_ROWS] = self.n_states, 1
-        return kernel.explore(
+    def _look_ahead(self, share: Int32, space: _Workspace) -> int:
+        counts, table = space.counts, (self._words, self._slots)
+        counts[:] = 0
+        counts[N_STATES], counts[N_ROWS] = self.n_states, 1
+        status = kernel.explore(
             *self._packing.tables, share, self._width, self.n_states, SLICE, True,
-            self._words, self._slots, *log, *space.arrays,
+            *table, *space.log, space.found, counts, space.requests, space.scratch,
         )  # fmt: skip
+        space.n_new = kernel.look_up(
+            int(counts[N_ROWS]) - 1, self._width, *table,
+            space.found, space.log.target, space.rows, space.hashes,
+        )  # fmt: skip
+        return status
 
-    def _enter(self, share: Int32, log: Log, space: _Workspace) -> int:
+    def _enter(self, share: Int32, space: _Workspace) -> int:
         """Add what a thread found. Returns the number of states that it expanded."""
-        found = space.counts.tolist()
-        self._make_room(self.n_states + found[N_UNSEEN] + 1, int(self._counts[N_ROWS]) + found[N_ROWS])
-        kernel.enter(
-            share[: found[N_EXPANDED]], *log[1:], space.unseen, self._width,
-            self._words, self._slots, *self._log, self._counts,
+        counts, n_done = self._counts, int(space.counts[N_EXPANDED])
+        begin, n_rows = int(counts[N_ROWS]), int(space.counts[N_ROWS]) - 1
+        self._make_room(self.n_states + space.n_new + 1, begin + n_rows)
+        counts[N_STATES] = kernel.enter(
+            space.found, space.rows[: space.n_new], self._width, self.n_states,
+            self._words, self._slots, space.log.target, space.hashes,
         )  # fmt: skip
-        self._counts[N_JOBS] += found[N_EXPANDED]
-        self.n_expanded = int(self._counts[N_EXPANDED])
-        return int(found[N_EXPANDED])
+        for ours, theirs in zip(self._log[:2], space.log[:2], strict=True):
+            ours[share[:n_done]] = theirs[:n_done] + (begin - 1)
+        for ours, theirs in zip(self._log[2:], space.log[2:], strict=True):
+            ours[begin : begin + n_rows] = theirs[1 : 1 + n_rows]
+        counts[[N_ROWS, N_JOBS, N_EXPANDED]] += n_rows, n_done, n_done
+        self.n_expanded += n_done
+        return n_done
 
     def _make_room(self, n_states: int, n_rows: int) -> None:
         """Check the bounds, and hold more than so many states and at least so many rows."""
@@ -172,7 +184,7 @@ class PackedSearch(Growing):
             first, last = map(room.doubled, self._log[:2])
             self._words = room.doubled(self._words)
             self._slots, self._log = slots, self._log._replace(first=first, last=last)
-            kernel.index(self._words, self._width, self.n_states, slots)
+            self._index()
         while n_rows > len(self._log.label):
             label, target = map(room.doubled, self._log[2:])
             self._log = self._log._replace(label=label, target=target)
@@ -185,6 +197,8 @@ class PackedSearch(Growing):
             words = room.zeros(self._words, len(self._log.first) * width)
             words.reshape(-1, width)[:, : self._width] = self._words.reshape(-1, self._width)
             self._words, self._width, self._slots[:] = words, width, 0
-            kernel.index(words, width, self.n_states, self._slots)
-        self._own, self._shares = _Workspace(self._packing), []
-        self._own.arrays = self._own.unseen, self._counts, self._own.requests, self._own.scratch
+            self._index()
+        self._own, self._spaces = _Workspace(self._packing, 0), []
+
+    def _index(self) -> None:
+        kernel.index(self._words, self._width, self.n_states, self._slots, self._own.hashes)
