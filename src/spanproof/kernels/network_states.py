@@ -88,7 +88,7 @@ def prefetch(keys, begin, end, width, words, slots, hashes):
 
 @inline
 def entry_of(node, value, trie):
-    """Where the edge of a node for a value is in a hash table of (key + 1, next node), or belongs."""
+    """Where a node's edge for a value is, or belongs, in a hash table of (key + 1, next node)."""
     key = (int(node) << 31 | int(value)) + 1
     at = 2 * hash_key(key) & trie.size - 1
     while trie[at] != 0 and trie[at] != key:
@@ -152,7 +152,7 @@ def explore(
     """Expand wanted[N_JOBS:]; pause if more than `limit` states are known or `steps` are spent.
 
     spans    int32[s·SPAN]     read     the components' states
-    label, target  int32       read     their transitions, each state's by label; target < 0: unknown
+    label, target  int32       read     each state's transitions by label; target < 0 if unknown
     leading  int32             read     the transitions whose labels may have rules filed
     owner    int32[labels]     read     the component of each label, by its place in its format
     filed    int32[labels]     read     where the first rule of a label is in `rules`, or −1
@@ -229,7 +229,9 @@ def explore(
                             if jump == 0 and spans[after * SPAN + ROWS] == NESTED:
                                 jump = int(formats[form + RESHAPE])
                         if known and jump > 0:
-                            if not take_jump(jump, found, at, width, fields, fields_at, jumps, trie):
+                            if not take_jump(
+                                jump, found, at, width, fields, fields_at, jumps, trie
+                            ):
                                 request(TRANSFER, jump, found, at, width, width, requests, counts)
                         if counts[N_REQUESTS] == 0:  # else the numbers would depend on the gaps
                             if ahead:

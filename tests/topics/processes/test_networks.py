@@ -66,7 +66,7 @@ def test_the_bound_on_states_is_exact_and_progress_is_reported():
     assert Exploration(philosophers(4), Bounds(states=118)).lts().n_states == 118
     with pytest.raises(BoundError, match="exploring the table needs more than 117 states"):
         Exploration(philosophers(4), Bounds(states=117, told=told.append)).lts()
-    assert told[-1] == "exploring the table: 118 states"
+    assert told[-1].startswith("exploring the table: 118 states")
 
 
 @pytest.mark.compiled

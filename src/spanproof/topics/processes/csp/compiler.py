@@ -39,6 +39,7 @@ _TURNS: Final = (
 _SEQUENTIAL_MAX: Final = 1_000  # states of a process without a network that lazynorm compresses
 _LAST_WORK: Final = 16  # transitions of leaves, for each state that the user allows
 _KEPT_MIN: Final = 20_000  # states of a space that is worth keeping for later questions
+_SAMPLE: Final = 17  # of so many interpreted states, one is searched for networks
 _NESTING_MAX: Final = 12  # compressions that start while another one explores
 _LAZY: Final = {"lazynorm": "normal", "lazyenumerate": "explicate"}
 
@@ -78,7 +79,7 @@ class Compiler:
             except BoundError:
                 if self._kept:  # it may be their memory that is missing
                     self._kept.clear()
-                elif not any([attempt.compress_further() for attempt in attempts]):
+                elif not any(attempt.compress_further() for attempt in attempts):
                     raise
             else:
                 self._keep(attempts)
@@ -166,7 +167,6 @@ class _Attempts:
     def compress_further(self) -> bool:
         """Whether a bound that the user set may be met with machines for more leaves."""
         reduction, allowed = self._reduction, self._kit.bounds.states or 0
-        self._reduction = None
         if not (reduction and reduction.explore_leaves(_LAST_WORK * min(allowed, NETWORK_MAX))):
             return False
         self.restart(again=True)
@@ -175,7 +175,7 @@ class _Attempts:
     def _build(self) -> Space:
         state, self._reduction = self.state, None
         if self._turn < 0:
-            return self._interpret(lambda _, state: self._kit.shapes.is_compound(state))
+            return self._interpret(self._meets_network)
         if self._turn == len(_TURNS):
             return self._interpret(lambda *_: False)
         strategy = _TURNS[self._turn]
@@ -190,6 +190,11 @@ class _Attempts:
             if is_network(state) and (tree := reduction.reduce(state)) and not reduction.waiting:
                 state, strategy = tree, Strategy()
         return TermSearch(self._kit, state, self._name, strategy).space
+
+    def _meets_network(self, n_expanded: int, state: Term) -> bool:
+        """After the first states a sample will do: rare networks cost little to interpret."""
+        is_due = n_expanded <= Unfolding.first_instalment or n_expanded % _SAMPLE == 0
+        return is_due and self._kit.shapes.is_compound(state)
 
     def _interpret(self, gives_up: Callable[[int, Term], bool]) -> Space:
         """`gives_up` is given the number of states that were expanded, and the next one."""

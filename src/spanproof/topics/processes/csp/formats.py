@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple, TypeAlias, TypeGuard
 
 from spanproof.topics.processes.csp import terms as t
 from spanproof.topics.processes.csp.machines import At, Machine
@@ -148,7 +148,7 @@ class Format:
                 stack.append(operands(node)[edit])
             elif edit is None:
                 stack += operands(node)
-                if isinstance(node, Hole) and not node.machine:
+                if is_lazy(node):
                     found.append(node.place)
         return found
 
@@ -229,31 +229,39 @@ def _synchronise(
 
 def _lift(node: Term, index: int, rules: list[Rule]) -> list[Rule]:
     """What an operator other than parallel makes of the rules of one operand."""
-    lifted, operand = [], operands(node)[index]
-    for rule in rules:
-        parts, label, edits = rule
-        match node:
-            case t.External() if label == TAU and isinstance(operand, Hole) and not operand.machine:
-                rule = Rule(parts, TAU, ((node, None),))  # it may become several options, or none
-            case _ if label == TAU:
-                pass
-            case t.Sequential() if label == TICK:
-                rule = Rule(parts, TAU, ((node, node.then),))
-            case t.Hide() | t.Rename() if label == TICK and not edits:
-                pass
-            case _ if label == TICK:
-                rule = Rule(parts, TICK, ((node, OMEGA),))
-            case t.Hide() if label in node.events:
-                rule = Rule(parts, TAU, edits)
-            case t.Rename():
-                lifted += [Rule(parts, new, edits) for new in node.relation.renamed(label)]
-                continue
-            case t.Throw() if label in node.events:
-                rule = Rule(parts, label, ((node, node.then),))
-            case t.External() | t.Timeout() | t.Interrupt() if index or type(node) is not t.Interrupt:
-                rule = Rule(parts, label, (*edits, (node, index)))
-        lifted.append(rule)
-    return lifted
+    if isinstance(node, t.Rename):
+        rules = [
+            Rule(p, new, edits) for p, old, edits in rules for new in node.relation.renamed(old)
+        ]
+    return [_lift_one(node, index, rule) for rule in rules]
+
+
+def _lift_one(node: Term, index: int, rule: Rule) -> Rule:
+    parts, label, edits = rule
+    match node:
+        case t.External(options) if label == TAU and is_lazy(options[index]):
+            edits = ((node, None),)  # it may become several options, or none
+        case _ if label == TAU:
+            return rule
+        case t.Sequential() if label == TICK:
+            label, edits = TAU, ((node, node.then),)
+        case _ if label == TICK:
+            if edits or not isinstance(node, t.Hide | t.Rename):
+                edits = ((node, OMEGA),)
+        case t.Hide() if label in node.events:
+            label = TAU
+        case t.Throw() if label in node.events:
+            edits = ((node, node.then),)
+        case t.External() | t.Timeout():
+            edits += ((node, index),)
+        case t.Interrupt() if index:
+            edits += ((node, index),)
+    return Rule(parts, label, edits)
+
+
+def is_lazy(node: Term) -> TypeGuard[Hole]:
+    """Whether it is the hole of a lazy component."""
+    return isinstance(node, Hole) and not node.machine
 
 
 @cache

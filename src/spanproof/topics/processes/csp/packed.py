@@ -14,6 +14,7 @@ from spanproof.topics.processes.csp.formats import (
     Rule,
     Shapes,
     Tally,
+    is_lazy,
     is_network,
 )
 from spanproof.topics.processes.csp.machines import At, Restart, Space, unchanged
@@ -28,13 +29,13 @@ from spanproof.topics.processes.networks.packing import (
     Layout,
     Offer,
     PackedRule,
-    Packing,
 )
 from spanproof.topics.processes.networks.rules import Vector
 from spanproof.topics.processes.networks.search import PackedSearch
-from spanproof.topics.processes.refinement.prefixes import Unfolding
+from spanproof.topics.processes.refinement.prefixes import PATIENCE, Unfolding
 
 _STATES_PER_FORMAT: Final = 64  # with fewer, interpreting them is faster than building a format
+_STATES_PER_TERM: Final = 16  # with fewer, most of the time goes into evaluation
 _CHECK_EVERY: Final = 1024  # states of lazy components
 
 
@@ -70,10 +71,10 @@ class _Packed:
 
     layout: Layout
 
-    def __init__(self, format: Format) -> None:
-        self.format = format
+    def __init__(self, form: Format) -> None:
+        self.format = form
         self.jumps: dict[Edits, int] = {}
-        self.lazy = {c: _Lazy(self, c) for c, lts in enumerate(format.components) if not lts}
+        self.lazy = {c: _Lazy(self, c) for c, lts in enumerate(form.components) if not lts}
 
 
 class _Lazy:
@@ -89,9 +90,9 @@ class TermSearch(PackedSearch):
     """Raises Restart, at once or while it grows, if the strategy does not suit the process."""
 
     def __init__(self, kit: Toolkit, state: Term, name: str, strategy: Strategy) -> None:
-        self._kit, self._strategy, self._name = kit, strategy, name
+        super().__init__(name, kit.bounds)
+        self._kit, self._strategy = kit, strategy
         self._opens = kit.shapes.is_compound if strategy.n_formats else is_network
-        self._packing, self._bounds = Packing(), kit.bounds
         self._by_tree: dict[Term, _Packed] = {}
         self._formats: list[_Packed] = []
         self._jumps: dict[int, tuple[Edits, list[int]]] = {}
@@ -99,7 +100,7 @@ class TermSearch(PackedSearch):
         self._terms: dict[int, tuple[_Lazy, Term]] = {}  # by the number of each lazy state
         self._taken: dict[Term, list[int]] = {}  # the transitions of each that were evaluated
         first, words, _ = self._pack(state)
-        super().__init__(self._packing, words, name, kit.bounds)
+        self._start(words)
         if first.lazy:  # as for the interpreter, since a state may cost as much
             self.first_instalment = Unfolding.first_instalment
 
@@ -109,9 +110,9 @@ class TermSearch(PackedSearch):
 
     @property
     def patience(self) -> int:
-        if 16 * len(self._terms) > self.n_states:
-            return super().patience
-        return super().patience * (1 if self._bounds.states else PackedSearch.first_instalment // self.first_instalment)
+        is_interpreted = _STATES_PER_TERM * len(self._terms) > self.n_states
+        instalment = (Unfolding if is_interpreted else PackedSearch).first_instalment
+        return self._bounds.states or PATIENCE * instalment
 
     def grow(self, n_events: int | None = None) -> None:
         try:
@@ -164,12 +165,12 @@ class TermSearch(PackedSearch):
         if n_terms == self._strategy.n_terms:
             raise Restart
         if n_terms % _CHECK_EVERY == 0:
-            n_states = self.n_states if self._formats[1:] or n_terms > len(self._formats[0].lazy) else 0
-            self._bounds.check(f"exploring {self._name}", n_states)
-            if n_terms > self._bounds.limit(terms=True) and not self._bounds.states:
-                self._bounds.check(f"exploring the components of {self._name}", n_terms, terms=True)
+            self._bounds.check(self._activity, self.n_states)
+            if not self._bounds.states and n_terms > self._bounds.limit(terms=True):
+                self._bounds.check(self._activity, n_terms, terms=True)
 
     def _add_transfer(self, jump: int, words: list[int]) -> None:
+        self._bounds.check(self._activity, self.n_states)
         layout, vector = self.unpack(words)
         edits, deciding = self._jumps[jump]
         if (key := (jump, *[vector[place] for place in deciding])) not in self._transfers:
@@ -184,7 +185,7 @@ class TermSearch(PackedSearch):
             return self._strategy.reduce(self._kit.semantics._next(edit))
         if edit is not None:
             return self._edit(operands(node)[edit], edits, vector)
-        if isinstance(node, Hole) and not node.machine:
+        if is_lazy(node):
             return self._terms[vector[node.place]][1]
         parts = []
         for operand in operands(node):
@@ -210,12 +211,12 @@ class TermSearch(PackedSearch):
 
     def _add_format(self, tree: Term, contents: list[Term]) -> _Packed:
         strategy = self._strategy
-        if self._formats:
-            allowed = strategy.n_formats + self.n_states // _STATES_PER_FORMAT
-            if len(self._formats) >= min(allowed, FORMATS_MAX):
-                raise Restart
-            self._bounds.check(f"exploring {self._name}", 0)
-        packed = _Packed(Format(tree, len(contents), forgets=strategy.exact and strategy.n_formats > 0))
+        allowed = strategy.n_formats + self.n_states // _STATES_PER_FORMAT
+        if len(self._formats) > min(allowed, FORMATS_MAX - 1):
+            raise Restart
+        packed = _Packed(
+            Format(tree, len(contents), forgets=strategy.exact and strategy.n_formats > 0)
+        )
         rules, reshape = self._pack_rules(packed, packed.format.rules), self._jump(packed, ())
         packed.layout = self._packing.add_format(packed.format.components, rules, reshape)
         self._by_tree[tree] = packed
@@ -262,7 +263,9 @@ class TermSearch(PackedSearch):
                 return semantics._derived(node, below)
             return [offers.transition(node, i) for i in sorted(set(self._taken.get(node, ())))]
 
-        moves = bottom_up(state, lambda node: operands(node) if self._opens(node) else (), derive, {})
+        moves = bottom_up(
+            state, lambda node: operands(node) if self._opens(node) else (), derive, {}
+        )
         return [m._replace(target=self._follow(state, m)) for m in moves if m.label == label]
 
     def _follow(self, state: Term, move: Transition) -> Term:

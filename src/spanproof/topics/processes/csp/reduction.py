@@ -70,7 +70,9 @@ class Machines:
         """Raises ModelError and BoundError."""
         return Machine(self._compressor.system(function, space.whole(budget)), lambda: space)
 
-    def of_network(self, function: str, tree: Term, name: str, budget: int = sys.maxsize) -> Machine:
+    def of_network(
+        self, function: str, tree: Term, name: str, budget: int = sys.maxsize
+    ) -> Machine:
         """Of a network of machines. Raises BoundError, or Restart if it has too many rules."""
         try:
             holes, contents = self.kit.shapes.split(tree, is_network)
@@ -85,8 +87,12 @@ class Machines:
         def origin() -> Space:
             return TermSearch(self.kit, tree, name, Strategy()).space
 
-        lts = self._compressor.network(function, components, flat.rules, lambda: origin().whole(budget))
-        return Machine(lts, origin, 1 + sum(at.machine.size for at in contents if isinstance(at, At)))
+        lts = self._compressor.network(
+            function, components, flat.rules, lambda: origin().whole(budget)
+        )
+        return Machine(
+            lts, origin, 1 + sum(at.machine.size for at in contents if isinstance(at, At))
+        )
 
     def reduce_network(self, tree: Term) -> Term:
         """A network of machines as one machine, or itself if it is too large."""
@@ -182,7 +188,7 @@ class Reduction:
     def explore_leaves(self, work: int) -> bool:
         """Share work among the leaves without a machine. Returns whether one has it now."""
         leaves = [leaf for leaf in self.waiting.values() if not leaf.hopeless]
-        return any([self._machines.explore(leaf, work // len(leaves)) for leaf in leaves])
+        return sum(self._machines.explore(leaf, work // len(leaves)) for leaf in leaves) > 0
 
     def _find_varying(self, state: Term) -> set[Term]:
         return self._starts.find_varying(state) if self._starts and is_network(state) else set()
@@ -208,7 +214,7 @@ class Reduction:
         if not parts:
             return node
         tree = self._shapes.states.made(rebuilt(node, parts))
-        if all([is_network(part) and part not in self._unreduced for part in parts]):
+        if all(is_network(part) and part not in self._unreduced for part in parts):
             if node is root or not (self._machines.compress and _hides(tree)):
                 return tree
             if (reduced := self._machines.reduce_network(tree)) is not tree:

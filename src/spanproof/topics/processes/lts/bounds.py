@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from io import FileIO
+from time import monotonic
 from typing import Final
 
 from spanproof.errors import SpanproofError
@@ -36,6 +37,9 @@ class Bounds:
     states: int | None = None
     memory: int = MEMORY
     told: Callable[[str], None] = _quiet
+    _began: dict[str, tuple[float, int]] = field(  # each activity's first time and count
+        default_factory=dict, init=False, repr=False, compare=False
+    )
 
     def limit(self, *, terms: bool = False) -> int:
         """Return the maximum number of states that one search may hold."""
@@ -47,13 +51,27 @@ class Bounds:
         `what` describes the activity, such as "exploring Buffer". Each call makes a system call, so
         do not call it for every state. Raises BoundError if a limit would be exceeded.
         """
-        self.told(f"{what}: {n_states:,} states")
+        resident = _resident()
+        if self.told is not _quiet:
+            self.told(self._describe(what, n_states, resident))
         if n_states > (limit := self.limit(terms=terms)):
             raise BoundError(f"{what} needs more than {limit:,} states (raise --max-states)")
-        if _resident() + n_bytes > self.memory:
+        if resident + n_bytes > self.memory:
             raise BoundError(
                 f"{what} needs more than {self.memory / 2**20:,.0f} MB (raise --max-memory)"
             )
+
+    def _describe(self, what: str, n_states: int, resident: int) -> str:
+        now = monotonic()
+        then, n_then = self._began.setdefault(what, (now, n_states))
+        if n_states < n_then:  # another search
+            then, n_then = self._began[what] = now, n_states
+        parts = [f"{n_states:,} states"]
+        if n_states > n_then and now > then:
+            parts.append(f"{(n_states - n_then) / (now - then):,.0f} a second")
+        if resident:
+            parts.append(f"{resident / 2**20:,.0f} MB")
+        return f"{what}: {', '.join(parts)}"
 
 
 def _resident() -> int:

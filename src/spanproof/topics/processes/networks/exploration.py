@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from spanproof.topics.processes.lts.bounds import DEFAULT, Bounds
-from spanproof.topics.processes.networks.packing import Packing
 from spanproof.topics.processes.networks.rules import Network, Rule, Vector
 from spanproof.topics.processes.networks.search import PackedSearch
 
@@ -14,10 +13,10 @@ class Exploration(PackedSearch):
     """A network's reachable states, each a few words in a hash table; `lts()` gives them all."""
 
     def __init__(self, network: Network, bounds: Bounds = DEFAULT) -> None:
-        self.network, packing = network, Packing()
+        super().__init__(network.name, bounds)
+        self.network = network
         rules = [(rule.parts, rule.label, 0) for rule in network.all_rules]
-        layout = packing.add_format(network.components, rules)
-        super().__init__(packing, layout.pack(network.initial), network.name, bounds)
+        self._start(self._packing.add_format(network.components, rules).pack(network.initial))
 
     def vector(self, state: int) -> Vector:
         """The state of each component."""

@@ -112,7 +112,10 @@ class Packing:
         fields_at = self._fields.extend([number for field in fields for number in field])
         layout = Layout(len(self.layouts), fields_at, fields, [{} for _ in components])
         self.layouts.append(layout)
-        self.width, self.n_components = max(self.width, word + 1), max(self.n_components, len(fields))
+        self.width, self.n_components = (
+            max(self.width, word + 1),
+            max(self.n_components, len(fields)),
+        )
         self._formats.extend([fields_at, len(fields), reshape])
         self._add_systems(layout, components, rules)
         return layout
@@ -131,7 +134,12 @@ class Packing:
         self._file(layout, rules)
         leads = self._filed.data[first : self._owner.size] >= 0
         if len(systems) < len(components):  # labels without a rule may get one with a lazy partner
-            leads |= np.bincount(self._parts.data[begin:self._parts.size] - first, minlength=len(leads)) == 0
+            leads |= (
+                np.bincount(
+                    self._parts.data[begin : self._parts.size] - first, minlength=len(leads)
+                )
+                == 0
+            )
         self._may_lead[first:] = leads.tolist()
         rows, leading = self._label.size, np.flatnonzero(leads[joined.label])
         led = leading.searchsorted(joined.offsets) + self._leading.extend(leading + rows)
@@ -155,11 +163,16 @@ class Packing:
         rows: list[int] = []
         parts: list[int] = []
         for named, label, jump in rules:
-            mine = [layout.labels[place][name] for place, name in named if name in layout.labels[place]]
-            if len(mine) == len(named) and all([cost[part] for part in mine]):
+            mine = [
+                layout.labels[place][name] for place, name in named if name in layout.labels[place]
+            ]
+            if len(mine) == len(named) and all(map(cost.__getitem__, mine)):
                 if len(mine) > 1:
                     mine.sort(key=lambda part: (not may_lead[part], cost[part]))
-                result, begin = self.labels.setdefault(label, len(self.labels)), self._parts.size + len(parts)
+                result, begin = (
+                    self.labels.setdefault(label, len(self.labels)),
+                    self._parts.size + len(parts),
+                )
                 following, filed[mine[0]] = filed[mine[0]], self._rules.size + len(rows)
                 rows += result, begin, begin + len(mine), following, jump
                 parts += mine
@@ -171,7 +184,9 @@ class Packing:
     ) -> None:
         """New labels of a lazy component, and the rules that they complete."""
         first = self._owner.size
-        self._add_labels(layout, place, labels, [len(layout.labels[place]) + len(labels)] * len(labels))
+        self._add_labels(
+            layout, place, labels, [len(layout.labels[place]) + len(labels)] * len(labels)
+        )
         self._file(layout, rules)
         self._may_lead[first:] = (self._filed.data[first : self._owner.size] >= 0).tolist()
 
@@ -194,7 +209,12 @@ class Packing:
         rows = self._label.extend(offer.label)
         self._target.extend(offer.target)
         leads, span = self._leading.extend(offer.leading + rows), state * kernel.SPAN
-        self._spans.data[span : span + kernel.SPAN] = rows, self._label.size, leads, self._leading.size
+        self._spans.data[span : span + kernel.SPAN] = (
+            rows,
+            self._label.size,
+            leads,
+            self._leading.size,
+        )
 
     def find_gap(self, row: int) -> int | None:
         """The place of a transition among its state's labels, if it has no target yet."""

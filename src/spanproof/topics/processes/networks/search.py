@@ -39,7 +39,7 @@ class _Workspace:
 
 
 class PackedSearch(Growing):
-    """The states that `initial` reaches, each a few words in a hash table.
+    """The states that state 0 reaches, each a few words in a hash table.
 
     Where the frontier is wide, threads expand a share of it each, and one then enters the new
     states in order. So the numbers of states do not depend on the number of threads.
@@ -47,19 +47,22 @@ class PackedSearch(Growing):
 
     first_instalment = 16_384
 
-    def __init__(self, packing: Packing, initial: Sequence[int], name: str, bounds: Bounds) -> None:
+    def __init__(self, name: str, bounds: Bounds) -> None:
         super().__init__(bounds)
-        self._packing, self._name, self._width, n = packing, name, packing.width, 1024
-        self._words = np.zeros(n * packing.width, np.int64)
-        self._words[: len(initial)] = initial
-        self._slots = np.zeros(2 * n, np.int32)
+        self._packing, self._activity, self._width, n = Packing(), f"exploring {name}", 1, 1024
+        self._words, self._slots = np.zeros(n, np.int64), np.zeros(2 * n, np.int32)
         self._log = Log._make(np.zeros(size, np.int32) for size in (n, n, 4 * n, 4 * n))
         self._counts = np.zeros(kernel.N_COUNTS, np.int64)
-        self._counts[N_STATES] = self._counts[N_ROWS] = 1
-        self._own = _Workspace(packing, 0)
+        self._counts[N_ROWS] = 1
+        self._own = _Workspace(self._packing, 0)
         self._spaces: list[_Workspace] = []  # of the threads
+        self._n_threads = 0  # not counted yet
+
+    def _start(self, initial: Sequence[int]) -> None:
+        """Enter state 0, once its format is in the tables."""
+        self._widen()
+        self._words[: len(initial)], self._counts[N_STATES] = initial, 1
         self._index()
-        self._n_threads = min(count_cores(), _THREADS_MAX)
 
     @property
     def n_states(self) -> int:
@@ -88,8 +91,7 @@ class PackedSearch(Growing):
         counts, limit, status = self._counts, self._bounds.limit(), kernel.PAUSED
         counts[N_JOBS] = 0
         while status != kernel.DONE:
-            if self._width < self._packing.width or len(self._own.scratch) < 3 * self._packing.n_components:
-                self._widen()
+            self._widen()
             if status == kernel.PAUSED:  # and not right after a request: more are likely
                 self._expand_in_threads(states)
             own = self._own
@@ -114,7 +116,9 @@ class PackedSearch(Growing):
         from concurrent.futures import ThreadPoolExecutor
 
         spaces = self._spaces
-        spaces += [_Workspace(self._packing, _SHARE_ROWS) for _ in range(self._n_threads - len(spaces))]
+        spaces += [
+            _Workspace(self._packing, _SHARE_ROWS) for _ in range(self._n_threads - len(spaces))
+        ]
         with ThreadPoolExecutor(self._n_threads) as pool:
             while shares := self._next_shares(states):
                 jobs = list(zip(shares, spaces, strict=False))
@@ -132,9 +136,10 @@ class PackedSearch(Growing):
 
     def _next_shares(self, states: Int32) -> list[Int32]:
         """A run of the next states for each thread, all known and not expanded; or none."""
-        job, n = int(self._counts[N_JOBS]), self._n_threads
-        if self.n_states - self.n_expanded < n * _SHARE_MIN:
+        if self.n_states - self.n_expanded < _SHARE_MIN:
             return []
+        self._n_threads = n = self._n_threads or min(count_cores(), _THREADS_MAX)
+        job = int(self._counts[N_JOBS])
         if self.n_states + n * _SHARE_ROWS > self._bounds.limit():  # the bound is exact
             return []
         fitting = _SHARE_ROWS * self.n_expanded // (2 * int(self._counts[N_ROWS]))
@@ -177,7 +182,7 @@ class PackedSearch(Growing):
 
     def _make_room(self, n_states: int, n_rows: int) -> None:
         """Check the bounds, and hold more than so many states and at least so many rows."""
-        room = Room(self._bounds, f"exploring {self._name}", self.n_states)
+        room = Room(self._bounds, self._activity, self.n_states)
         room.check(8 * int(self._counts[N_ROWS]))  # a prefix will be a copy of the transitions
         while n_states >= len(self._log.first):
             slots = room.zeros(self._slots, 2 * len(self._slots))
@@ -192,8 +197,10 @@ class PackedSearch(Growing):
     def _widen(self) -> None:
         """Fit the states and the workspaces to a larger format."""
         width = self._packing.width
+        if width == self._width and len(self._own.scratch) == 3 * self._packing.n_components:
+            return
         if width > self._width:
-            room = Room(self._bounds, f"exploring {self._name}", self.n_states)
+            room = Room(self._bounds, self._activity, self.n_states)
             words = room.zeros(self._words, len(self._log.first) * width)
             words.reshape(-1, width)[:, : self._width] = self._words.reshape(-1, self._width)
             self._words, self._width, self._slots[:] = words, width, 0

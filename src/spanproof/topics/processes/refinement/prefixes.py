@@ -18,7 +18,7 @@ from spanproof.topics.processes.lts.labels import TAU
 from spanproof.topics.processes.lts.process import Process, State
 
 _GROWTH: Final = 4
-_PATIENCE: Final = 256  # first instalments to spend on a shorter trace, if no bound is given
+PATIENCE: Final = 256  # first instalments to spend on a shorter trace, if no bound is given
 _CHECK_EVERY: Final = 2048  # transitions
 _ALLOCATIONS: Final = 100_000  # of objects, between two garbage collections
 
@@ -92,7 +92,7 @@ class Growing(ABC):
     @property
     def patience(self) -> int:
         """How many more states it is worth to show that a counterexample is the shortest."""
-        return self._bounds.states or _PATIENCE * self.first_instalment
+        return self._bounds.states or PATIENCE * self.first_instalment
 
     def lts(self) -> Lts:
         """The whole state space. Raises BoundError."""
