@@ -67,7 +67,7 @@ class Compiler:
         """
         states = [(self._states.start(term), name) for term, name in processes]
         attempts = [
-            self._kept.pop(state, None) or _Attempts(self._machines, state, name)
+            self._kept.pop(state) if state in self._kept else _Attempts(self._machines, state, name)
             for state, name in states
         ]
         while True:

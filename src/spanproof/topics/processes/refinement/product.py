@@ -103,9 +103,13 @@ class Product:
         return int(self._counts[kernel.SPEC_OPEN]), int(self._counts[kernel.IMPL_OPEN])
 
     def run(self, budget: float = inf) -> bool:
-        """Whether the search ends with about so many pairs and members. Raises BoundError."""
+        """Whether the search ends within a budget. Raises BoundError.
+
+        A pair costs 1, and a member of a node as much as a state and its transitions.
+        """
+        cost = 1 + self.problem.spec.n_transitions / self.problem.spec.n_states
         while (status := self._advance()) != kernel.DONE:
-            if self.n_pairs + self.normal.n_members > budget:
+            if self.n_pairs + cost * self.normal.n_members > budget:
                 return False
             room = Room(self._bounds, "checking", self.n_pairs)
             if status == kernel.UNEXPANDED:
