@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from spanproof.topics.processes.lts.bounds import BoundError, Bounds
 from spanproof.topics.processes.lts.columns import Lts
+from spanproof.topics.processes.networks import search
 from spanproof.topics.processes.networks.exploration import Exploration
 from spanproof.topics.processes.networks.rules import Network, Rule
 from spanproof.topics.processes.refinement.checks import deadlock_free, refines
@@ -88,3 +91,24 @@ def test_a_short_trace_behind_many_taus_is_found_in_a_huge_space_and_shown_to_be
     found = refines(of_three, chain, "FD")
     assert (found.trace, found.shortest) == (("in",) * 4, True)
     assert chain.n_states < 100_000
+
+
+@pytest.mark.parametrize("n_cores", [1, 2, 3])
+def test_states_have_the_same_numbers_on_any_number_of_cores(n_cores, monkeypatch):
+    alone = Exploration(philosophers(4)).lts().transitions()
+    monkeypatch.setattr(search, "count_cores", lambda: n_cores)
+    monkeypatch.setattr(search, "_SHARE_MIN", 2)
+    monkeypatch.setattr(search, "_SHARE_ROWS", 16)
+    monkeypatch.setattr(search, "_ALONE", 0)
+    entered, enter = [], search.kernel.enter
+    monkeypatch.setattr(search.kernel, "enter", lambda *a: entered.append(len(a[1])) or enter(*a))
+    assert Exploration(philosophers(4)).lts().transitions() == alone
+    assert sum(entered) > 59
+
+
+@pytest.mark.compiled
+def test_progress_has_states_rate_and_memory():
+    lines = []
+    Exploration(philosophers(8), Bounds(told=lines.append)).lts()
+    pattern = r"exploring the table: [\d,]+ states, [\d,]+ a second(, [\d,]+ MB)?"
+    assert any(re.fullmatch(pattern, line) for line in lines)

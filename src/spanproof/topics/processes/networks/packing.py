@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -16,6 +16,7 @@ from spanproof.topics.processes.networks.rules import Part, Vector
 
 _LAZY_BITS: Final = 24  # a lazy component's field holds the number of its state among those of all
 FORMATS_MAX: Final = 1 << kernel.FORMAT_BITS
+_entry_of: Final[Callable[[int, int, Int64], int]] = kernel.entry_of
 
 PackedRule = tuple[Sequence[Part], str, int]  # its parts, its label, and its jump or 0
 
@@ -242,7 +243,7 @@ class Packing:
         pairs = [f for c, d in copies for f in (old + c * kernel.FIELD, new + d * kernel.FIELD)]
         node = 0
         for value in key[:-1]:
-            known = int(self._trie[kernel.entry_of(node, value, self._trie) + 1])
+            known = int(self._trie[_entry_of(node, value, self._trie) + 1])
             node = known or self._add_edge(node, value, self._jumps.extend([0]))
         self._add_edge(node, key[-1], self._jumps.extend([len(words), len(copies), *words, *pairs]))
 
@@ -253,7 +254,7 @@ class Packing:
             edges += [edge for edge in self._trie.reshape(-1, 2).tolist() if edge[0]]
             self._trie = np.zeros(4 * len(self._trie), np.int64)
         for edge in edges:
-            at = kernel.entry_of(*divmod(edge[0] - 1, 1 << 31), self._trie)
+            at = _entry_of(*divmod(edge[0] - 1, 1 << 31), self._trie)
             self._trie[at : at + 2] = edge
         return child
 

@@ -14,12 +14,12 @@ def ticked(lts: Lts) -> Lts:
     """The environment cannot refuse ✓: where a state has it among other transitions, it gets
     instead a τ to a new state that offers ✓ alone.
     """
-    if TICK not in lts.ids:
+    ticks = np.flatnonzero(lts.label == lts.ids.get(TICK, -1))
+    source = lts.offsets.searchsorted(ticks.astype(np.int32), "right") - 1
+    n_ticks = source.searchsorted(source, "right") - source.searchsorted(source)
+    rows = ticks[lts.offsets[source + 1] - lts.offsets[source] > n_ticks]
+    if not rows.size:
         return lts
-    others = lts.label != lts.ids[TICK]
-    mixed = np.zeros(lts.n_states, np.bool_)
-    mixed[lts.source[others]] = True
-    rows = np.flatnonzero(~others & mixed[lts.source])
     new = np.arange(len(rows), dtype=np.int32)
     label, target = (np.concatenate([column, column[rows]]) for column in (lts.label, lts.target))
     label[rows], target[rows] = 0, new + lts.n_states
