@@ -16,6 +16,7 @@ from typing import Final, TypeVar
 
 from spanproof.topics.processes.csp import terms as t
 from spanproof.topics.processes.csp.formats import Shapes, is_network
+from spanproof.topics.processes.csp.growth import WatchedUnfolding
 from spanproof.topics.processes.csp.machines import Machine, Restart, Space
 from spanproof.topics.processes.csp.offers import Offers
 from spanproof.topics.processes.csp.packed import Strategy, TermSearch, Toolkit
@@ -27,7 +28,6 @@ from spanproof.topics.processes.csp.watchdogs import watchdog
 from spanproof.topics.processes.lts.bounds import DEFAULT, BoundError, Bounds
 from spanproof.topics.processes.lts.process import Process
 from spanproof.topics.processes.lts.sources import ModelError
-from spanproof.topics.processes.refinement.prefixes import Unfolding
 
 _Answer = TypeVar("_Answer")
 _TURNS: Final = (
@@ -59,10 +59,12 @@ class Compiler:
     def ask(self, question: Callable[..., _Answer], *processes: tuple[Term, str]) -> _Answer:
         """Ask a question of the spaces of some (term, name). Raises ModelError and BoundError.
 
-        It is asked again whenever a space gives way to a better one.
+        It is asked again whenever a space gives way to a better one. Only the first process is
+        given up for being infinite: a finite part of a specification may be enough.
         """
         attempts = [
-            _Attempts(self._machines, self._states.start(term), name) for term, name in processes
+            _Attempts(self._machines, self._states.start(term), name, stops=not place)
+            for place, (term, name) in enumerate(processes)
         ]
         while True:
             try:
@@ -121,8 +123,9 @@ class Compiler:
 class _Attempts:
     """The `space` of one process, and those to try after it."""
 
-    def __init__(self, machines: Machines, state: Term, name: str) -> None:
+    def __init__(self, machines: Machines, state: Term, name: str, *, stops: bool) -> None:
         self._machines, self._kit, self._state, self._name = machines, machines.kit, state, name
+        self._stops = stops and self._kit.bounds.states is None
         self._starts = Starts(machines)
         self._reduction: Reduction | None = None
         self._turn = 0 if self._kit.shapes.is_compound(state) else -1
@@ -165,7 +168,7 @@ class _Attempts:
             reduction, strategy = Reduction(self._machines), strategy._replace(exact=True)
             if is_network(state) and (tree := reduction.reduce(state)) and not reduction.waiting:
                 state, strategy = tree, Strategy()
-        return TermSearch(self._kit, state, self._name, strategy).space
+        return TermSearch(self._kit, state, self._name, strategy._replace(stops=self._stops)).space
 
     def _interpret(self, gives_up: Callable[[int, Term], bool]) -> Space:
         """`gives_up` is given the number of states that were expanded, and the next one."""
@@ -175,7 +178,7 @@ class _Attempts:
                 raise Restart(unfolding)
 
         process = _Interpreted(self._kit.semantics, self._state, self._name, watch)
-        unfolding = Unfolding(process, self._kit.bounds)
+        unfolding = WatchedUnfolding(process, self._kit.bounds, stops=self._stops)
         return Space(unfolding, unfolding.states.__getitem__)
 
 

@@ -2,27 +2,57 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
-from typing import TypeAlias
+from itertools import chain, islice, repeat
+from typing import Final, TypeAlias
 
 from spanproof.errors import TraceError
+from spanproof.topics.processes.csp.growth import Holder, Parameter
 from spanproof.topics.processes.csp.terms import Call, Place, Term
-from spanproof.topics.processes.cspm.laziness import Code, Values
+from spanproof.topics.processes.cspm.laziness import Code, Sequence, Values
 from spanproof.topics.processes.cspm.limits import CycleError
 from spanproof.topics.processes.cspm.scopes import Scope
 from spanproof.topics.processes.cspm.tokens import Token
-from spanproof.topics.processes.cspm.values import Tuple, mismatch
+from spanproof.topics.processes.cspm.values import Function, Map, Tuple, mismatch
+
+_SIZED: Final = frozenset([int, frozenset, Map])
+_ITEMS_MAX: Final = 4096  # a longer sequence may be infinite, and is not measured
 
 
-class Site:
-    """A process definition or a continuation. `title` names a call of it by its environment."""
+class Site(Holder):
+    """A definition or a continuation in a `closure`. `title` names a call by its environment."""
 
     def __init__(
-        self, at: Token, code: Code, scope: Scope, title: Callable[[Values], str] | None = None
+        self, at: Token, code: Code, closure: Scope, title: Callable[[Values], str] | None = None
     ) -> None:
-        self.at, self.code, self.title = at, code, title
-        self.run = scope.program.meter.run
+        self.at, self.code, self.closure, self.title = at, code, closure, title
+        self.run = closure.program.meter.run
+
+    def contents(self, key: Values) -> Iterator[tuple[Parameter | None, object]]:
+        """The key of a closure ends with its captured values; any arguments come before them."""
+        parameters, held = self.closure.parameters(), key[1]
+        return self._parts(chain(repeat(None, len(held) - len(parameters)), parameters), held)
+
+    def _parts(
+        self, parameters: Iterable[Parameter | None], values: Values
+    ) -> Iterator[tuple[Parameter | None, object]]:
+        for parameter, value in zip(chain(parameters, repeat(None)), values, strict=False):
+            if type(value) is Tuple:
+                yield None, len(value.items)
+                yield from self._parts(repeat(parameter), value.items)
+            elif type(value) is Function and type(origin := value.identity()[0]) is tuple:
+                yield None, id(origin[1])
+                yield from self._parts(origin[1].closure.parameters(), value.identity()[1])
+            elif type(value) is Sequence:
+                items = self.run(self.at, _first_items, value)
+                yield (None, id(value)) if items[_ITEMS_MAX:] else (parameter, Sequence(items))
+            else:
+                yield (parameter if type(value) in _SIZED else None), value
+
+
+def _first_items(sequence: Sequence) -> Values:
+    return tuple(islice(sequence, _ITEMS_MAX + 1))
 
 
 class Continuation(Site):
@@ -31,9 +61,17 @@ class Continuation(Site):
     If it is a call with `is_quick` arguments, making the call is less work than remembering it.
     """
 
-    def __init__(self, at: Token, code: Code, closure: Scope, *, is_quick: bool) -> None:
+    def __init__(
+        self, at: Token, code: Code, closure: Scope, around: Scope, *, is_quick: bool
+    ) -> None:
         super().__init__(at, code, closure)
         self._is_quick, self.capture = is_quick, closure.capture()
+        self._around = around  # the closure that captures the other variables
+
+    def contents(self, key: Values) -> Iterator[tuple[Parameter | None, object]]:
+        if len(key) == 2:
+            return super().contents(key)
+        return chain([(None, key[1])], self._parts(self._around.parameters(), key[2]))
 
     def written(self, key: PrefixKey, index: int) -> Term:
         _, inputs, free = key

@@ -18,6 +18,7 @@ from spanproof.topics.processes.cspm.expressions import compiled
 from spanproof.topics.processes.cspm.laziness import Code, Thunk
 from spanproof.topics.processes.cspm.library import built_ins
 from spanproof.topics.processes.cspm.limits import Meter
+from spanproof.topics.processes.cspm.parameters import Parameters
 from spanproof.topics.processes.cspm.scopes import Binding, Program, Scope, placed, together
 from spanproof.topics.processes.cspm.syntax import Declaration, Instance, Module, Tag
 from spanproof.topics.processes.cspm.tokens import Token
@@ -28,7 +29,8 @@ _INSTANCES_MAX: Final = 1000
 
 def top_level(declarations: tuple[Declaration, ...], meter: Meter) -> Scope:
     """The scope of a script, all of it compiled and nothing evaluated. Raises ModelError."""
-    program = Program(compiled, Alphabet(), meter)
+    parameters = Parameters(meter)
+    program = Program(compiled, Alphabet(), meter, parameters.roots, parameters.find)
     outermost = Scope(program)
     outermost.names = built_ins(program.alphabet)
     scope, linker = Scope(program, outermost), _Linker()
@@ -68,6 +70,7 @@ class _Linker:
                 case Module(at):
                     scope.declare(f"{at.text}::", at, Binding(at, (each, scope)))
         for each in declarations:
+            scope.program.roots.append((each, scope))
             self._define(
                 definitions.defined_names(each, scope),
                 scope,

@@ -55,10 +55,10 @@ def is_process(node: Node, scope: Scope, n_calls: int = 0) -> bool:
         case Operation(_, operator):
             return operator in PROCESS_OPERATORS and not n_calls
         case Let(_, declarations, body):
-            return is_process(body, _local_scope(declarations, scope), n_calls)
+            return is_process(body, local_scope(declarations, scope), n_calls)
         case Definition(_, _, clauses) if n_calls >= len(node.arities):
             left = n_calls - len(node.arities)
-            return any(is_process(each.body, _clause_scope(each, scope), left) for each in clauses)
+            return any(is_process(each.body, clause_scope(each, scope), left) for each in clauses)
         case Name(_, name) if binding := scope.find(name):
             if n_calls not in binding.is_process and (definition := binding.definition):
                 binding.definition = None  # a recursive mention shows nothing
@@ -70,7 +70,7 @@ def is_process(node: Node, scope: Scope, n_calls: int = 0) -> bool:
     return isinstance(node, Prefix | Replicated) and not n_calls
 
 
-def _clause_scope(clause: Clause, scope: Scope) -> Scope:
+def clause_scope(clause: Clause, scope: Scope) -> Scope:
     return scope.with_locals(patterns.variables(sum(clause.parameters, ()), scope))
 
 
@@ -97,7 +97,7 @@ def describe(declarations: Iterable[Declaration], scope: Scope) -> None:
             scope.declare(name, each.at, built_in.names[name])
 
 
-def _local_scope(declarations: tuple[Declaration, ...], scope: Scope) -> Scope:
+def local_scope(declarations: tuple[Declaration, ...], scope: Scope) -> Scope:
     inner = scope.with_locals([at for each in declarations for at in defined_names(each, scope)])
     describe(declarations, inner)
     return inner
@@ -162,9 +162,9 @@ def destructuring(pattern: Node, body: Code, scope: Scope) -> Maker:
 
 def let(node: Let, scope: Scope) -> Code:
     closure = scope.closure()
-    inner = _local_scope(node.declarations, closure)
+    inner = local_scope(node.declarations, closure)
     makers = [thunks(each, inner) for each in node.declarations]
-    capture, body = closure.capture(), _local_scope(node.declarations, scope).code(node.body)
+    capture, body = closure.capture(), local_scope(node.declarations, scope).code(node.body)
 
     def run(environment: Values) -> Value:
         waiting: list[Thunk] = []
@@ -195,7 +195,8 @@ def _defined(node: Definition, scope: Scope, name: str) -> Code:
         return name + "".join(f"({', '.join(islice(shown, arity))})" for arity in arities)
 
     code, step = _clauses(node, scope, title), scope.program.meter.step
-    site = Site(node.at, code, scope, title) if is_process(node, scope, len(arities)) else None
+    site = Site(node.at, code, scope.outer if n_siblings and scope.outer else scope, title)
+    is_postponed = is_process(node, scope, len(arities))
 
     def entry(environment: Values, given: Values) -> Callable[[Values], Value]:
         """What takes the last arguments."""
@@ -204,7 +205,7 @@ def _defined(node: Definition, scope: Scope, name: str) -> Code:
             step()
             return code(given + arguments + environment)
 
-        if site is None:
+        if not is_postponed:
             return evaluate
         if not environment and not given:
             return lambda arguments: Closure(site, arguments, arguments)
@@ -224,10 +225,10 @@ def _defined(node: Definition, scope: Scope, name: str) -> Code:
             entry(environment, given)
             if is_last
             else lambda arguments: curried(environment, given + arguments, n_calls + 1),
-            (node.at.offset, entry, n_calls),
+            (node.at.offset, site, n_calls),
             environment[n_siblings:] + given,
         )
-        function.settles = is_last and site is not None
+        function.settles = is_last and is_postponed
         return function
 
     return curried if arities else lambda environment: entry(environment, ())(())
@@ -242,7 +243,7 @@ def _clauses(node: Definition, scope: Scope, title: Callable[[Values], str]) -> 
         clauses.append(
             (
                 None if is_plain else patterns.each_of(parameters, scope),
-                _clause_scope(clause, scope).code(clause.body),
+                clause_scope(clause, scope).code(clause.body),
             )
         )
 

@@ -54,7 +54,8 @@ def prefix(node: Prefix, scope: Scope) -> Code:
         return _with_inputs(node, fields, scope)
     event, single = _event(node, fields, scope), scope.program.alphabet.single
     at, build = node.at, terms.Prefix.of
-    source = None if is_named(node.then, scope) else _continuation(node.then, scope.closure())
+    closure = scope.closure()
+    source = None if is_named(node.then, scope) else _continuation(node.then, closure, closure)
     then = source.capture if source else process(node.then, scope)
 
     def run(environment: Values) -> terms.Term:
@@ -69,14 +70,14 @@ def prefix(node: Prefix, scope: Scope) -> Code:
     return run
 
 
-def _continuation(node: Node, closure: Scope) -> Continuation:
+def _continuation(node: Node, closure: Scope, around: Scope) -> Continuation:
     code = process(node, closure)
     match node:
         case Operation(_, "call", (Name() as callee, *arguments)) if is_process(node, closure):
             is_quick = bool(closure.binding(callee).at) and all(map(_is_arithmetic, arguments))
         case _:
             is_quick = False
-    return Continuation(node.at, code, closure, is_quick=is_quick)
+    return Continuation(node.at, code, closure, around, is_quick=is_quick)
 
 
 def _is_arithmetic(node: Node) -> bool:
@@ -117,7 +118,7 @@ def _with_inputs(node: Prefix, fields: list[Field], scope: Scope) -> Code:
             inner = inner.with_locals(patterns.variables([field.content], inner))
     closure = inner.closure()
     named = process(node.then, inner) if is_named(node.then, inner) else None
-    source = None if named else _continuation(node.then, closure)
+    source = None if named else _continuation(node.then, closure, behind)
     used = [index for index in (closure.captured or {}).values() if 0 <= index < n_bound]
     capture_before, capture = before.capture(), behind.capture()
 

@@ -14,6 +14,7 @@ from operator import itemgetter
 from typing import Final, NamedTuple
 
 from spanproof.errors import suggestion
+from spanproof.topics.processes.csp.growth import Parameter
 from spanproof.topics.processes.cspm.alphabet import Alphabet
 from spanproof.topics.processes.cspm.laziness import (
     FAILURES,
@@ -27,6 +28,7 @@ from spanproof.topics.processes.cspm.laziness import (
 from spanproof.topics.processes.cspm.limits import EvaluationError, Meter
 from spanproof.topics.processes.cspm.syntax import (
     Collection,
+    Declaration,
     Definition,
     Literal,
     Name,
@@ -65,6 +67,8 @@ class Program(NamedTuple):
     compile: Callable[[Node, Scope], Code]
     alphabet: Alphabet
     meter: Meter
+    roots: list[tuple[Node | Declaration, Scope]]  # all that is compiled and is inside no other
+    parameter: Callable[[Token], Parameter]  # by its declaration
 
 
 @dataclass(eq=False, slots=True)
@@ -120,6 +124,11 @@ class Scope:
         if len(indices) > 1:
             return itemgetter(*indices)
         return itemgetter(slice(indices[0], indices[0] + 1 or None) if indices else slice(0))
+
+    def parameters(self) -> list[Parameter | None]:
+        """Those of the environment that `capture` makes."""
+        captured = reversed(self.captured or {})
+        return [binding.at and self.program.parameter(binding.at) for binding in captured]
 
     @property
     def is_closed(self) -> bool:

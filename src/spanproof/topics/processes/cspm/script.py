@@ -177,6 +177,7 @@ class Script:
     def _named(self, quoted: syntax.Quoted) -> Term:
         at, text, node = quoted
         code = processes.process(node, self._scope)
+        self._scope.program.roots.append((node, self._scope))
         return Call(
             code, partial(self._run, at, code, ()), lambda: text, Place(at.source, at.offset)
         )

@@ -79,7 +79,7 @@ class PackedSearch(Growing):
         """Fill the gaps in the tables that the kernel met."""
         raise AssertionError(f"tables without gaps led to {requests}")
 
-    def _logged(self) -> Log:
+    def logged(self) -> Log:
         return self._log
 
     def _expand(self, states: Int32) -> None:

@@ -74,7 +74,7 @@ class Growing(ABC):
         """Those of the log."""
 
     @abstractmethod
-    def _logged(self) -> Log:
+    def logged(self) -> Log:
         """Valid until the next expansion."""
 
     @abstractmethod
@@ -85,7 +85,7 @@ class Growing(ABC):
     def prefix(self) -> Prefix:
         """What is known so far, each transition once."""
         if self._prefix is None:
-            log, states = self._logged(), slice(self.n_states)
+            log, states = self.logged(), slice(self.n_states)
             self._prefix = Prefix(Lts(self.labels, *log.of(states)).tidy(), log.first[states] == 0)
         return self._prefix
 
@@ -126,7 +126,7 @@ class Growing(ABC):
                 wave = distinct(wave[~seen[wave]])
                 seen[wave] = True
                 self._expand(wave[:goal])
-                label, target = map(np.copy, self._logged().of(wave)[1:])
+                label, target = map(np.copy, self.logged().of(wave)[1:])
                 after_event.append(target[label != 0])
                 wave = target[label == 0]
             wave = np.concatenate(after_event)
@@ -164,7 +164,7 @@ class Unfolding(Growing, Generic[State]):
     def labels(self) -> tuple[str, ...]:
         return tuple(self._labels)
 
-    def _logged(self) -> Log:
+    def logged(self) -> Log:
         return Log._make(np.frombuffer(column, np.int32) for column in self._columns)
 
     def _expand(self, states: Int32) -> None:
