@@ -28,6 +28,7 @@ from spanproof.topics.processes.csp.watchdogs import watchdog
 from spanproof.topics.processes.lts.bounds import DEFAULT, BoundError, Bounds
 from spanproof.topics.processes.lts.process import Process
 from spanproof.topics.processes.lts.sources import ModelError
+from spanproof.topics.processes.refinement.prefixes import Unfolding
 
 _Answer = TypeVar("_Answer")
 _TURNS: Final = (

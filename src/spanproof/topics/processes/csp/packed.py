@@ -94,7 +94,7 @@ class TermSearch(PackedSearch):
 
     def __init__(self, kit: Toolkit, state: Term, name: str, strategy: Strategy) -> None:
         super().__init__(name, kit.bounds)
-        self._kit, self._strategy = kit, strategy
+        self._kit, self._strategy, self._name = kit, strategy, name
         self._opens = kit.shapes.is_compound if strategy.n_formats else is_network
         self._by_tree: dict[Term, _Packed] = {}
         self._formats: list[_Packed] = []
