@@ -9,15 +9,15 @@ actors, channels, locks, recording, encoding, fastotel, history_logs, history_ap
 levels, linear_logs, linear_together, linear_register, linear_rules, linear_specification,
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
 metric_histograms, signals, minimisation, weak_minimisation, explanations, refinement, cspm, pi,
-conformance, collector, consensus, simulation, exploration, guided, store, flp, pytest.
+cspm_large, conformance, collector, consensus, simulation, exploration, guided, store, flp, pytest.
 Only when named, since they take long: engines, hundred_million, serve, serve_latency,
-serve_large, page, web, backends, why_simulated, installing, ci.
+serve_large, page, web, backends, why_simulated, cspm_scripts, installing, ci.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
 stand beside it, since machines are noisy.
 
-history_logs, linear_logs, cspm, why_recorded and one row each of versions and consensus read
+history_logs, linear_logs, cspm, cspm_large, why_recorded and a row of versions and consensus read
 others' files in ../shared/data. Without it they are left out, and --keep leaves their figures.
 """
 
@@ -165,6 +165,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import consensus
     import critical_path
     import cspm
+    import cspm_large
     import deadlocks
     import engines
     import incidents
@@ -228,6 +229,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         bisimulation,
         refinement,
         cspm,
+        cspm_large,
         pi,
         conformance,
         collector,
@@ -254,6 +256,7 @@ LONG = (
     "page",
     "web",
     "why_simulated",
+    "cspm_scripts",
     "installing",
     "ci",
 )

@@ -158,7 +158,9 @@ def test_no_operator_has_a_network_interpreted(process, n_states, evaluated):
     assert len(evaluated) < 2500
 
 
-def test_an_input_is_evaluated_only_as_far_as_its_context_allows_even_in_a_counterexample(evaluated):
+def test_an_input_is_evaluated_only_as_far_as_its_context_allows_even_in_a_counterexample(
+    evaluated,
+):
     result = Checker().check(SCRIPT.assertion("CPU(0) [| {| fetch |} |] Code(90) :[deadlock free]"))
     assert len(result.failure.steps) == 180
     assert [c.name for c in result.failure.components] == ["CPU(0)", "Code(90)"]
@@ -166,7 +168,9 @@ def test_an_input_is_evaluated_only_as_far_as_its_context_allows_even_in_a_count
 
 
 def test_an_error_counts_only_if_the_context_reaches_it():
-    allowed = Checker().check(SCRIPT.assertion("Wrong(0) [| {up, down} |] Twice :[divergence free]"))
+    allowed = Checker().check(
+        SCRIPT.assertion("Wrong(0) [| {up, down} |] Twice :[divergence free]")
+    )
     assert allowed.verdict is Verdict.HOLDS
     with pytest.raises(ModelError, match=r"at\.100"):
         Checker().check(SCRIPT.assertion("Wrong(0) [| {up} |] Halting(0) :[divergence free]"))
