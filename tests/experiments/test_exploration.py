@@ -47,7 +47,7 @@ def test_stateright_s_counts(of, nodes, symmetry, n_states):
 
 
 def test_exact_symmetry_counts_each_orbit_once():
-    system = System(setup_of(COMMIT, 4), crashes=0, stops=0, duplicating=True, room=0)
+    system = System(setup_of(COMMIT, 4), crashes=0, stops=0, duplicating=True)
     seen, todo = {system.initial}, [system.initial]
     while todo:
         todo += [

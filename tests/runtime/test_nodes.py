@@ -24,7 +24,7 @@ from spanproof.protocols.replicas.gossip import Gossip
 from spanproof.runtime.nodes import Client, LostError, RefusedError, addresses, disk
 from spanproof.runtime.nodes.codec import Decoder, encoded
 from spanproof.runtime.nodes.driver import Driver, Plan
-from spanproof.simulation.states import frozen
+from spanproof.simulation.snapshots import frozen
 
 BIN = Path(sys.executable).parent
 OWNER = {"protocol": "p", "id": 1}

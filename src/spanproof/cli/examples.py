@@ -172,7 +172,7 @@ _STORES: Final = {
         "spanproof kv 7101,7102,7103 read greeting",
     ),
     "explore": Brief(
-        "--nodes --crashes --stops --mutant",
+        "--nodes --crashes --stops --mutant --delay",
         "spanproof explore two-phase-commit --nodes 5 --symmetry",
         "spanproof explore two-phase-commit --stops 1  # shows why it blocks",
         "spanproof explore raft --mutant vote-not-persisted --crashes 1",

@@ -9,9 +9,11 @@ from typing import Any, Final
 from spanproof.experiments.report import pairs, subject
 from spanproof.experiments.story import story
 from spanproof.findings import Verdict
-from spanproof.findings.durations import plural
+from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import printable
-from spanproof.simulation.exploration import Exploration
+from spanproof.simulation.draws import VALUES_MAX
+from spanproof.simulation.exploration import Exploration, obstacle_to_reordering
+from spanproof.simulation.faults import PPM
 from spanproof.simulation.schedules import Replay
 from spanproof.simulation.setup import Explored
 
@@ -27,17 +29,19 @@ def unreached(found: Exploration) -> list[str]:
 
 
 def verdict_of(found: Exploration) -> Verdict:
-    """What is never reached fails only if no bound may have kept it out."""
-    if found.counterexample or (found.finished and unreached(found) and not found.n_cut):
+    """The worst of the properties' verdicts. Without a property, nothing has passed."""
+    verdicts = {verdict for _kind, _name, verdict in _properties(found)}
+    if Verdict.VIOLATED in verdicts:
         return Verdict.VIOLATED
-    decided = found.finished and not unreached(found) and any(_properties(found))
-    return Verdict.HOLDS if decided else Verdict.UNKNOWN
+    return Verdict.HOLDS if found.finished and verdicts == {Verdict.HOLDS} else Verdict.UNKNOWN
 
 
 def replayed(found: Exploration) -> Replay | None:
     """The counterexample, run in the world."""
     if not (failed := found.counterexample):
         return None
+    if failed.replay:
+        return failed.replay
     bounds, explored = found.bounds, Explored()
     if failed.kind == "eventually":
         explored = Explored(bounds.network, bounds.crashes, bounds.stops, failed.name, failed.cycle)
@@ -58,8 +62,54 @@ def bounds_of(found: Exploration) -> str:
     return ", ".join(said)
 
 
+def _time_of(found: Exploration) -> str:
+    """What the search assumed about time."""
+    timing, grid = found.bounds.timing, found.grid
+    if not (timing and grid):
+        return "no clocks"
+    drift = f"{100 * timing.drift_ppm / PPM:g}%"
+    clocks = f"clocks run {drift} slow or fast" if grid.reads_clocks else f"drift up to {drift}"
+    parts = [
+        f"delays up to {duration(timing.delay_ns)}",
+        clocks if timing.drift_ppm else "no drift",
+    ]
+    parts += [f"the first {duration(timing.horizon_ns)}" if timing.horizon_ns else "no horizon"]
+    parts += [f"events at multiples of {duration(grid.tick_ns)}"] * grid.reads_clocks
+    return ", ".join([*parts, "no pauses"])
+
+
+def _notes(found: Exploration) -> Iterator[str]:
+    bounds, failed = found.bounds, found.counterexample
+    if bounds.reduce and (bounds.symmetry or bounds.timing):
+        yield f"--reduce has no effect with {'--delay' if bounds.timing else '--symmetry'}"
+    elif bounds.reduce and (obstacle := obstacle_to_reordering(found.setup, bounds)):
+        yield f"--reduce only drops messages without effect, because of {obstacle}"
+    elif bounds.reduce and failed:
+        yield "without --reduce, the counterexample may be shorter"
+    if found.is_sample:
+        yield (
+            f"not every result of io.random was tried: of over {VALUES_MAX} values that do more "
+            "than delay a timer, only the least and the greatest"
+        )
+    if failed and failed.is_untimely:
+        delay_ns = found.setup.conditions.delay
+        yield (
+            f"this run needs a timer that fires early or late, or a message slower than "
+            f"{duration(delay_ns)}; help: if the protocol relies on timing, add --delay "
+            f"{_spelt(delay_ns)}"
+        )
+
+
+def _spelt(duration_ns: int) -> str:
+    """As an option takes it."""
+    units = (("s", 10**9), ("ms", 10**6), ("us", 10**3), ("ns", 1))
+    return next(f"{duration_ns // size}{unit}" for unit, size in units if not duration_ns % size)
+
+
 def _properties(found: Exploration) -> Iterator[tuple[str, str, Verdict]]:
+    """What is never reached fails only if no bound may have kept it out."""
     space, failed = found.setup.protocol.space, found.counterexample
+    is_partial = found.n_cut or found.is_sample or (found.grid and found.grid.reads_clocks)
     for kind, names in (
         ("always", space.always),
         ("sometimes", space.sometimes),
@@ -69,8 +119,10 @@ def _properties(found: Exploration) -> Iterator[tuple[str, str, Verdict]]:
             verdict = Verdict.HOLDS if found.finished else Verdict.UNKNOWN
             if failed and (failed.kind, failed.name) == (kind, name):
                 verdict = Verdict.VIOLATED
+            elif (kind, name) in found.unconfirmed:
+                verdict = Verdict.UNKNOWN
             elif kind == "sometimes":
-                never = Verdict.VIOLATED if found.finished and not found.n_cut else Verdict.UNKNOWN
+                never = Verdict.VIOLATED if found.finished and not is_partial else Verdict.UNKNOWN
                 verdict = Verdict.HOLDS if name in found.reached else never
             elif kind == "eventually" and not found.bounds.are_fair:
                 continue
@@ -82,14 +134,18 @@ def _not_checked(found: Exploration) -> list[str]:
 
 
 def content(found: Exploration, replay: str | None) -> dict[str, Any]:
-    failed = found.counterexample
+    failed, bounds = found.counterexample, found.bounds._asdict()
+    reduce, timing = bounds.pop("reduce"), bounds.pop("timing")
+    bounds |= {"reduce": True} if reduce else {}
+    bounds |= timing._asdict() | found.grid._asdict() if found.grid else {}
+    notes = list(_notes(found))
     return {
         "schema": SCHEMA,
         "protocol": found.setup.protocol.name,
         "nodes": found.setup.n_nodes,
         "mutant": found.setup.mutant or None,
         "verdict": verdict_of(found).value,
-        "bounds": found.bounds._asdict(),
+        "bounds": bounds,
         "states": found.n_states,
         "transitions": found.n_transitions,
         "depth": found.depth,
@@ -102,41 +158,55 @@ def content(found: Exploration, replay: str | None) -> dict[str, Any]:
         and {"property": failed.name, "steps": len(failed.steps), "cycle": failed.cycle},
         "replay": replay,
         "not_checked": _not_checked(found),
-    }
+    } | ({"notes": notes} if notes else {})
 
 
-def text(found: Exploration, replay: Replay | None, command: str | None) -> str:
+def _headline(found: Exploration) -> str:
     verdict, failed = verdict_of(found), found.counterexample
     amount = f"{plural(found.n_states, 'state')} of {subject(found.setup)}"
     if failed:
         how = "fails after" if failed.kind == "always" else "is never reached after"
-        head = (
-            f"failed: {printable(failed.name)} {how} "
-            f"{plural(len(failed.steps) - failed.cycle, 'step')}; {amount}"
+        n_steps = plural(len(failed.steps) - failed.cycle, "step")
+        return f"failed: {printable(failed.name)} {how} {n_steps}; {amount}"
+    if found.unconfirmed and found.grid and verdict is Verdict.UNKNOWN:
+        kind, name = found.unconfirmed[0]
+        return (
+            f"unknown: {printable(name)} {'fails' if kind == 'always' else 'is reached'} with "
+            f"times rounded to {duration(found.grid.tick_ns)}, but no exact run confirms it; "
+            f"{amount}; help: try a smaller --tick"
         )
-    elif not found.finished:
-        head = (
-            f"unknown: no failure in the first {amount}; help: raise --max-states, or lower a bound"
-        )
-    elif unreached(found):
-        head = f"{verdict.word}: no state satisfies '{printable(unreached(found)[0])}'; {amount}"
-    elif verdict is Verdict.UNKNOWN:
-        head = (
+    if not found.finished:
+        lower = f"add --horizon {_spelt(found.elapsed_ns)}" if found.elapsed_ns else "lower a bound"
+        return f"unknown: no failure in the first {amount}; help: raise --max-states, or {lower}"
+    if unreached(found):
+        return f"{verdict.word}: no state satisfies '{printable(unreached(found)[0])}'; {amount}"
+    if verdict is Verdict.UNKNOWN:
+        return (
             f"unknown: no property was checked in the {amount}; help: add properties to "
             "Protocol.space"
         )
-    else:
-        head = f"passed within the bounds: all {amount}"
-    reduced = f"; {found.bounds.symmetry} symmetry" if found.bounds.symmetry else ""
+    return f"passed within the bounds: all {amount}"
+
+
+def text(found: Exploration, replay: Replay | None, command: str | None) -> str:
+    bounds, failed = found.bounds, found.counterexample
+    reduced = f"; {bounds.symmetry} symmetry" if bounds.symmetry else ""
+    if bounds.reduce and not (bounds.symmetry or bounds.timing):
+        reduced = "; partial-order reduction"
     cut = f"; the bounds excluded {plural(found.n_cut, 'transition')}" if found.n_cut else ""
-    lines = [head, f"  bounds: {bounds_of(found)}; no clocks, no fsync delays{reduced}"]
+    lines = [
+        _headline(found),
+        f"  bounds: {bounds_of(found)}; {_time_of(found)}, no fsync delays{reduced}",
+    ]
     lines += [f"  settings: {settings}"] if (settings := pairs(vars(found.setup.settings))) else []
     lines.append(f"  {plural(found.n_transitions, 'transition')}, depth {found.depth}{cut}")
     lines += [f"  {each.word}: {kind} {printable(name)}" for kind, name, each in _properties(found)]
+    without = "--delay" if bounds.timing else "--symmetry"
     lines += [
-        f"  not checked: eventually {printable(name)}; help: use --messages 0 without --symmetry"
+        f"  not checked: eventually {printable(name)}; help: use --messages 0 without {without}"
         for name in _not_checked(found)
     ]
+    lines += [f"  note: {note}" for note in _notes(found)]
     if failed and replay:
         lines += ["", *story(replay.world)]
         if failed.kind == "eventually":

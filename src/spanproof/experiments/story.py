@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any, Final, NamedTuple
 
+from spanproof.findings.durations import duration
 from spanproof.findings.printable import printable
 from spanproof.simulation.host import CALM, FAULT, LOST, REQUEST, START, SYNC, TIMER
 from spanproof.simulation.traces import spoken
@@ -85,9 +86,14 @@ def story(world: World) -> list[str]:
     told = scenes(world)
     first = max((len(who(scene)) for scene in told), default=0)
     second = min(max((len(scene.what) for scene in told), default=0), 28)
+    times = [
+        f"{duration(world.steps[scene.step - 1][0])}  " if world.setup.is_timed else ""
+        for scene in told
+    ]
+    width = max(map(len, times), default=0)
     lines = (
-        f"{nth:>4}  {who(s):<{first}}  {s.what:<{second}}  {', '.join(s.done)}"
-        for nth, s in enumerate(told, 1)
+        f"{nth:>4}  {at:>{width}}{who(s):<{first}}  {s.what:<{second}}  {', '.join(s.done)}"
+        for nth, (at, s) in enumerate(zip(times, told, strict=True), 1)
     )
     return [printable(line.rstrip(), _LINE_MAX) for line in lines]
 

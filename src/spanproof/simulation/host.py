@@ -23,6 +23,11 @@ _ATTESTED, _OUTPUT = -1, -2  # in place of a receiver, among what waits for the 
 _ORIGIN_MAX: Final = 10**9  # of a clock, at time 0
 
 
+def origin_ns(node: int) -> int:
+    """What a node's clock shows at time 0. No two clocks agree."""
+    return _ORIGIN_MAX * (1 + node)
+
+
 class Host:
     __slots__ = (
         "_heap",
@@ -55,7 +60,7 @@ class Host:
         self._heap, self._steps, self._tie = world.heap, world.steps, world.tie
         self.node: Node | None = None
         self.stream = Stream(world.setup.seed, f"node {id}")
-        self.origin, self.since, self.drift = _ORIGIN_MAX * (1 + id), 0, 0
+        self.origin, self.since, self.drift = origin_ns(id), 0, 0
         self.timers: dict[str, Event] = {}
         self.disk = Disk()
         self.sync: Event | None = None
@@ -220,3 +225,17 @@ class StillHost(Host):
 
     def random(self, n: int) -> int:  # noqa: ARG002 - as its base's
         return 0
+
+
+class TimedHost(Host):
+    """As `explore --delay` has it: the schedule sets its clock's drift, and what `random` gives."""
+
+    __slots__ = ()
+
+    def __init__(self, world: World, id: int) -> None:  # noqa: A002
+        super().__init__(world, id)
+        drifts = world.setup.explored.drifts if world.setup.explored else ()
+        self.drift = dict(zip(world.ids, drifts, strict=False)).get(id, 0)
+
+    def random(self, n: int) -> int:
+        return next(self.world.draws, 0) % n

@@ -5,6 +5,8 @@ The file is not trusted: its steps are taken again in the protocol's transition 
 
 from __future__ import annotations
 
+from collections import Counter
+
 from spanproof.simulation.schedules import Step, steps_of
 from spanproof.simulation.states import CRASH, State, System
 from spanproof.simulation.world import World
@@ -17,9 +19,7 @@ def is_reached(world: World) -> bool | None:
     assert claim is not None
     space = setup.protocol.space
     duplicating = claim.network == "duplicating"
-    system = System(
-        setup, crashes=claim.crashes, stops=claim.stops, duplicating=duplicating, room=0
-    )
+    system = System(setup, crashes=claim.crashes, stops=claim.stops, duplicating=duplicating)
     left = [_key(step) for step in steps_of(world, through_calm=True)]
     states, moves = [system.initial], []
     while left:
@@ -45,7 +45,19 @@ def is_reached(world: World) -> bool | None:
 
     lap = states[len(moves) - claim.cycle :]
     is_fair = set.intersection(*map(possible, lap)) <= set(moves[len(moves) - claim.cycle :])
-    return False if lap[0] == lap[-1] and is_fair else None
+    return False if _can_repeat(system, lap) and is_fair else None
+
+
+def _can_repeat(system: System, lap: list[State]) -> bool:
+    """Whether it ends as it began, but for more messages that have no effect anywhere in it."""
+    first, last = Counter(lap[0][1]), Counter(lap[-1][1])
+    if (lap[0][0], *lap[0][2:]) != (lap[-1][0], *lap[-1][2:]) or first - last:
+        return False
+    return not any(
+        system.outcomes(state[0][system.place[system.moves[move].node]], move)
+        for move in last - first
+        for state in lap
+    )
 
 
 def _key(step: Step) -> tuple[object, ...]:

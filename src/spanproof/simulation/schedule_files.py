@@ -38,6 +38,7 @@ _KEYS_OF_STEPS: Final[dict[str, tuple[str, ...]]] = {
     **dict.fromkeys(("timer", "request"), ("node",)),
     **dict.fromkeys(("sync", "calm", "fault"), ()),
 }
+_DRIFT_MAX_PPM: Final = 900_000
 _HELP: Final = "see Schedules in docs/reference/simulation.md"
 
 
@@ -53,10 +54,15 @@ def text_of(replay: Replay) -> str:
         "mutant": setup.mutant,
         "settings": vars(setup.settings),
         "conditions": conditions,
-    } | ({"explored": setup.explored._asdict()} if setup.explored else {})
+    } | ({"explored": _table_of(setup.explored)} if setup.explored else {})
     lines = [f"  {json.dumps(name)}: {json.dumps(value)},\n" for name, value in head.items()]
     steps = ",\n".join(f"    {json.dumps(_said(step))}" for step in replay.taken)
     return f'{{\n{"".join(lines)}  "steps": [\n{steps}\n  ]\n}}\n'
+
+
+def _table_of(explored: Explored) -> dict[str, Any]:
+    timed = ("timed", "drifts", "draws")
+    return {k: v for k, v in explored._asdict().items() if explored.timed or k not in timed}
 
 
 def _said(step: Step) -> dict[str, Any]:
@@ -149,6 +155,9 @@ def _explored(table: dict[str, Any], protocol: Protocol) -> Explored:
         _whole(table.get("stops", 0), 0, 2**63),
         never,
         _whole(table.get("cycle", 0), 0, 2**31),
+        choice("timed", table.get("timed", False), (False, True)),
+        tuple(_whole(each, -_DRIFT_MAX_PPM, _DRIFT_MAX_PPM) for each in table.get("drifts", ())),
+        tuple(_whole(each, 0, 2**64) for each in table.get("draws", ())),
     )
 
 

@@ -2,6 +2,9 @@
 
 Any sublist is a legal run of an asynchronous system: a message that is not listed is lost, and a
 timer never fires before it is due. A step that cannot be taken is skipped.
+
+A timed schedule, which `explore --delay` saves, is a legal run of a synchronous system: every timer
+fires when it is due, listed or not, and a message that is older than the delay cannot arrive.
 """
 
 from __future__ import annotations
@@ -101,7 +104,43 @@ class Replay:
     def take(self, step: Step) -> bool:
         """Whether it could be taken."""
         world = self.world
-        host, at = world.hosts.get(step.node), max(step.at or world.now + STEP_NS, world.now)
+        if not world.setup.is_timed:
+            return self._take(step, max(step.at or world.now + STEP_NS, world.now))
+        at = max(step.at, world.now)
+        if step.kind == "timer":
+            if step.node not in world.hosts or step.what not in world.hosts[step.node].timers:
+                return False
+            at = max(world.hosts[step.node].timers[step.what][0], world.now)
+        while timers := [t for h in world.hosts.values() for t in h.timers.values() if t[0] < at]:
+            due, _tie, node, _source, name, _cause = min(timers)
+            due = max(due, world.now)
+            self._take(Step("timer", node, name, at=due), due)
+        world.now = at
+        if step.kind == "timer":
+            timer = world.hosts[step.node].timers.get(step.what)
+            if timer is None or timer[0] > at:
+                return False
+        elif step.source >= 0:
+            if (nth := self._timely(step)) is None:
+                return False
+            step = step._replace(message=None, nth=nth)
+        return self._take(step._replace(at=at), at)
+
+    def _timely(self, step: Step) -> int | None:
+        """The `nth` of the oldest message that fits the step and can still arrive."""
+        world, key = self.world, (step.source, step.node, step.what)
+        events = (self.flying if step.kind == "deliver" else self.arrived).get(key, [])
+        fitting = [
+            nth
+            for nth, (*_, message, cause) in enumerate(reversed(events))
+            if (nth == step.nth if step.message is None else message == step.message)
+            and world.now - world.steps[cause - 1][0] <= world.setup.conditions.delay
+        ]
+        return max(fitting, default=None)
+
+    def _take(self, step: Step, at: int) -> bool:
+        world = self.world
+        host = world.hosts.get(step.node)
         event: Event | None
         if step.kind == "calm":
             world.now, world.troubled = at, True

@@ -23,6 +23,8 @@ class Explored(NamedTuple):
     """Of a run that `explore` found: clocks stand at 0 and `random` gives 0, as they did there.
 
     `never`: the `eventually` property that it misses; its last `cycle` steps can repeat.
+    If it is `timed`, the clocks run, each with one of the `drifts` in parts per million, and
+    `random` gives the `draws`.
     """
 
     network: str = "unordered"
@@ -30,6 +32,9 @@ class Explored(NamedTuple):
     stops: int = 0
     never: str = ""
     cycle: int = 0
+    timed: bool = False
+    drifts: tuple[int, ...] = ()
+    draws: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,6 +50,11 @@ class Setup:
     @property
     def ids(self) -> tuple[int, ...]:
         return self.protocol.ids(self.n_nodes)
+
+    @property
+    def is_timed(self) -> bool:
+        """Whether a schedule must keep timers punctual, and messages within the delay."""
+        return self.explored is not None and self.explored.timed
 
     @property
     def maker(self) -> Maker:

@@ -1,4 +1,4 @@
-"""A protocol as a transition system: states of a few small numbers, and the moves between them.
+"""A protocol as a transition system: numbered local states and moves, and what each move does.
 
 A state is (each node's local state, the messages in flight, crashes left, stops left, memory). A
 node's code runs once for each pair of local state and event; the result is kept. Time stands still,
@@ -8,10 +8,7 @@ would change nothing is not delivered.
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Hashable, Iterable, Iterator, Sequence
-from copy import deepcopy
-from itertools import combinations
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from spanproof.errors import UsageError
@@ -21,48 +18,12 @@ from spanproof.simulation.faults import Fault
 from spanproof.simulation.host import REQUEST, TIMER
 from spanproof.simulation.schedules import Step
 from spanproof.simulation.setup import Setup
+from spanproof.simulation.snapshots import Id, copied, frozen
 from spanproof.simulation.world import LOCAL_MAX
 
 State = tuple[tuple[int, ...], tuple[int, ...], int, int, Hashable]
 CRASH, STOP = -20, -21  # beside the sources of `host.py`
 DOWN: Final = 0  # the local state of a node that has stopped
-SHARED: Final = ("cluster", "settings")
-
-
-class Id(int):
-    """A node's id, so that symmetry finds it in any state."""
-
-    __slots__ = ()
-
-
-class _Named(NamedTuple):
-    node: int
-
-
-def frozen(value: Any) -> Hashable:
-    """A snapshot that is equal, and hashes alike, where the values are."""
-    if isinstance(value, Id):
-        return _Named(int(value))
-    if isinstance(value, list | tuple | deque):
-        return (type(value).__name__, *map(frozen, value))
-    if isinstance(value, set | frozenset):
-        return frozenset(map(frozen, value))
-    if isinstance(value, dict):
-        return frozenset((frozen(key), frozen(each)) for key, each in value.items())
-    if hasattr(value, "__dict__"):
-        return (
-            type(value).__name__,
-            frozen({k: v for k, v in vars(value).items() if k not in SHARED}),
-        )
-    return value
-
-
-def renamed(snapshot: Any, names: dict[int, int]) -> Hashable:
-    if type(snapshot) is _Named:
-        return _Named(names.get(snapshot.node, snapshot.node))
-    if type(snapshot) in (tuple, frozenset):
-        return type(snapshot)(renamed(each, names) for each in snapshot)
-    return snapshot
 
 
 class Local(NamedTuple):
@@ -126,154 +87,217 @@ class Collector:
     attest = note
 
 
-class _Result(NamedTuple):
+class Outcome(NamedTuple):
+    """What a move did to its node. With clocks, also the timers that are set afterwards, each with
+    its delay if this move set it, and what `random` returned."""
+
     local: int
     sent: tuple[int, ...]
     outputs: tuple[tuple[Request, Hashable], ...]
+    timers: tuple[tuple[str, Any], ...] = ()
+    draws: tuple[int, ...] = ()
 
 
-class System:
-    """`locals` and `moves` are numbered as they are found; `snapshots` and `keys` identify them.
+Collect = Callable[[Local], Collector]
 
-    With `room` for only so many messages, any of them may be the ones that are lost.
+
+class Machines:
+    """Runs the nodes' code. `locals`, `moves` and `memories` are numbered as they are found;
+    `snapshots` and `keys` identify the first two. The first moves are each node's crash, and then
+    each node's stop.
+
+    `disk_key(node, records)` is what distinguishes disks. Without it, no disk is kept.
     """
 
     def __init__(
-        self, setup: Setup, *, crashes: int, stops: int, duplicating: bool, room: int
+        self, setup: Setup, disk_key: Callable[[int, tuple[Hashable, ...]], Hashable] | None
     ) -> None:
-        self._room = room
-        self._setup, self._space, self._duplicating = setup, setup.protocol.space, duplicating
+        self.setup, self._disk_key = setup, disk_key
         self.ids = tuple(map(Id, setup.ids))
-        self._place: dict[int, int] = {node: place for place, node in enumerate(self.ids)}
-        self._with_disk = crashes > 0
+        self.place: dict[int, int] = {node: place for place, node in enumerate(self.ids)}
         self.locals = [Local(None, (), ())]
         self.snapshots: list[Hashable] = [None]
+        self.timer_moves: list[tuple[int, ...]] = [()]
         self.moves: list[Move] = []
         self.keys: list[Hashable] = []
+        self.memories: list[Hashable] = []
+        self._memory_numbers: dict[Hashable, int] = {}
         self._numbers: dict[Hashable, int] = {}
-        self._results: dict[tuple[int, int], _Result | None] = {}
-        self._timers: list[tuple[int, ...]] = [()]
-        self._faults = [
-            [self._move(Move(node, kind, None)) for node in self.ids] for kind in (CRASH, STOP)
-        ]
-        starts = [self._run(Local(self._new(node), (), ()), "on_start") for node in self.ids]
-        asked = [
-            self._move(Move(node, REQUEST, what)) for node, what in self._space.requests(self.ids)
-        ]
-        memory = None
-        for node, start in zip(self.ids, starts, strict=True):
-            memory = self._remembered(memory, node, start)
-        flying = tuple(sorted(asked + [move for start in starts for move in start.sent]))
-        self.initial: State = (
-            tuple(start.local for start in starts),
-            flying,
-            crashes,
-            stops,
-            memory,
-        )
+        self._shared = {id(each): each for each in (self.ids, setup.settings)}
+        for kind in (CRASH, STOP):
+            for node in self.ids:
+                self.number(Move(node, kind, None))
 
-    def nodes(self, locals_: tuple[int, ...]) -> list[Node]:
-        return [self.locals[local].node for local in locals_ if local != DOWN]
+    def number(self, move: Move) -> int:
+        """The move's index in `moves`."""
+        key = frozen(move)
+        number = self._numbers.setdefault(key, len(self.moves))
+        if number == len(self.moves):
+            self.moves.append(move)
+            self.keys.append(key)
+        return number
 
-    def successors(self, state: State) -> Iterator[tuple[int, State]]:
-        """(move, next state) for each move that changes something."""
-        locals_, flying, crashes, stops, memory = state
-        enabled = [
-            *dict.fromkeys(flying),
-            *(move for local in locals_ for move in self._timers[local]),
-        ]
-        enabled += self._faults[0] * (crashes > 0) + self._faults[1] * (stops > 0)
-        for move in enabled:
-            node, source, _what = self.moves[move]
-            place = self._place[node]
-            key = (locals_[place], move)
-            if key not in self._results:
-                self._results[key] = self._result(*key)
-            if (result := self._results[key]) is None:
-                continue
-            after = [*flying, *result.sent]
-            if source == REQUEST or (source >= 0 and not self._duplicating):
-                after.remove(move)
-            moved = (*locals_[:place], result.local, *locals_[place + 1 :])
-            left = (crashes - (source == CRASH), stops - (source == STOP))
-            kept = self._remembered(memory, node, result) if result.outputs else memory
-            for network in self._fitting(sorted(set(after) if self._duplicating else after)):
-                yield move, (moved, network, *left, kept)
+    def memory_number(self, memory: Hashable) -> int:
+        """The memory's index in `memories`. Raises UsageError."""
+        try:
+            number = self._memory_numbers.setdefault(memory, len(self.memories))
+        except TypeError as error:
+            raise UsageError(
+                f"the memory cannot be compared: {error}",
+                "return a tuple or a frozenset from Space.remember",
+            ) from error
+        if number == len(self.memories):
+            self.memories.append(memory)
+        return number
 
-    def _fitting(self, flying: list[int]) -> Iterable[tuple[int, ...]]:
-        if not 0 < self._room < len(flying):
-            return (tuple(flying),)
-        asked = [move for move in flying if self.moves[move].source == REQUEST]
-        sent = [move for move in flying if move not in asked]
-        choices = dict.fromkeys(combinations(sent, min(self._room, len(sent))))
-        return [tuple(sorted([*asked, *kept])) for kept in choices]
+    def new_node(self, node: int) -> Node:
+        """A node that has not started."""
+        return self.setup.maker(node, self.ids, self.setup.settings)
 
-    def _remembered(self, memory: Hashable, node: int, result: _Result) -> Hashable:
-        if remember := self._space.remember:
-            for request, answer in result.outputs:
+    def start(self, node: int, collect: Collect = Collector) -> Outcome:
+        """Run a node's `on_start`."""
+        return self._run(Local(self.new_node(node), (), ()), collect, "on_start")
+
+    def step(self, local: int, move: int, collect: Collect = Collector) -> Outcome:
+        """Run the move's handler on a copy of the node, which must be up."""
+        node, source, what = self.moves[move]
+        old = self.locals[local]
+        if source == STOP:
+            return Outcome(DOWN, (), ())
+        if source == CRASH:
+            fresh = Local(self.new_node(node), (), old.disk)
+            return self._run(fresh, collect, "on_recover", old.disk)
+        timers = old.timers
+        if source == TIMER:
+            timers = tuple(name for name in timers if name != what)
+        copy = Local(copied(old.node, self._shared.copy()), timers, old.disk)
+        if source >= 0:
+            return self._run(copy, collect, "on_message", source, what)
+        return self._run(copy, collect, "on_timer" if source == TIMER else "on_request", what)
+
+    def requests(self) -> list[int]:
+        """The moves of the clients' requests. Raises UsageError."""
+        asked = list(self.setup.protocol.space.requests(self.ids))
+        for node, _request in asked:
+            if node not in self.place:
+                raise UsageError(
+                    f"a request goes to node {node!r:.40}, which does not exist",
+                    "fix Space.requests",
+                )
+        return [self.number(Move(node, REQUEST, what)) for node, what in asked]
+
+    def remember(self, memory: Hashable, node: int, outcome: Outcome) -> Hashable:
+        """The memory after the outputs of a node."""
+        if remember := self.setup.protocol.space.remember:
+            for request, answer in outcome.outputs:
                 memory = remember(memory, node, request, answer)
         return memory
 
-    def _new(self, node: int) -> Node:
-        return self._setup.maker(node, self.ids, self._setup.settings)
+    def first_state(
+        self, starts: Sequence[Outcome], requests: Iterable[int], crashes: int, stops: int
+    ) -> State:
+        """The state after these outcomes of the nodes' starts."""
+        memory = None
+        for node, start in zip(self.ids, starts, strict=True):
+            memory = self.remember(memory, node, start)
+        flying = sorted([*requests, *(move for start in starts for move in start.sent)])
+        return tuple(start.local for start in starts), tuple(flying), crashes, stops, memory
 
-    def _result(self, local: int, move: int) -> _Result | None:
-        node, source, what = self.moves[move]
-        old = self.locals[local]
-        if local == DOWN:
-            return None
-        if source == STOP:
-            return _Result(DOWN, (), ())
-        if source == CRASH:
-            return self._run(Local(self._new(node), (), old.disk), "on_recover", old.disk)
-        shared = {id(each): each for each in (self.ids, self._setup.settings)}
-        timers = tuple(name for name in old.timers if (source, name) != (TIMER, what))
-        copy = Local(deepcopy(old.node, shared), timers, old.disk)
-        handler = {TIMER: "on_timer", REQUEST: "on_request"}.get(source, "on_message")
-        result = self._run(copy, handler, *([source, what] if source >= 0 else [what]))
-        return None if result == (local, (), ()) else result
-
-    def _run(self, local: Local, handler: str, *arguments: Any) -> _Result:
-        node, io, sent = local.node, Collector(local), []
+    def _run(self, local: Local, collect: Collect, handler: str, *arguments: Any) -> Outcome:
+        node, io, sent = local.node, collect(local), []
         getattr(node, handler)(io, *arguments)
         for nth, (to, message) in enumerate(io.sent):  # it grows as the node answers itself
-            if to not in self._place or nth > LOCAL_MAX:
+            if to not in self.place or nth > LOCAL_MAX:
                 wrong = (
                     "keeps sending to itself"
-                    if to in self._place
+                    if to in self.place
                     else f"sends to node {to!r:.40}, which does not exist"
                 )
                 raise UsageError(f"node {node.id} {wrong}", "fix the protocol's code")
             if to == node.id:
                 node.on_message(io, node.id, message)
             else:
-                sent.append(self._move(Move(self.ids[self._place[to]], node.id, message)))
-        return _Result(
-            self._local(Local(node, tuple(io.timers), tuple(io.disk))),
-            tuple(sent),
-            tuple(io.outputs),
-        )
+                sent.append(Move(self.ids[self.place[to]], node.id, message))
+        try:
+            numbers = tuple(map(self.number, sent))
+            after = self._local(node, tuple(io.timers), tuple(io.disk))
+        except (TypeError, RecursionError) as error:
+            if not str(error).startswith(("unhashable", "maximum recursion")):
+                raise
+            raise UsageError(
+                f"the states or messages of node {node.id} cannot be compared: {error}",
+                "use numbers, strings, collections and plain objects, without reference cycles",
+            ) from error
+        return Outcome(after, numbers, tuple(io.outputs))
 
-    def _local(self, local: Local) -> int:
-        """A disk counts by what a restart would make of it."""
-        recovered: Any = None
-        if self._with_disk:
-            recovered = self._new(local.node.id)
-            recovered.on_recover(Collector(local), local.disk)
-        snapshot = (frozen(local.node), frozenset(local.timers), frozen(recovered))
-        if snapshot not in self._numbers:
-            self._numbers[snapshot] = len(self.locals)
-            self.locals.append(local if self._with_disk else local._replace(disk=()))
+    def _local(self, node: Any, timers: tuple[str, ...], disk: tuple[Hashable, ...]) -> int:
+        on_disk = self._disk_key(node.id, disk) if self._disk_key else None
+        snapshot = (frozen(node), frozenset(timers), on_disk)
+        number = self._numbers.setdefault(snapshot, len(self.locals))
+        if number == len(self.locals):
+            self.locals.append(Local(node, timers, disk if self._disk_key else ()))
             self.snapshots.append(snapshot)
-            self._timers.append(
-                tuple(self._move(Move(local.node.id, TIMER, name)) for name in local.timers)
+            self.timer_moves.append(
+                tuple(self.number(Move(node.id, TIMER, name)) for name in timers)
             )
-        return self._numbers[snapshot]
+        return number
 
-    def _move(self, move: Move) -> int:
-        key = frozen(move)
-        if key not in self._numbers:
-            self._numbers[key] = len(self.moves)
-            self.moves.append(move)
-            self.keys.append(key)
-        return self._numbers[key]
+
+class System(Machines):
+    """The transition system without clocks. `roots` has its one first state."""
+
+    lifetime = 0  # of a message, in ticks
+
+    def __init__(self, setup: Setup, *, crashes: int, stops: int, duplicating: bool) -> None:
+        super().__init__(setup, self._recovery if crashes else None)
+        self.machines, self._duplicating = self, duplicating
+        self._outcomes: dict[tuple[int, int], tuple[Outcome, ...]] = {}
+        self._recoveries: dict[Hashable, Hashable] = {}
+        starts = [self.start(node) for node in self.ids]
+        self.initial = self.first_state(starts, self.requests(), crashes, stops)
+        self.roots = [self.initial]
+
+    def nodes(self, locals_: Iterable[int]) -> list[Node]:
+        """Those that are up."""
+        return [self.locals[local].node for local in locals_ if local != DOWN]
+
+    def aged(self, local: int) -> int:
+        """Time changes nothing."""
+        return local
+
+    def outcomes(self, local: int, move: int) -> tuple[Outcome, ...]:
+        """The move's one outcome, or none if it changes nothing."""
+        found = self._outcomes.get((local, move))
+        if found is None:
+            found = () if local == DOWN else (self.step(local, move),)
+            if found and found[0][:3] == (local, (), ()) and self.moves[move].source != CRASH:
+                found = ()
+            self._outcomes[local, move] = found
+        return found
+
+    def successors(self, state: State) -> Iterator[tuple[int, State]]:
+        """(move, next state) for each move that changes something, without bounds."""
+        locals_, flying, crashes, stops, memory = state
+        n_nodes = len(locals_)
+        timers = [move for local in locals_ for move in self.timer_moves[local]]
+        faults = [*range(n_nodes if crashes else 0), *range(n_nodes, 2 * n_nodes if stops else 0)]
+        for move in (*dict.fromkeys(flying), *timers, *faults):
+            node, source, _what = self.moves[move]
+            place = self.place[node]
+            for outcome in self.outcomes(locals_[place], move):
+                after = [*flying, *outcome.sent]
+                if source == REQUEST or (source >= 0 and not self._duplicating):
+                    after.remove(move)
+                moved = (*locals_[:place], outcome.local, *locals_[place + 1 :])
+                network = tuple(sorted(set(after) if self._duplicating else after))
+                left = (crashes - (source == CRASH), stops - (source == STOP))
+                yield move, (moved, network, *left, self.remember(memory, node, outcome))
+
+    def _recovery(self, node: int, disk: tuple[Hashable, ...]) -> Hashable:
+        """A disk counts by what a restart would make of it."""
+        key = (node, frozen(disk))
+        if key not in self._recoveries:
+            recovered, io = self.new_node(node), Collector(Local(None, (), disk))
+            recovered.on_recover(io, disk)
+            self._recoveries[key] = frozen((recovered, set(io.timers), io.sent, io.outputs))
+        return self._recoveries[key]

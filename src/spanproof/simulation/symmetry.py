@@ -7,18 +7,30 @@ leaves some twins apart. "exact" also tries every order of equal ones, and gives
 from __future__ import annotations
 
 from collections.abc import Hashable
-from functools import cache
+from functools import cache, lru_cache
 from itertools import chain, groupby, permutations, product
 from typing import Any, Final
 
 from spanproof.errors import UsageError
-from spanproof.simulation.states import State, System, renamed
+from spanproof.simulation.bounds import Bounds
+from spanproof.simulation.snapshots import renamed
+from spanproof.simulation.states import Machines
 
 EXACT_MAX: Final = 7  # nodes
+_CACHED_MAX: Final = 1 << 15
 
 
 class Symmetry:
-    def __init__(self, system: System, exchangeable: tuple[int, ...], how: str) -> None:
+    def __init__(self, system: Machines, bounds: Bounds) -> None:
+        protocol, how = system.setup.protocol, bounds.symmetry
+        if not (exchangeable := protocol.space.symmetric(system.ids)):
+            raise UsageError(
+                f"the nodes of {protocol.name} are not interchangeable", "remove --symmetry"
+            )
+        if how == "sorted" and bounds.depth:
+            raise UsageError(
+                "--symmetry sorted cannot be combined with a depth bound", "use --symmetry exact"
+            )
         if how == "exact" and len(exchangeable) > EXACT_MAX:
             raise UsageError(
                 f"exact symmetry supports at most {EXACT_MAX} nodes, not {len(exchangeable)}",
@@ -32,9 +44,18 @@ class Symmetry:
             cache(self._renamed_move),
             cache(self._own_state),
         )
+        self._least = lru_cache(_CACHED_MAX)(self._least_locals)
 
-    def key(self, state: State) -> Hashable:
-        locals_, flying, *rest = state
+    def key(self, row: list[int]) -> list[int]:
+        """Of a packed state, and laid out as one."""
+        n = len(self._system.ids)
+        least, orders = self._least(tuple(row[1 : n + 1]))
+        flying = row[n + 3 :]
+        network = min([sorted([self._move(move, order) for move in flying]) for order in orders])
+        return [row[0], *least, *row[n + 1 : n + 3], *network]
+
+    def _least_locals(self, locals_: tuple[int, ...]) -> tuple[list[int], list[tuple[int, ...]]]:
+        """The least renaming of the local states, and the orders of the nodes that give it."""
         places = self._places
         ranks = {place: self._rank(locals_[place]) for place in places}
         ranked = sorted(places, key=ranks.__getitem__)
@@ -49,12 +70,7 @@ class Symmetry:
                 moved[place] = locals_[old]
             variants.append(([self._local(local, order) for local in moved], order))
         least = min(variants)[0]
-        network = min(
-            sorted(self._move(move, order) for move in flying)
-            for each, order in variants
-            if each == least
-        )
-        return (tuple(least), tuple(network), *rest)
+        return least, [order for each, order in variants if each == least]
 
     def _number(self, snapshot: Hashable, order: tuple[int, ...]) -> int:
         ids = self._system.ids

@@ -28,6 +28,7 @@ from spanproof.simulation.host import (
     Event,
     Host,
     StillHost,
+    TimedHost,
 )
 from spanproof.simulation.invariants import Invariants
 from spanproof.simulation.setup import Setup
@@ -70,7 +71,8 @@ class World:
         self.loss, self.duplicate = conditions.loss, conditions.duplicate
         self.blocked: set[tuple[int, int]] = set()
         self.troubled = bool(self.loss or self.duplicate)
-        host = StillHost if setup.explored else Host
+        self.draws = iter(setup.explored.draws if setup.explored else ())
+        host = TimedHost if setup.is_timed else StillHost if setup.explored else Host
         self.hosts = _Hosts({node: host(self, node) for node in self.ids})
         self.invariants, self._watched = Invariants(setup), False
         for node in self.ids:

@@ -18,7 +18,8 @@ from spanproof.errors import UsageError
 from spanproof.protocols import Binary, Use
 from spanproof.simulation.host import REQUEST, TIMER
 from spanproof.simulation.setup import Setup
-from spanproof.simulation.states import SHARED, Collector, Local, frozen
+from spanproof.simulation.snapshots import SHARED, frozen
+from spanproof.simulation.states import Collector, Local
 from spanproof.simulation.world import LOCAL_MAX
 
 T = TypeVar("T")
