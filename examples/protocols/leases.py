@@ -8,10 +8,20 @@ A client gives the lock up 5 ms early. In EARLY it counts from its request, whic
 cannot precede. In LATE it counts from the grant's arrival, which is wrong if that takes 5 ms.
 """
 
+from typing import NamedTuple
+
 from spanproof.protocols import Node, Protocol, Space
 
 MS = 1_000_000
 LEASE_NS, MARGIN_NS, RETRY_NS = 40 * MS, 5 * MS, 50 * MS
+
+
+class Request(NamedTuple):
+    pass
+
+
+class Grant(NamedTuple):
+    pass
 
 
 class Server(Node):
@@ -22,7 +32,7 @@ class Server(Node):
         if self.is_free:
             self.is_free = False
             io.set_timer("expire", LEASE_NS)
-            io.send(client, "grant")
+            io.send(client, Grant())
 
     def on_timer(self, _io, _name):
         self.is_free = True
@@ -36,7 +46,7 @@ class EarlyClient(Node):
     def on_timer(self, io, name):
         self.waits, self.holds = name == "ask", False
         if name == "ask":
-            io.send(self.cluster[0], "request")
+            io.send(self.cluster[0], Request())
             io.set_timer("release", LEASE_NS - MARGIN_NS)
             io.set_timer("ask", RETRY_NS + io.random(RETRY_NS))
 

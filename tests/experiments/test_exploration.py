@@ -6,10 +6,10 @@ from itertools import permutations
 
 import pytest
 from tests.support.paths import ROOT
+from tests.support.random_protocols import setup_of
 
 from spanproof import UsageError, Verdict
 from spanproof.experiments.explorations import replayed, verdict_of
-from spanproof.experiments.trials import trial
 from spanproof.experiments.verdicts import judged
 from spanproof.protocols import Node, Protocol, Space
 from spanproof.protocols.catalogue import protocol
@@ -18,10 +18,6 @@ from spanproof.simulation.states import System
 
 REGISTERS = runpy.run_path(str(ROOT / "examples/protocols/registers.py"))
 COMMIT = protocol("two-phase-commit")
-
-
-def setup_of(of, nodes=3, mutant=""):
-    return trial(of, nodes=nodes, faults="none", settings=of.space.settings, mutant=mutant).setup(0)
 
 
 def explore(of, nodes=3, mutant="", **bounds):

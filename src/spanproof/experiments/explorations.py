@@ -74,7 +74,7 @@ def _time_of(found: Exploration) -> str:
         clocks if timing.drift_ppm else "no drift",
     ]
     parts += [f"the first {duration(timing.horizon_ns)}" if timing.horizon_ns else "no horizon"]
-    parts += [f"events at multiples of {duration(grid.tick_ns)}"] * grid.reads_clocks
+    parts += [f"clocks read every {duration(grid.tick_ns)}"] * grid.reads_clocks
     return ", ".join([*parts, "no pauses"])
 
 
@@ -176,7 +176,7 @@ def _headline(found: Exploration) -> str:
             f"{amount}; help: try a smaller --tick"
         )
     if not found.finished:
-        lower = f"add --horizon {_spelt(found.elapsed_ns)}" if found.elapsed_ns else "lower a bound"
+        lower = f"use --horizon {_spelt(found.elapsed_ns)}" if found.elapsed_ns else "lower a bound"
         return f"unknown: no failure in the first {amount}; help: raise --max-states, or {lower}"
     if unreached(found):
         return f"{verdict.word}: no state satisfies '{printable(unreached(found)[0])}'; {amount}"

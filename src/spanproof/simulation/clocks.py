@@ -9,7 +9,8 @@ that has a solution has one in whole ticks, so every order of events in continuo
 Orders that need the rounding are found too; `timetables` rejects them.
 
 Nodes that read their clocks see more than the order of events. For them, a state also holds the
-time, each clock runs at its slowest or fastest rate, and only events at whole ticks are covered.
+time, and each clock runs at its slowest or fastest rate. A clock is read only at whole ticks and
+when a timer is due, so what a node would do with other readings is not covered.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from spanproof.errors import UsageError
 from spanproof.protocols import Node
 from spanproof.simulation.draws import Delay, Outcomes, outcomes_of
 from spanproof.simulation.faults import PPM
-from spanproof.simulation.host import origin_ns
+from spanproof.simulation.host import TIMER, origin_ns
 from spanproof.simulation.setup import Setup
 from spanproof.simulation.snapshots import frozen
 from spanproof.simulation.states import CRASH, DOWN, Collect, Machines, Outcome
@@ -58,13 +59,23 @@ class RegridError(Exception):
         self.grid = grid
 
 
+class _Window(NamedTuple):
+    """The ticks until a timer may and must fire. If clocks are read, also when it is due."""
+
+    may: int
+    must: int
+    due_ns: int = 0
+
+
 class _Timed(NamedTuple):
-    """`windows`: for each timer of the local state, the ticks until it may and must fire."""
+    """`now_ns`: what a clock that is read shows. It is ahead of the `ticks` after a timer that was
+    due within the current tick."""
 
     local: int
-    windows: tuple[tuple[int, int], ...]
-    ticks: int
-    drift_ppm: int
+    windows: tuple[_Window, ...] = ()
+    ticks: int = 0
+    now_ns: int = 0
+    drift_ppm: int = 0
 
 
 def real_ns(local_ns: int, drift_ppm: int) -> int:
@@ -82,7 +93,7 @@ class TimedSystem:
         self.timing, self.grid, self.is_sample = timing, grid, False
         self.lifetime = -(-timing.delay_ns // grid.tick_ns)
         self.timer_moves: list[tuple[int, ...]] = [()]
-        self._locals = [_Timed(DOWN, (), 0, 0)]
+        self._locals = [_Timed(DOWN)]
         self._numbers: dict[_Timed, int] = {}
         self._untimed: dict[tuple[int, ...], Outcomes] = {}
         choices = [self._starts(node) for node in self.machines.ids]
@@ -107,18 +118,25 @@ class TimedSystem:
 
     def aged(self, local: int) -> int | None:
         """The local state a tick later, or None if a timer must fire first."""
-        untimed, windows, ticks, drift_ppm = self._locals[local]
-        if any(must == 0 for _may, must in windows):
+        untimed, windows, ticks, now_ns, drift_ppm = self._locals[local]
+        if any(window.must == 0 for window in windows):
             return None
-        later = tuple((max(may - 1, 0), must - 1) for may, must in windows)
-        return self._number(_Timed(untimed, later, ticks + self.grid.reads_clocks, drift_ppm))
+        later = tuple(_Window(max(may - 1, 0), must - 1, due_ns) for may, must, due_ns in windows)
+        if self.grid.reads_clocks and local != DOWN:
+            ticks += 1
+            elapsed_ns = ticks * self.grid.tick_ns * (PPM + drift_ppm) // PPM
+            now_ns = max(now_ns, origin_ns(self.machines.locals[untimed].node.id) + elapsed_ns)
+        return self._number(_Timed(untimed, later, ticks, now_ns, drift_ppm))
 
     def outcomes(self, local: int, move: int) -> list[Outcome]:
         """Those that change something. Raises RegridError."""
         if local == DOWN:
             return []
-        old, (node, source, _what) = self._locals[local], self.machines.moves[move]
-        key, now_ns = (old.local, move), self._now_ns(node, old)
+        old, source = self._locals[local], self.machines.moves[move].source
+        if source == TIMER:
+            window = old.windows[self.machines.timer_moves[old.local].index(move)]
+            old = old._replace(now_ns=max(old.now_ns, window.due_ns))
+        key, now_ns = (old.local, move), old.now_ns
         found = self._untimed.get(key) or self._untimed.get((*key, now_ns))
         if found is None:
             found = self._run(partial(self.machines.step, *key), now_ns)
@@ -130,13 +148,10 @@ class TimedSystem:
         most = self.timing.drift_ppm if self.grid.reads_clocks else 0
         found = self._run(partial(self.machines.start, node), origin_ns(node))
         return [
-            self._with_time(_Timed(DOWN, (), 0, drift_ppm), outcome)
+            self._with_time(_Timed(DOWN, now_ns=origin_ns(node), drift_ppm=drift_ppm), outcome)
             for drift_ppm in sorted({-most, most})
             for outcome in found.each
         ]
-
-    def _now_ns(self, node: int, local: _Timed) -> int:
-        return origin_ns(node) + local.ticks * self.grid.tick_ns * (PPM + local.drift_ppm) // PPM
 
     def _run(self, step: Callable[[Collect], Outcome], now_ns: int) -> Outcomes:
         found, grid = outcomes_of(step, now_ns), self.grid
@@ -148,7 +163,8 @@ class TimedSystem:
                     "add --horizon TIME, a few times the longest timeout",
                 )
             grid = Grid(self._finer(grid.tick_ns, self.timing.delay_ns // 2), reads_clocks=True)
-        for delay in (delay for each in found.each for _name, delay in each.timers if delay):
+        is_irregular = found.reads_clock and self.timing.drift_ppm  # no tick divides its delays
+        for delay in [d for each in found.each for _, d in each.timers if d and not is_irregular]:
             widest_ns = delay.scale * (delay.n - (abs(delay.scale) > 1))
             for duration_ns in (delay.base_ns, delay.base_ns + widest_ns):
                 grid = grid._replace(tick_ns=self._finer(grid.tick_ns, duration_ns))
@@ -168,17 +184,17 @@ class TimedSystem:
     def _with_time(self, old: _Timed, outcome: Outcome) -> Outcome:
         names = self.machines.locals[old.local].timers
         windows = dict(zip(names, old.windows, strict=True))
-        windows |= {name: self._window(d, old.drift_ppm) for name, d in outcome.timers if d}
+        windows |= {name: self._window(d, old) for name, d in outcome.timers if d}
         kept = tuple(windows[name] for name in self.machines.locals[outcome.local].timers)
         return outcome._replace(local=self._number(_Timed(outcome.local, kept, *old[2:])))
 
-    def _window(self, delay: Delay, drift_ppm: int) -> tuple[int, int]:
+    def _window(self, delay: Delay, local: _Timed) -> _Window:
         (least_ns, most_ns), tick_ns = delay.range_ns, self.grid.tick_ns
-        if self.grid.reads_clocks:  # a node must not see its timer fire early
-            may = -(-real_ns(least_ns, drift_ppm) // tick_ns)
-            return may, max(may, real_ns(most_ns, drift_ppm) // tick_ns)
-        most = self.timing.drift_ppm
-        return least_ns * PPM // (PPM + most) // tick_ns, -(-real_ns(most_ns, -most) // tick_ns)
+        slow_ppm, fast_ppm, due_ns = -self.timing.drift_ppm, self.timing.drift_ppm, 0
+        if self.grid.reads_clocks:
+            slow_ppm, fast_ppm, due_ns = local.drift_ppm, local.drift_ppm, local.now_ns + least_ns
+        may = least_ns * PPM // (PPM + fast_ppm) // tick_ns
+        return _Window(may, -(-real_ns(most_ns, slow_ppm) // tick_ns), due_ns)
 
     def _number(self, local: _Timed) -> int:
         if local.local == DOWN:
@@ -187,5 +203,5 @@ class TimedSystem:
         if number == len(self._locals):
             self._locals.append(local)
             timers = zip(self.machines.timer_moves[local.local], local.windows, strict=True)
-            self.timer_moves.append(tuple(move for move, (may, _must) in timers if may == 0))
+            self.timer_moves.append(tuple(move for move, window in timers if window.may == 0))
         return number

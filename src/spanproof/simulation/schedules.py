@@ -111,7 +111,8 @@ class Replay:
             if step.node not in world.hosts or step.what not in world.hosts[step.node].timers:
                 return False
             at = max(world.hosts[step.node].timers[step.what][0], world.now)
-        while timers := [t for h in world.hosts.values() for t in h.timers.values() if t[0] < at]:
+        hosts = [host for host in world.hosts.values() if not host.paused]
+        while timers := [t for host in hosts for t in host.timers.values() if t[0] < at]:
             due, _tie, node, _source, name, _cause = min(timers)
             due = max(due, world.now)
             self._take(Step("timer", node, name, at=due), due)

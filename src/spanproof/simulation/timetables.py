@@ -57,9 +57,9 @@ def replays(system: TimedSystem, events: Sequence[Event], *, duplicating: bool) 
     for drifts in islice(product(*rates), _DRIFTS_MAX):
         drift_of: dict[int, int] = dict(zip(machines.ids, drifts, strict=True))
         bounds = fixed + _timer_bounds(timers, drift_of)
-        if (earliest := _earliest(bounds, len(events))) is None:
+        if (earliest := _earliest(bounds, [0] * len(events))) is None:
             continue
-        for times in filter(None, (_latest(bounds, ticked), earliest)):
+        for times in filter(None, (_latest(bounds, ticked), _earliest(bounds, ticked), earliest)):
             draws = _draws(events, timers, times, drift_of)
             setup = replace(
                 machines.setup,
@@ -91,7 +91,7 @@ def needs_untimely_timer(setup: Setup, moves: Sequence[Move], *, duplicating: bo
         locals_[move.node] = outcomes[0].local
     bounds = _message_bounds(machines, events, setup.conditions.delay, duplicating=duplicating)
     bounds += _timer_bounds(_timers(machines, events), dict.fromkeys(machines.ids, 0))
-    return _earliest(bounds, len(events)) is None
+    return _earliest(bounds, [0] * len(events)) is None
 
 
 def _timers(machines: Machines, events: Sequence[Event]) -> list[_Timer]:
@@ -149,8 +149,9 @@ def _latest(bounds: Sequence[_Bound], limits: Sequence[int]) -> list[int] | None
     return None
 
 
-def _earliest(bounds: Sequence[_Bound], n_events: int) -> list[int] | None:
-    mirrored = _latest([(b, a, most) for a, b, most in bounds], [0] * n_events)
+def _earliest(bounds: Sequence[_Bound], limits: Sequence[int]) -> list[int] | None:
+    """The earliest times from the limits on that meet the bounds, likewise."""
+    mirrored = _latest([(b, a, most) for a, b, most in bounds], [-limit for limit in limits])
     return mirrored and [-time for time in mirrored]
 
 

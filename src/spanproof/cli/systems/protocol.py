@@ -178,7 +178,8 @@ def _replay(args: argparse.Namespace) -> Answer:
         sys.stderr.write(f"note: {amount} could not be taken, and were skipped: {_few(skipped)}\n")
     left_out = set(replay.skipped)
     asked = (pair for pair in enumerate(steps, 1) if pair[0] not in left_out)
-    if others := [str(n) for (n, a), b in zip(asked, replay.taken, strict=True) if a.nth != b.nth]:
+    pairs = () if setup.is_timed else zip(asked, replay.taken, strict=True)  # timed: `nth` is exact
+    if others := [str(n) for (n, a), b in pairs if a.nth != b.nth]:
         sys.stderr.write(
             f"note: `nth` is too large, so the oldest message was delivered: step {_few(others)}\n"
         )
