@@ -1,14 +1,17 @@
 """All interleavings: the counts that Stateright publishes, symmetry, bounds, and fair cycles."""
 
+import re
 import runpy
 from dataclasses import replace
 from itertools import permutations
+from types import SimpleNamespace
 
 import pytest
 from tests.support.paths import ROOT
 from tests.support.random_protocols import setup_of
 
 from spanproof import UsageError, Verdict
+from spanproof.cli import explore as command
 from spanproof.experiments.explorations import replayed, verdict_of
 from spanproof.experiments.verdicts import judged
 from spanproof.protocols import Node, Protocol, Space
@@ -114,6 +117,16 @@ def test_a_node_that_sends_wrongly_is_refused(to, said):
 
     with pytest.raises(UsageError, match=said):
         explore(Protocol(name="echo", node=Echo), 1)
+
+
+def test_progress_shows_states_their_rate_and_memory(monkeypatch):
+    lines, clock = [], iter([0.0, 0.01, 2.0])
+    monkeypatch.setattr(command, "doing", lines.append)
+    monkeypatch.setattr(command, "time", SimpleNamespace(monotonic=clock.__next__))
+    progress = command._Progress()
+    progress.show(10)
+    progress.show(5000)
+    assert re.fullmatch(r"exploring: 5,000 states, 2,500/s(, [\d,]+ MB)?", "".join(lines))
 
 
 class Spinner(Node):

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 from tests.support.paths import ROOT
 from tests.support.random_protocols import MS, lights, random_protocol, setup_of
+from tests.support.shared import shared
 
 from spanproof import UsageError, Verdict
 from spanproof.experiments.explorations import content, replayed, verdict_of
@@ -51,6 +52,14 @@ def test_a_lease_fails_exactly_when_its_margin_is_too_small(protocol, timing, ve
     assert verdict_of(found) is verdict
     if verdict is Verdict.VIOLATED:
         assert judged(read_back(found, protocol).world).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(
+    ("name", "verdict"), [("lease", Verdict.VIOLATED), ("short_lease", Verdict.HOLDS)]
+)
+def test_the_shared_leases(name, verdict):
+    lock = runpy.run_path(str(shared() / f"field/models/protocols/{name}.py"))["LOCK"]
+    assert verdict_of(explore(lock, Timing(10 * MS, horizon_ns=35 * MS))) is verdict
 
 
 def test_a_timed_schedule_keeps_its_bounds_for_another_protocol_or_delay():

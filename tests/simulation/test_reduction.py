@@ -90,6 +90,24 @@ def test_a_message_that_comes_too_early_is_kept():
     assert verdict_of(found) is Verdict.VIOLATED
 
 
+def test_an_invisible_crash_does_not_use_up_the_only_one():
+    class Sleeper(Node):
+        has_crashed = False
+
+        def on_recover(self, _io, _records):
+            self.has_crashed = True
+
+    class Idle(Node):
+        def on_recover(self, _io, _records):
+            self.n_crashes = 1
+
+    def node(number, *others):
+        return (Idle if number == 1 else Sleeper)(number, *others)
+
+    always = {"up": lambda nodes: not nodes[1].has_crashed}
+    assert explore(node, bounds=Bounds(crashes=1, reduce=True), always=always).counterexample
+
+
 def test_a_cycle_that_leaves_dead_messages_behind_replays():
     class Caller(Node):
         def on_start(self, io):

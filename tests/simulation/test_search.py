@@ -1,11 +1,11 @@
 """The packed search, its reduction and its clocks against a plain search, on random protocols."""
 
 from dataclasses import replace
-from itertools import product
 
 import pytest
 from tests.oracles.exploration import Search
 from tests.support.random_protocols import MS, lights, random_bounds, random_protocol, setup_of
+from tests.support.steady import INTERPRETED
 
 from spanproof import Verdict
 from spanproof.experiments.explorations import replayed, verdict_of
@@ -15,7 +15,7 @@ from spanproof.simulation.clocks import Timing
 from spanproof.simulation.exploration import Bounds, explored
 
 pytestmark = pytest.mark.kernels
-STATES_MAX = 1500  # larger models are left out: the plain search is slow
+STATES_MAX = 150 if INTERPRETED else 1500  # larger models are left out: the plain search is slow
 
 
 def explore(protocol, bounds):
@@ -103,13 +103,22 @@ def compare_clocks_with_plain_search(seeds):
 
 COMPARISONS = {
     compare_with_plain_search: 12,
-    compare_reduced_with_full: 8,
+    compare_reduced_with_full: 12,
     compare_clocks_with_plain_search: 3,
 }
 
 
-@pytest.mark.thorough(every=3)
-@pytest.mark.parametrize(("compare", "part"), list(product(COMPARISONS, range(3))))
+@pytest.mark.parametrize(
+    "compare",
+    [
+        compare_with_plain_search,
+        pytest.param(compare_reduced_with_full, marks=pytest.mark.compiled),
+        compare_clocks_with_plain_search,
+    ],
+)
+@pytest.mark.parametrize(
+    "part", [0, pytest.param(1, marks=[pytest.mark.thorough, pytest.mark.compiled])]
+)
 def test_random_protocols(compare, part):
     compare(range(part * COMPARISONS[compare], (part + 1) * COMPARISONS[compare]))
 

@@ -81,6 +81,30 @@ def test_an_error_is_raised_unless_a_counterexample_comes_first(in_handler):
         explore(Fragile, 2, always={"defined": is_defined})
 
 
+def test_disks_differ_if_a_restart_would_send_other_messages():
+    class Writer(Node):
+        has_heard = False
+
+        def on_request(self, io, _request):
+            io.persist("record")
+
+        def on_recover(self, io, records):
+            for record in records:
+                io.send(2, record)
+
+        def on_message(self, *_arguments):
+            self.has_heard = True
+
+    always = {"silent": lambda nodes: not nodes[1].has_heard}
+    space = Space(always=always, requests=lambda _ids: [(1, ("write",))])
+    setup = setup_of(Protocol(name="writer", node=Writer, space=space), 2)
+    assert explored(setup, Bounds(crashes=1), lambda _n: None).counterexample
+
+
+class Term(int):
+    pass
+
+
 class Colour(enum.Enum):
     RED, GREEN = range(2)
 
@@ -108,6 +132,7 @@ class Slotted(Node):
     ("one", "other"),
     [
         (Colour.RED, Colour.GREEN),
+        (Term(1), Term(2)),
         (Cell(1), Cell(2)),
         (Slotted(1), Slotted(2)),
         (Slotted(1).up, Slotted(1).down),

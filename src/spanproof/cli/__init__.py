@@ -238,6 +238,8 @@ def _run(command: str, arguments: list[str]) -> int:
             hint = "--engine local works within a bound, such as --memory 600MB"
         elif command == "show":
             hint = "--trace ID --engine local finds one trace in input of any size"
+        elif command == "explore":
+            hint = "lower --max-states or a bound, or add --reduce"
         complain(f"spanproof: out of memory\n  help: {hint}\n")
         return 2
     except OSError as error:  # of the output: the input's are told by those who read it

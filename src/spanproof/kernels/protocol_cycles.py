@@ -12,8 +12,10 @@ from spanproof.kernels._jit import b1, i4, i8, kernel, out, ro
 def reach(offsets, target, is_allowed, order, entry):
     """Search breadth first from state 0, through allowed states.
 
-    order  int32[n]  written  the states that are reached
-    entry  int32[n]  both     −1 at first; the transition by which each is reached, except state 0
+    offsets, target  int32     read
+    is_allowed       bool[n]   read
+    order            int32[n]  written  the states that are reached
+    entry            int32[n]  both     −1 at first; the transition that reaches each but state 0
     Returns how many are reached. O(n + m).
     """
     if not is_allowed[0]:
@@ -33,6 +35,7 @@ def reach(offsets, target, is_allowed, order, entry):
 def first_fair(offsets, move, target, n_faults, states, component, n_possible, taken_in):
     """The first strongly connected component in which a fair run can stay, or end.
 
+    offsets, move, target  int32  read
     n_faults    moves below this number are crashes, which a run need not take
     states      int32         read     grouped by component
     component   int32[n]      read     of each state

@@ -37,7 +37,8 @@ def enter(rows, row_starts, source, flags, n, words, starts, slots, number):
     source  int32[r]  read     the state that each row is a successor of
     flags   int32[r]  read     KNOWN_ONLY: if new, it is ABSENT. POSTPONED: it is SKIPPED if an
                                earlier row of its source, not postponed, is numbered above it
-    words, starts, slots  both  the set; slots has a power of two as its size
+    words, starts  int32, int64  both  the set
+    slots   int64[2^k]  both   its hash table
     number  int32[r]  written
     Returns the size of the set, or −1 if it may lack room. O(words of the rows), expected.
     """
@@ -76,7 +77,12 @@ def enter(rows, row_starts, source, flags, n, words, starts, slots, number):
 
 @kernel(i8(ro(i8), out(i8)))
 def move_slots(old, slots):
-    """Fill a larger, empty table from the old one. Returns 0, or −1 if it is not larger."""
+    """Fill a larger hash table from the old one.
+
+    old    int64       read
+    slots  int64[2^k]  both  zeros at first
+    Returns 0, or −1 if it is not larger. O(size of old), expected.
+    """
     if slots.size <= old.size:
         return -1
     for k in range(old.size):

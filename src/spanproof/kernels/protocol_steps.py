@@ -322,9 +322,15 @@ def expand(
 def tick(
     words, starts, last, rules, moves, memo, questions, counts, rows, row_starts, source, via, flags
 ):
-    """As `expand`, but append each state as it is a tick later, unless a timer must fire first.
+    """Append the states from N_DONE to `last` as they are a tick later, unless a timer is due.
 
-    A message that has no tick left is lost. A request waits. `via` is NOTHING.
+    A message that has no tick left is lost. A request waits. The arrays are those of `expand`:
+    words, moves              int32  read
+    starts, rules             int64  read
+    memo, questions, counts   int64  both
+    rows, source, via, flags  int32  both  the via of a tick is NOTHING
+    row_starts                int64  both
+    Returns 0, or FULL if state N_DONE needs more room. O(size of a state) a state.
     """
     n_nodes, bits = int(rules[N_NODES]), int(rules[AGE_BITS])
     counts[N_QUESTIONS] = counts[MISSED] = 0
@@ -357,7 +363,12 @@ def tick(
 
 @kernel(i8(ro(i8), out(i8)))
 def move_memo(old, memo):
-    """Fill a larger, empty memo from the old one. Returns 0, or −1 if it is not larger."""
+    """Fill a larger memo from the old one.
+
+    old   int64       read
+    memo  int64[2^k]  both  zeros at first
+    Returns 0, or −1 if it is not larger. O(size of old), expected.
+    """
     if memo.size <= old.size:
         return -1
     for k in range(0, old.size, 2):

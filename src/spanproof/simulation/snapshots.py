@@ -136,7 +136,7 @@ def _freezer(kind: Any) -> Callable[[Any], Hashable]:
         (list | tuple | deque, sequence),
         (set | frozenset, lambda value: frozenset(map(frozen, value))),
         (dict, mapping),
-        (Enum | type, lambda value: value),
+        (int | float | str | bytes | Enum | type, lambda value: value),
         (MethodType, lambda value: frozen(value.__func__)),
         (FunctionType, lambda value: (name, value.__qualname__, value.__code__.co_firstlineno)),
     )

@@ -23,6 +23,7 @@ from spanproof.simulation.snapshots import frozen
 from spanproof.simulation.states import Machines, Move, Outcome
 
 _DRIFTS_MAX: Final = 243  # combinations of the clocks' rates that are tried
+_ROUNDS_MAX: Final = 200  # of a sweep forwards and one backwards; a few are usual
 _Bound = tuple[int, int, int]  # (a, b, most): time[b] − time[a] ≤ most
 
 
@@ -50,13 +51,16 @@ def replays(system: TimedSystem, events: Sequence[Event], *, duplicating: bool) 
     machines, timing = system.machines, system.timing
     timers = _timers(machines, events)
     fixed = _message_bounds(machines, events, timing.delay_ns, duplicating=duplicating)
+    fastest, slowest = (dict.fromkeys(machines.place, n * timing.drift_ppm) for n in (1, -1))
+    if _earliest(fixed + _timer_bounds(timers, fastest, slowest), [0] * len(events)) is None:
+        return
     ticked = [event.ticks * system.grid.tick_ns for event in events]
     rates = [list(dict.fromkeys((0, -timing.drift_ppm, timing.drift_ppm)))] * len(machines.ids)
     if system.grid.reads_clocks:
         rates = [[system.drift_of(start.outcome.local)] for start in events[: len(machines.ids)]]
     for drifts in islice(product(*rates), _DRIFTS_MAX):
         drift_of: dict[int, int] = dict(zip(machines.ids, drifts, strict=True))
-        bounds = fixed + _timer_bounds(timers, drift_of)
+        bounds = fixed + _timer_bounds(timers, drift_of, drift_of)
         if (earliest := _earliest(bounds, [0] * len(events))) is None:
             continue
         for times in filter(None, (_latest(bounds, ticked), _earliest(bounds, ticked), earliest)):
@@ -90,7 +94,8 @@ def needs_untimely_timer(setup: Setup, moves: Sequence[Move], *, duplicating: bo
         events.append(Event(move.node, number, outcomes[0]))
         locals_[move.node] = outcomes[0].local
     bounds = _message_bounds(machines, events, setup.conditions.delay, duplicating=duplicating)
-    bounds += _timer_bounds(_timers(machines, events), dict.fromkeys(machines.ids, 0))
+    exact = dict.fromkeys(machines.place, 0)
+    bounds += _timer_bounds(_timers(machines, events), exact, exact)
     return _earliest(bounds, [0] * len(events)) is None
 
 
@@ -110,10 +115,13 @@ def _timers(machines: Machines, events: Sequence[Event]) -> list[_Timer]:
     ]
 
 
-def _timer_bounds(timers: Sequence[_Timer], drift_of: dict[int, int]) -> list[_Bound]:
+def _timer_bounds(
+    timers: Sequence[_Timer], fastest: dict[int, int], slowest: dict[int, int]
+) -> list[_Bound]:
+    """For clocks whose drifts are within these."""
     bounds = []
     for node, delay, first, last, fires in timers:
-        least_ns, most_ns = (real_ns(each, drift_of[node]) for each in delay.range_ns)
+        least_ns, most_ns = map(real_ns, delay.range_ns, (fastest[node], slowest[node]))
         bounds += [(first, last, most_ns)] + [(last, first, -least_ns)] * fires
     return bounds
 
@@ -138,9 +146,11 @@ def _message_bounds(
 def _latest(bounds: Sequence[_Bound], limits: Sequence[int]) -> list[int] | None:
     """The latest times within the limits that meet the bounds, if the first can stay at 0."""
     times = list(limits)
-    for _round in range(len(times) + 1):
+    sweeps = sorted(bound for bound in bounds if bound[0] <= bound[1])
+    sweeps += sorted((bound for bound in bounds if bound[0] > bound[1]), reverse=True)
+    for _round in range(min(len(times) + 1, _ROUNDS_MAX)):
         before = times[:]
-        for a, b, most in bounds:
+        for a, b, most in sweeps:
             times[b] = min(times[b], times[a] + most)
         if times[0] < 0:
             break
