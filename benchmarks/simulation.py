@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import heapq
 import random
+import runpy
 import statistics
 import sys
 import time
@@ -18,6 +19,7 @@ from collections import deque
 from functools import partial
 from importlib.util import find_spec
 from itertools import chain, count
+from pathlib import Path
 
 from measuring import Ratio, cpu, row
 
@@ -25,11 +27,13 @@ from spanproof.experiments.trials import smallest, trial
 from spanproof.experiments.verdicts import judged
 from spanproof.protocols import Node, Protocol
 from spanproof.protocols.catalogue import protocol
+from spanproof.simulation.clocks import Timing
 from spanproof.simulation.exploration import Bounds, explored
 from spanproof.simulation.traces import table_of
 from spanproof.simulation.world import World
 
 PAIRS, LEAST_NS, MOST_NS = 8, 10**6, 10**7
+EXAMPLES = Path(__file__).parents[1] / "examples/protocols"
 
 
 class Player(Node):
@@ -174,20 +178,84 @@ def plain_commit(n: int) -> int:
     return len(seen)
 
 
+def plain_election(n: int, terms: int) -> int:
+    """The election of examples/protocols/election.py, searched breadth first."""
+    start = (((0, frozenset(), False),) * n, frozenset())  # no message is sent twice
+    seen, queue = {start}, deque([start])
+    while queue:
+        nodes, flying = queue.popleft()
+        steps = []
+        for at, (term, _votes, _leads) in enumerate(nodes):
+            asks = {(to, at, term + 1, "ask") for to in range(n) if to != at}
+            steps += [(at, (term + 1, frozenset([at]), False), flying | asks)] * (term < terms)
+        for message in flying:
+            at, source, its_term, kind = message
+            term, votes, leads = nodes[at]
+            if kind == "ask" and its_term > term:
+                rest = flying - {message} | {(source, at, its_term, "vote")}
+                steps.append((at, (its_term, frozenset(), False), rest))
+            elif kind == "vote" and its_term == term and not leads:
+                node = (term, votes | {source}, 2 * len(votes) + 2 > n)
+                steps.append((at, node, flying - {message}))
+        for at, node, rest in steps:
+            if (state := ((*nodes[:at], node, *nodes[at + 1 :]), rest)) not in seen:
+                seen.add(state)
+                queue.append(state)
+    return len(seen)
+
+
 def exploration(_n_spans: int, repeats: int) -> None:
-    commit = protocol("two-phase-commit")
-    setup = trial(commit, nodes=6, faults="none", settings=commit.space.settings).setup(0)
+    def search(of: Protocol, nodes: int, **bounds):
+        setup = trial(of, nodes=nodes, faults="none", settings=of.space.settings).setup(0)
 
-    def piece() -> int:
-        return explored(setup, Bounds(network="duplicating"), lambda _n: None).n_states
+        def piece() -> int:
+            found = explored(setup, Bounds(**bounds), lambda _n: None)
+            assert found.finished
+            assert not found.counterexample
+            return found.n_states
 
-    n = piece()
-    assert n == plain_commit(6)
-    r = Ratio(lambda: cpu(piece), lambda: cpu(lambda: plain_commit(6)), repeats)
+        return piece
+
+    def beside_plain(work, piece, plain, goal):
+        n = piece()
+        assert n == plain()
+        r = Ratio(lambda: cpu(piece), lambda: cpu(plain), repeats)
+        row(
+            work.format(n),
+            f"{n / r.piece / 1e3:.0f} k states/s; baseline {n / r.baseline / 1e3:.0f} k",
+            f"{r.of(lambda a, b: b / a)} × a search written for this protocol, without properties",
+            goal,
+        )
+
+    election = runpy.run_path(str(EXAMPLES / "election.py"))["ELECTION"]
+    lease = runpy.run_path(str(EXAMPLES / "leases.py"))["EARLY"]
+    beside_plain(
+        "explore two-phase commit, 6 participants, {:,} states, with liveness",
+        search(protocol("two-phase-commit"), 6, network="duplicating"),
+        partial(plain_commit, 6),
+        "≥ 1 ×",
+    )
+    beside_plain(
+        "explore an election, 3 nodes, 3 terms, {:,} states",
+        search(election, 3, epochs=3),
+        partial(plain_election, 3, 3),
+        "–",
+    )
+    reduced, full = (search(election, 3, epochs=4, reduce=each) for each in (True, False))
+    n_full, r = full(), Ratio(lambda: cpu(reduced), lambda: cpu(full), repeats)
     row(
-        f"explore two-phase commit, 6 participants, {n:,} states, with liveness",
-        f"{n / r.piece / 1e3:.0f} k states/s; baseline {n / r.baseline / 1e3:.0f} k",
-        f"{r.of(lambda a, b: b / a)} × a search written for this protocol, without properties",
+        "the same with 4 terms, with partial-order reduction",
+        f"{reduced():,} states in {r.piece:.2f} s; "
+        f"baseline {n_full:,} states in {r.baseline:.2f} s",
+        f"{r.of(lambda a, b: b / a)} × the full search",
+        "–",
+    )
+    timed = search(lease, 5, timing=Timing(MOST_NS), states=10**7)
+    n, r = timed(), Ratio(lambda: cpu(timed), lambda: cpu(full), repeats)
+    row(
+        f"explore a lease with clocks, 4 clients, {n:,} states",
+        f"{n / r.piece / 1e3:.0f} k states/s; baseline {n_full / r.baseline / 1e3:.0f} k",
+        f"{r.of(lambda a, b: n / a / (n_full / b))} × the rate of the election, without clocks",
         "–",
     )
 
