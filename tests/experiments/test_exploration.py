@@ -1,15 +1,18 @@
 """All interleavings: the counts that Stateright publishes, symmetry, bounds, and fair cycles."""
 
+import re
 import runpy
 from dataclasses import replace
 from itertools import permutations
+from types import SimpleNamespace
 
 import pytest
 from tests.support.paths import ROOT
+from tests.support.random_protocols import setup_of
 
 from spanproof import UsageError, Verdict
+from spanproof.cli import explore as command
 from spanproof.experiments.explorations import replayed, verdict_of
-from spanproof.experiments.trials import trial
 from spanproof.experiments.verdicts import judged
 from spanproof.protocols import Node, Protocol, Space
 from spanproof.protocols.catalogue import protocol
@@ -18,10 +21,6 @@ from spanproof.simulation.states import System
 
 REGISTERS = runpy.run_path(str(ROOT / "examples/protocols/registers.py"))
 COMMIT = protocol("two-phase-commit")
-
-
-def setup_of(of, nodes=3, mutant=""):
-    return trial(of, nodes=nodes, faults="none", settings=of.space.settings, mutant=mutant).setup(0)
 
 
 def explore(of, nodes=3, mutant="", **bounds):
@@ -47,7 +46,7 @@ def test_stateright_s_counts(of, nodes, symmetry, n_states):
 
 
 def test_exact_symmetry_counts_each_orbit_once():
-    system = System(setup_of(COMMIT, 4), crashes=0, stops=0, duplicating=True, room=0)
+    system = System(setup_of(COMMIT, 4), crashes=0, stops=0, duplicating=True)
     seen, todo = {system.initial}, [system.initial]
     while todo:
         todo += [
@@ -118,6 +117,16 @@ def test_a_node_that_sends_wrongly_is_refused(to, said):
 
     with pytest.raises(UsageError, match=said):
         explore(Protocol(name="echo", node=Echo), 1)
+
+
+def test_progress_shows_states_their_rate_and_memory(monkeypatch):
+    lines, clock = [], iter([0.0, 0.01, 2.0])
+    monkeypatch.setattr(command, "doing", lines.append)
+    monkeypatch.setattr(command, "time", SimpleNamespace(monotonic=clock.__next__))
+    progress = command._Progress()
+    progress.show(10)
+    progress.show(5000)
+    assert re.fullmatch(r"exploring: 5,000 states, 2,500/s(, [\d,]+ MB)?", "".join(lines))
 
 
 class Spinner(Node):
