@@ -152,3 +152,23 @@ def test_eventually_fails_on_fair_cycles_alone(exits, cycle):
         Protocol(name="spinner", node=Spinner, settings={"exits": (exits,)}, space=space), 1
     )
     assert (found.counterexample and found.counterexample.cycle) == cycle
+
+
+@pytest.mark.parametrize(
+    ("handler", "test", "said"),
+    [
+        ("on_Ping(self, io, source, message)", "lambda nodes: True", "no attribute 'on_str'"),
+        ("on_str(self, io)", "lambda nodes: True", "takes 2 positional arguments"),
+        ("on_str(self, io, source, message)", "lambda: True", "takes 0 positional arguments"),
+    ],
+)
+def test_a_missing_or_misdeclared_function_is_the_fault_of_the_file(tmp_path, handler, test, said):
+    (path := tmp_path / "mine.py").write_text(
+        "from spanproof.protocols import Node, Protocol, Space\n"
+        "class Mine(Node):\n"
+        "    def on_start(self, io): io.send(1, 'ping')\n"
+        f"    def {handler}: pass\n"
+        f"P = Protocol(name='mine', node=Mine, space=Space(always={{'any': {test}}}))\n"
+    )
+    with pytest.raises(UsageError, match=said):
+        command.run(command.parser().parse_args([f"{path}:P"]))

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from pathlib import Path
 from traceback import extract_tb
 from typing import Any, TypeVar
 
@@ -71,12 +73,27 @@ def owned(place: str) -> Iterator[None]:
         ]
         if isinstance(error, SyntaxError) and error.filename == path:
             lines = [error.lineno]
+        if not lines and _is_misfit(error, path):
+            raise UsageError(f"{path}: {error}", "the file is at fault") from error
         if not lines:
             raise
         said = error.msg if isinstance(error, SyntaxError) else error
         raise UsageError(
             f"{path}:{lines[-1]}: {type(error).__name__}: {said}", "the file is at fault"
         ) from error
+
+
+def _is_misfit(error: Exception, path: str) -> bool:
+    """Whether the file lacks a handler that we call, or defines a function with other arguments."""
+    if not Path(path).is_file():
+        return False
+    if isinstance(error, AttributeError):
+        return str(error.name).startswith("on_") and hasattr(error.obj, "on_message")
+    call = re.search(r"(\w+|<lambda>)\(\) (?:takes|missing) ", str(error))
+    if not (call and isinstance(error, TypeError)):
+        return False
+    definition = "lambda" if call[1] == "<lambda>" else f"def {call[1]}("
+    return definition in Path(path).read_text("utf-8", "replace")
 
 
 @contextmanager
