@@ -138,7 +138,7 @@ def caught(io):
         (caught, Verdict.VIOLATED, False),
         (lambda io: io.random(100) > 99, Verdict.HOLDS, False),
         (lambda io: io.random(10**6) / 2 > 400_000, Verdict.VIOLATED, True),
-        (lambda io: io.random(10**6) == 37, Verdict.HOLDS, True),
+        (lambda io: io.random(10**6) == 37, Verdict.UNKNOWN, True),
     ],
 )
 def test_a_random_number_that_does_more_than_delay_a_timer(is_bad, verdict, is_sample):

@@ -161,3 +161,14 @@ def test_a_state_that_cannot_be_compared_is_refused():
 
     with pytest.raises(UsageError, match="cannot be compared"):
         explore(Cyclic)
+
+
+def test_a_failure_far_down_a_chain_is_found_at_its_step():
+    class Chain(Counter):
+        def on_timer(self, io, name):
+            self.n += 1
+            io.set_timer(name, 1)
+
+    far, short = {"far": lambda nodes: nodes[0].n == 120}, {"short": lambda nodes: nodes[0].n < 150}
+    found = explore(Chain, always=short, sometimes=far)
+    assert (len(found.counterexample.steps), found.n_states, found.reached) == (150, 151, {"far"})

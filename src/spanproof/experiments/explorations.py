@@ -78,6 +78,14 @@ def _time_of(found: Exploration) -> str:
     return ", ".join([*parts, "no pauses"])
 
 
+def _skipped(found: Exploration) -> str:
+    """What the search did not cover, or ""."""
+    if found.changed_outside:
+        return f"{printable(found.changed_outside)} changed, and is no part of a state"
+    source = "io.random" if found.is_sample else "io.now" if found.is_opaque else ""
+    return source and f"not every result of {source} was tried"
+
+
 def _notes(found: Exploration) -> Iterator[str]:
     bounds, failed = found.bounds, found.counterexample
     if bounds.reduce and (bounds.symmetry or bounds.timing):
@@ -86,10 +94,25 @@ def _notes(found: Exploration) -> Iterator[str]:
         yield f"--reduce only drops messages without effect, because of {obstacle}"
     elif bounds.reduce and failed:
         yield "without --reduce, the counterexample may be shorter"
+    if found.n_records is not None and not failed:
+        yield (
+            f"disks of {plural(found.n_records, 'record')} or more count as equal if a restart "
+            "makes the same of them; later appends were not tried on each"
+        )
     if found.is_sample:
         yield (
             f"not every result of io.random was tried: of over {VALUES_MAX} values that do more "
             "than delay a timer, only the least and the greatest"
+        )
+    if found.changed_outside:
+        yield (
+            f"all nodes and runs share {printable(found.changed_outside)}; help: keep state in "
+            "attributes that on_start sets, or use Space.remember"
+        )
+    if found.is_opaque:
+        yield (
+            "not every reading of io.now was tried; help: use it only in a few comparisons, and "
+            "with +, -, *, /, //, abs and round"
         )
     if failed and failed.is_untimely:
         delay_ns = found.setup.conditions.delay
@@ -109,14 +132,14 @@ def _spelt(duration_ns: int) -> str:
 def _properties(found: Exploration) -> Iterator[tuple[str, str, Verdict]]:
     """What is never reached fails only if no bound may have kept it out."""
     space, failed = found.setup.protocol.space, found.counterexample
-    is_partial = found.n_cut or found.is_sample or (found.grid and found.grid.reads_clocks)
+    is_partial = found.n_cut or _skipped(found) or (found.grid and found.grid.reads_clocks)
     for kind, names in (
         ("always", space.always),
         ("sometimes", space.sometimes),
         ("eventually", space.eventually),
     ):
         for name in names:
-            verdict = Verdict.HOLDS if found.finished else Verdict.UNKNOWN
+            verdict = Verdict.HOLDS if found.finished and not _skipped(found) else Verdict.UNKNOWN
             if failed and (failed.kind, failed.name) == (kind, name):
                 verdict = Verdict.VIOLATED
             elif (kind, name) in found.unconfirmed:
@@ -137,7 +160,8 @@ def content(found: Exploration, replay: str | None) -> dict[str, Any]:
     failed, bounds = found.counterexample, found.bounds._asdict()
     reduce, timing = bounds.pop("reduce"), bounds.pop("timing")
     bounds |= {"reduce": True} if reduce else {}
-    bounds |= timing._asdict() | found.grid._asdict() if found.grid else {}
+    if grid := found.grid:
+        bounds |= timing._asdict() | {"tick_ns": grid.tick_ns, "reads_clocks": grid.reads_clocks}
     notes = list(_notes(found))
     return {
         "schema": SCHEMA,
@@ -178,6 +202,8 @@ def _headline(found: Exploration) -> str:
     if not found.finished:
         lower = f"use --horizon {_spelt(found.elapsed_ns)}" if found.elapsed_ns else "lower a bound"
         return f"unknown: no failure in the first {amount}; help: raise --max-states, or {lower}"
+    if _skipped(found):
+        return f"unknown: no failure, but {_skipped(found)}; {amount}"
     if unreached(found):
         return f"{verdict.word}: no state satisfies '{printable(unreached(found)[0])}'; {amount}"
     if verdict is Verdict.UNKNOWN:

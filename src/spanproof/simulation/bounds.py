@@ -63,7 +63,10 @@ class Exploration:
 
     With clocks: `elapsed_ns` is the time up to which all states were visited. `unconfirmed` are the
     properties that a state would decide, but no exact run to it was found. `is_sample`: some values
-    of `random` were not tried.
+    of `random` were not tried. `is_opaque`: nor were all readings of a clock that may matter.
+
+    `n_records`: disks of this length or more that recover alike were taken to stay alike.
+    `changed_outside`: a variable that the nodes changed, but that is no part of a state.
     """
 
     setup: Setup
@@ -79,3 +82,6 @@ class Exploration:
     elapsed_ns: int = 0
     unconfirmed: list[tuple[str, str]] = field(default_factory=list)  # kind, name
     is_sample: bool = False
+    is_opaque: bool = False
+    n_records: int | None = None
+    changed_outside: str = ""

@@ -9,8 +9,9 @@ that has a solution has one in whole ticks, so every order of events in continuo
 Orders that need the rounding are found too; `timetables` rejects them.
 
 Nodes that read their clocks see more than the order of events. For them, a state also holds the
-time, and each clock runs at its slowest or fastest rate. A clock is read only at whole ticks and
-when a timer is due, so what a node would do with other readings is not covered.
+time, and each clock runs at its slowest or fastest rate. A clock is read at whole ticks, when a
+timer is due, and wherever in between a comparison of the reading changes its result. If it can,
+the tick is made so small that this happens only at ticks.
 """
 
 from __future__ import annotations
@@ -26,13 +27,14 @@ from spanproof.protocols import Node
 from spanproof.simulation.draws import Delay, Outcomes, outcomes_of
 from spanproof.simulation.faults import PPM
 from spanproof.simulation.host import TIMER, origin_ns
+from spanproof.simulation.readings import uses_of
 from spanproof.simulation.setup import Setup
-from spanproof.simulation.snapshots import frozen
-from spanproof.simulation.states import CRASH, DOWN, Collect, Machines, Outcome
+from spanproof.simulation.states import CRASH, DOWN, Collect, Machines, Outcome, whole_disk
 
 TICKS_MAX: Final = 1000  # in the delay of a message
 _PARTS_MAX: Final = 20  # into which a default tick divides the shorter of a timer and the delay
 _ROOTS_MAX: Final = 4096
+_LEAPS_MAX: Final = 8  # of one clock within a tick
 
 
 class Timing(NamedTuple):
@@ -45,10 +47,15 @@ class Timing(NamedTuple):
 
 
 class Grid(NamedTuple):
-    """How time is represented, which depends on what the nodes turn out to do."""
+    """How time is represented, which depends on what the nodes turn out to do.
+
+    `is_divided`: the tick is a part of what the durations need, so that a reading just after one
+    of them is like the reading at the next tick.
+    """
 
     tick_ns: int
     reads_clocks: bool = False
+    is_divided: bool = False
 
 
 class RegridError(Exception):
@@ -60,22 +67,25 @@ class RegridError(Exception):
 
 
 class _Window(NamedTuple):
-    """The ticks until a timer may and must fire. If clocks are read, also when it is due."""
+    """The ticks until a timer may and must fire. If clocks are read, also when it is first
+    due, and whether that is its only time."""
 
     may: int
     must: int
     due_ns: int = 0
+    is_exact: bool = True
 
 
 class _Timed(NamedTuple):
     """`now_ns`: what a clock that is read shows. It is ahead of the `ticks` after a timer that was
-    due within the current tick."""
+    due within the current tick, and after each of `n_leaps` to where a comparison changes."""
 
     local: int
     windows: tuple[_Window, ...] = ()
     ticks: int = 0
     now_ns: int = 0
     drift_ppm: int = 0
+    n_leaps: int = 0
 
 
 def real_ns(local_ns: int, drift_ppm: int) -> int:
@@ -84,13 +94,16 @@ def real_ns(local_ns: int, drift_ppm: int) -> int:
 
 
 class TimedSystem:
-    """`starts`: for each root, the outcome of each node's start. `is_sample`: as in `Outcomes`."""
+    """`starts`: for each root, the outcome of each node's start. `is_sample`: as in `Outcomes`.
+    `is_opaque`: as in `Uses`."""
 
     def __init__(
         self, setup: Setup, timing: Timing, grid: Grid, *, crashes: int, stops: int
     ) -> None:
-        self.machines = Machines(setup, (lambda _node, disk: frozen(disk)) if crashes else None)
+        self.machines = Machines(setup, whole_disk if crashes else None)
         self.timing, self.grid, self.is_sample = timing, grid, False
+        self.is_opaque = False
+        self._changes: dict[tuple[int, ...], list[int]] = {}
         self.lifetime = -(-timing.delay_ns // grid.tick_ns)
         self.timer_moves: list[tuple[int, ...]] = [()]
         self._locals = [_Timed(DOWN)]
@@ -116,16 +129,22 @@ class TimedSystem:
         """The drift of a clock that is read, in parts per million."""
         return self._locals[local].drift_ppm
 
+    def reading_time_ns(self, local: int) -> int:
+        """When a clock that is read shows what it does in this local state; otherwise 0."""
+        untimed, _windows, _ticks, now_ns, drift_ppm, _n_leaps = self._locals[local]
+        if local == DOWN or not self.grid.reads_clocks:
+            return 0
+        return real_ns(now_ns - origin_ns(self.machines.locals[untimed].node.id), drift_ppm)
+
     def aged(self, local: int) -> int | None:
         """The local state a tick later, or None if a timer must fire first."""
-        untimed, windows, ticks, now_ns, drift_ppm = self._locals[local]
+        untimed, windows, ticks, now_ns, drift_ppm, _n_leaps = self._locals[local]
         if any(window.must == 0 for window in windows):
             return None
-        later = tuple(_Window(max(may - 1, 0), must - 1, due_ns) for may, must, due_ns in windows)
+        later = tuple(_Window(max(each.may - 1, 0), each.must - 1, *each[2:]) for each in windows)
         if self.grid.reads_clocks and local != DOWN:
             ticks += 1
-            elapsed_ns = ticks * self.grid.tick_ns * (PPM + drift_ppm) // PPM
-            now_ns = max(now_ns, origin_ns(self.machines.locals[untimed].node.id) + elapsed_ns)
+            now_ns = max(now_ns, self._next_reading(self._locals[local]))
         return self._number(_Timed(untimed, later, ticks, now_ns, drift_ppm))
 
     def outcomes(self, local: int, move: int) -> list[Outcome]:
@@ -136,17 +155,72 @@ class TimedSystem:
         if source == TIMER:
             window = old.windows[self.machines.timer_moves[old.local].index(move)]
             old = old._replace(now_ns=max(old.now_ns, window.due_ns))
+        readings, timed = [old], []
+        for at in readings:
+            found = self._untimed_outcomes(at, move)
+            for outcome in found.each:
+                after = self._with_time(at, outcome)
+                before = local if at is old else self._number(at)
+                if after[:3] != (before, (), ()) or source == CRASH:
+                    timed.append(after)
+            for now_ns in self._other_readings(at, move, found) if found.reads_clock else ():
+                later = old._replace(now_ns=now_ns, n_leaps=old.n_leaps + 1)
+                if old.n_leaps == _LEAPS_MAX:
+                    self.is_opaque = True
+                elif later not in readings:
+                    readings.append(later)
+        return timed
+
+    def _next_reading(self, local: _Timed) -> int:
+        elapsed_ns = (local.ticks + 1) * self.grid.tick_ns * (PPM + local.drift_ppm) // PPM
+        return origin_ns(self.machines.locals[local.local].node.id) + elapsed_ns
+
+    def _other_readings(self, old: _Timed, move: int, found: Outcomes) -> list[int]:
+        """Those before the next tick at which the step decides otherwise. Raises RegridError."""
+        span_ns = self._next_reading(old) - old.now_ns
+        key = (old.local, move, old.now_ns, span_ns)
+        if key not in self._changes:
+            step = partial(self.machines.step, old.local, move)
+            self._changes[key] = self._probe(step, old.now_ns, max(span_ns, 0), found)
+        if self.machines.moves[move].source == TIMER:
+            window = old.windows[self.machines.timer_moves[old.local].index(move)]
+            if window.is_exact:
+                return []
+        return [old.now_ns + later_ns for later_ns in self._changes[key]]
+
+    def _probe(
+        self, step: Callable[[Collect], Outcome], now_ns: int, span_ns: int, found: Outcomes
+    ) -> list[int]:
+        uses = [uses_of(step, now_ns, span_ns, each.draws) for each in found.each]
+        self.is_opaque |= any(each.is_opaque for each in uses)
+        changes = sorted({later_ns for each in uses for later_ns in each.changes_ns})
+        grid = self.grid
+        if self.timing.drift_ppm or self.timing.tick_ns or span_ns != grid.tick_ns:
+            return [later_ns for later_ns in changes if later_ns < span_ns]
+        durations = [later_ns - later_ns % 2 for later_ns in changes]  # 1 ns more, if it is strict
+        tick_ns = grid.tick_ns
+        for duration_ns in durations + sorted(ns for each in uses for ns in each.added_ns):
+            tick_ns = self._finer(tick_ns, duration_ns)
+        if tick_ns != grid.tick_ns:
+            raise RegridError(Grid(tick_ns, reads_clocks=True))
+        if grid.is_divided and any(duration_ns % tick_ns for duration_ns in durations):
+            raise RegridError(grid._replace(is_divided=False))
+        return [later_ns for later_ns in changes if grid.is_divided < later_ns < span_ns]
+
+    def _untimed_outcomes(self, old: _Timed, move: int) -> Outcomes:
         key, now_ns = (old.local, move), old.now_ns
         found = self._untimed.get(key) or self._untimed.get((*key, now_ns))
         if found is None:
             found = self._run(partial(self.machines.step, *key), now_ns)
             self._untimed[(*key, now_ns) if found.reads_clock else key] = found
-        timed = [self._with_time(old, outcome) for outcome in found.each]
-        return [each for each in timed if each[:3] != (local, (), ()) or source == CRASH]
+        return found
 
     def _starts(self, node: int) -> list[Outcome]:
         most = self.timing.drift_ppm if self.grid.reads_clocks else 0
-        found = self._run(partial(self.machines.start, node), origin_ns(node))
+        start = partial(self.machines.start, node)
+        found = self._run(start, origin_ns(node))
+        if found.reads_clock:
+            self._probe(start, origin_ns(node), self.grid.tick_ns, found)
         return [
             self._with_time(_Timed(DOWN, now_ns=origin_ns(node), drift_ppm=drift_ppm), outcome)
             for drift_ppm in sorted({-most, most})
@@ -169,7 +243,7 @@ class TimedSystem:
             for duration_ns in (delay.base_ns, delay.base_ns + widest_ns):
                 grid = grid._replace(tick_ns=self._finer(grid.tick_ns, duration_ns))
         if grid != self.grid:
-            raise RegridError(grid)
+            raise RegridError(grid._replace(is_divided=False))
         return found
 
     def _finer(self, tick_ns: int, duration_ns: int) -> int:
@@ -193,8 +267,9 @@ class TimedSystem:
         slow_ppm, fast_ppm, due_ns = -self.timing.drift_ppm, self.timing.drift_ppm, 0
         if self.grid.reads_clocks:
             slow_ppm, fast_ppm, due_ns = local.drift_ppm, local.drift_ppm, local.now_ns + least_ns
+        is_exact = least_ns == most_ns or not self.grid.reads_clocks
         may = least_ns * PPM // (PPM + fast_ppm) // tick_ns
-        return _Window(may, -(-real_ns(most_ns, slow_ppm) // tick_ns), due_ns)
+        return _Window(may, -(-real_ns(most_ns, slow_ppm) // tick_ns), due_ns, is_exact)
 
     def _number(self, local: _Timed) -> int:
         if local.local == DOWN:

@@ -47,7 +47,7 @@ class _ValueNeededError(Exception):
 
 
 class _Symbol:
-    """A `Delay` that can be added to and multiplied by integers."""
+    """A `Delay` that can be added to and multiplied by whole numbers."""
 
     __slots__ = ("_io", "delay")
 
@@ -55,8 +55,9 @@ class _Symbol:
         self.delay, self._io = delay, io
 
     def _linear(self, factor: Any, addend: Any) -> _Symbol:
-        if type(factor) is not int or type(addend) is not int:
+        if not all(type(each) in (int, float) and each % 1 == 0 for each in (factor, addend)):
             self._refuse()
+        factor, addend = int(factor), int(addend)
         base_ns, scale, draw, n = self.delay
         return _Symbol(Delay(base_ns * factor + addend, scale * factor, draw, n), self._io)
 

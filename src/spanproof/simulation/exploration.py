@@ -2,22 +2,25 @@
 
 Sound and complete within its bounds. *Always* must hold in every state, *sometimes* in one.
 *Eventually* fails on a fair run that never gets there. This module holds the question and the
-answer, and repeats the `search` until the assumptions of `reduction` or `clocks` are met.
+answer, and repeats the `search` until the assumptions of `reduction`, `twins` or `clocks` hold.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Final
 
 from spanproof.errors import UsageError
 from spanproof.simulation.bounds import STATES_MAX, Bounds, Counterexample, Exploration
 from spanproof.simulation.clocks import TICKS_MAX, Grid, RegridError, TimedSystem, Timing
+from spanproof.simulation.outside import Outside
 from spanproof.simulation.reduction import Reduction
 from spanproof.simulation.search import Search
 from spanproof.simulation.setup import Setup
 from spanproof.simulation.states import System
 from spanproof.simulation.timed_search import TimedSearch
+from spanproof.simulation.twins import compare_twins
 from spanproof.simulation.views import Goal, Views
 
 __all__ = ["STATES_MAX", "Bounds", "Counterexample", "Exploration", "explored"]
@@ -31,22 +34,56 @@ def explored(setup: Setup, bounds: Bounds, progress: Callable[[int], None]) -> E
     space = setup.protocol.space
     goals = [Goal("sometimes", *each, sought=True) for each in space.sometimes.items()]
     goals += [Goal("always", *each, sought=False) for each in space.always.items()]
+    outside = Outside(setup)
     if bounds.timing:
-        return _explore_with_clocks(setup, bounds, bounds.timing, goals, progress)
-    system = System(
-        setup, crashes=bounds.crashes, stops=bounds.stops, duplicating=bounds.is_duplicating
-    )
+        found = _explore_with_clocks(setup, bounds, bounds.timing, goals, progress)
+    else:
+        found = _explore_without_clocks(setup, bounds, goals, progress)
+    found.changed_outside = outside.find_change()
+    return found
+
+
+def _explore_without_clocks(
+    setup: Setup, bounds: Bounds, goals: list[Goal], progress: Callable[[int], None]
+) -> Exploration:
+    keeps_details = keeps_disks = False
+    while True:
+        system = System(
+            setup,
+            crashes=bounds.crashes,
+            stops=bounds.stops,
+            duplicating=bounds.is_duplicating,
+            keeps_details=keeps_details,
+            keeps_disks=keeps_disks,
+        )
+        search, found = _search(system, bounds, goals, progress)
+        if not (found.finished or found.counterexample):
+            return found
+        twins = compare_twins(system, partial(search.seen_by_all, goals))
+        is_finer = (twins.details_matter > keeps_details) or (twins.disks_matter > keeps_disks)
+        if not is_finer:
+            found.n_records = twins.n_records
+            search.check_eventually()
+            return found
+        keeps_details |= twins.details_matter
+        keeps_disks |= twins.disks_matter
+        del search  # before the next one takes its memory
+
+
+def _search(
+    system: System, bounds: Bounds, goals: list[Goal], progress: Callable[[int], None]
+) -> tuple[Search, Exploration]:
     views, reduction = Views(system, goals), None
     if bounds.reduce and not bounds.symmetry:
-        reduction = Reduction(system, views, postpones=not obstacle_to_reordering(setup, bounds))
+        postpones = not obstacle_to_reordering(system.setup, bounds)
+        reduction = Reduction(system, views, postpones=postpones)
     reached: set[str] = set()
     while True:
         search = Search(system, bounds, views, reduction, progress)
         found = search.run()
         found.reached = reached = reached | found.reached
         if not (reduction and found.finished) or reduction.confirm():
-            search.check_eventually()
-            return found
+            return search, found
         del search  # before the next one takes its memory
 
 
@@ -81,4 +118,5 @@ def _explore_with_clocks(
         is_open = found.unconfirmed and not found.counterexample and found.n_states <= bounds.states
         if not (is_open and parts and n_refinements):
             return found
-        grid, n_refinements = grid._replace(tick_ns=grid.tick_ns // parts[0]), n_refinements - 1
+        grid = grid._replace(tick_ns=grid.tick_ns // parts[0], is_divided=True)
+        n_refinements -= 1

@@ -15,11 +15,24 @@ from spanproof.simulation.world import World
 def is_reached(world: World) -> bool | None:
     """True if a state of the run has the goal. False if none has, and the run has ended or is in a
     fair cycle. None if it could go on."""
+    reached = _is_reached(world, exactly=True)
+    return _is_reached(world, exactly=False) if reached is None else reached
+
+
+def _is_reached(world: World, *, exactly: bool) -> bool | None:
+    """Unless `exactly`, a cycle may end in a twin of its first state."""
     setup, claim = world.setup, world.setup.explored
     assert claim is not None
     space = setup.protocol.space
     duplicating = claim.network == "duplicating"
-    system = System(setup, crashes=claim.crashes, stops=claim.stops, duplicating=duplicating)
+    system = System(
+        setup,
+        crashes=claim.crashes,
+        stops=claim.stops,
+        duplicating=duplicating,
+        keeps_details=exactly,
+        keeps_disks=exactly,
+    )
     left = [_key(step) for step in steps_of(world, through_calm=True)]
     states, moves = [system.initial], []
     while left:

@@ -25,6 +25,7 @@ from spanproof.simulation.views import Goal, Views
 
 BATCH_STATES: Final = 4096
 NO_PARENT: Final = -1
+_CHAIN_MIN: Final = 100  # steps
 
 
 class Search:
@@ -68,6 +69,18 @@ class Search:
             self._progress(found.n_states)
         found.finished = not self._is_stopped
         return found
+
+    def seen_by_all(self, goals: list[Goal]) -> Views:
+        """Views of all visited states, by these goals and the *eventually* properties."""
+        later = [Goal("eventually", *each, sought=True) for each in self._eventually.items()]
+        views, n_states = Views(self._model, goals + later), self._found.n_states
+        n_names = -1
+        while n_names < views.n_names:  # after a new name, it has forgotten the earlier views
+            n_names = views.n_names
+            for first in range(0, n_states, BATCH_STATES):
+                last = min(first + BATCH_STATES, n_states)
+                views.numbers(self._states.heads(first, last, self._n_head))
+        return views
 
     def check_eventually(self) -> None:
         """Add a counterexample to what `run` returned, if it finished and there is one."""
@@ -158,6 +171,10 @@ class Search:
         """Look for the goals in these new states. Returns where the search ends, or `end`."""
         if first == end or not self._views.goals:
             return end
+        if self._is_chain(end - first):
+            start = self._states.starts[first]
+            if self._views.misses(self._states.words[start : start + self._n_head].tolist()):
+                return end
         heads = self._states.heads(first, end, self._n_head)
         for nth, hits in self._views.hits(heads):
             if first + nth >= end:
@@ -171,6 +188,10 @@ class Search:
                 if self._meet(goal, first + nth):
                     end = self._stop_after(first + nth, first)
         return end
+
+    def _is_chain(self, n_new: int) -> bool:
+        """Whether views cost more than they save. A reduction needs the names that they record."""
+        return n_new == 1 and self._found.depth > _CHAIN_MIN and not self._bounds.reduce
 
     def _meet(self, goal: Goal, state: int) -> bool:
         """Record that a state meets the goal. Returns whether that ends the search."""

@@ -3,12 +3,25 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Container, Hashable, Sequence
+from contextlib import suppress
 from copy import deepcopy
+from dataclasses import is_dataclass
 from enum import Enum
-from functools import cache, lru_cache
-from types import FunctionType, MemberDescriptorType, MethodType
+from functools import cache, lru_cache, partial
+from logging import Logger
+from random import Random
+from types import (
+    BuiltinMethodType,
+    CellType,
+    FunctionType,
+    MemberDescriptorType,
+    MethodType,
+    ModuleType,
+)
 from typing import Any, Final, NamedTuple
+
+from spanproof.protocols import Node
 
 SHARED: Final = ("cluster", "settings")
 _CLASSES_MAX: Final = 1024
@@ -25,14 +38,45 @@ class _Named(NamedTuple):
     node: int
 
 
+class Handle:
+    """An `io`. A node may keep it, so the node's copy gets the one of its own step."""
+
+    def __deepcopy__(self, copies: dict[int, Any]) -> Any:
+        return copies.get(id(Handle), self)
+
+
+class Aside:
+    """What `frozen` meets besides the snapshot.
+
+    `details` rarely matter, and are left out of it: the order of each dictionary, and attributes
+    with the names in SHARED, unless their ids are `shared`. `callables` are for `copied_node`.
+    """
+
+    __slots__ = ("callables", "details", "entered", "shared")
+
+    def __init__(self, shared: Container[int] = ()) -> None:
+        self.shared = shared
+        self.details: list[Hashable] = []
+        self.callables: list[Any] = []
+        self.entered: list[Any] = []
+
+
+_Freezer = Callable[[Any, Aside], Hashable]
 _ATOMS: Final = frozenset({int, bool, str, float, bytes, type(None)})
-_IMMUTABLE: Final = _ATOMS | {Id}
+_IMMUTABLE: Final = _ATOMS | {Id, ModuleType}
 
 
-def frozen(value: Any) -> Hashable:
+def frozen(value: Any, aside: Aside | None = None) -> Hashable:
     """A snapshot that is equal, and hashes alike, where the values are."""
     kind: Any = type(value)
-    return value if kind in _ATOMS else _freezer(kind)(value)
+    return value if kind in _ATOMS else _freezer(kind)(value, aside or Aside())
+
+
+def frozen_exactly(value: Any, shared: Container[int] = ()) -> Hashable:
+    """A snapshot with the details of `Aside`."""
+    aside = Aside(shared)
+    snapshot = frozen(value, aside)
+    return (snapshot, tuple(aside.details)) if aside.details else snapshot
 
 
 def attributes(value: Any) -> dict[str, Any]:
@@ -83,6 +127,27 @@ def copied(value: Any, copies: dict[int, Any]) -> Any:
     return new
 
 
+def copied_node(node: Any, callables: Sequence[Any], copies: dict[int, Any]) -> Any:
+    """A copy whose `callables` act on the copy. `deepcopy` would leave them with the original."""
+    functions = {id(each): each for each in callables if isinstance(each, FunctionType)}
+    for key, old in functions.items():
+        cells = tuple(copies.setdefault(id(cell), CellType()) for cell in old.__closure__ or ())
+        copies[key] = FunctionType(old.__code__, old.__globals__, old.__name__, None, cells)
+        copies[key].__qualname__ = old.__qualname__
+        vars(copies[key]).update(vars(old))
+    for old in callables:
+        if isinstance(old, BuiltinMethodType) and old.__self__ is not None:
+            copies[id(old)] = getattr(copied(old.__self__, copies), old.__name__)
+    new = copied(node, copies)
+    for key, old in functions.items():
+        function = copies[key]
+        function.__defaults__ = copied(old.__defaults__, copies)
+        function.__kwdefaults__ = copied(old.__kwdefaults__, copies)
+        for nth, contents in _captured(old).items():
+            function.__closure__[nth].cell_contents = copied(contents, copies)
+    return new
+
+
 def _is_immutable(value: Any) -> bool:
     if type(value) in _IMMUTABLE:
         return True
@@ -113,37 +178,100 @@ def _slots(kind: type) -> tuple[str, ...]:
     )
 
 
+def _sequence(value: Any, aside: Aside) -> Hashable:
+    name = type(value).__name__
+    return (name, *[each if type(each) in _ATOMS else frozen(each, aside) for each in value])
+
+
+def _set(value: Any, aside: Aside) -> Hashable:
+    return frozenset([each if type(each) in _ATOMS else frozen(each, aside) for each in value])
+
+
+def _mapping(value: Any, aside: Aside) -> Hashable:
+    items = [(frozen(key, aside), frozen(each, aside)) for key, each in value.items()]
+    if len(items) > 1:
+        aside.details.append(tuple([key for key, _each in items]))
+    return frozenset(items)
+
+
+def _instance(value: Any, aside: Aside) -> Hashable:
+    held = []
+    for key, each in attributes(value).items():
+        if key not in SHARED:
+            held.append((key, each if type(each) in _ATOMS else frozen(each, aside)))
+        elif id(each) not in aside.shared:
+            aside.details.append((key, frozen(each, aside)))
+    return type(value).__name__, frozenset(held)
+
+
+def _callable(value: Any, aside: Aside) -> Hashable:
+    """Its code, and what it is bound to or has captured."""
+    name: Hashable
+    if isinstance(value, FunctionType):
+        name = (value.__qualname__, value.__code__.co_firstlineno, value.__code__.co_code)
+        held = [*_captured(value).values(), value.__defaults__, value.__kwdefaults__]
+        held += [each for each in value.__code__.co_consts if type(each) in _ATOMS]
+        held += value.__code__.co_names
+        is_bound = bool(value.__closure__ or value.__defaults__ or value.__kwdefaults__)
+    else:
+        is_bound = isinstance(value, BuiltinMethodType)
+        name, held = value.__name__ if is_bound else value.__func__, [value.__self__]
+    if value in aside.entered:
+        return name
+    aside.callables += [value] * is_bound
+    aside.entered.append(value)
+    parts = [each for each in held if not isinstance(each, Node) and id(each) not in aside.shared]
+    snapshot = name, frozen(parts, aside)
+    aside.entered.pop()
+    return snapshot
+
+
+def _captured(function: FunctionType) -> dict[int, Any]:
+    """The contents of its cells that are not empty, by their position."""
+    contents = {}
+    for nth, cell in enumerate(function.__closure__ or ()):
+        with suppress(ValueError):
+            contents[nth] = cell.cell_contents
+    return contents
+
+
+def _itself(value: Any, _aside: Aside) -> Hashable:
+    itself: Hashable = value
+    return itself
+
+
+@cache
+def _named(node: int) -> _Named:
+    return _Named(int(node))
+
+
 @lru_cache(_CLASSES_MAX)
-def _freezer(kind: Any) -> Callable[[Any], Hashable]:
-    name = kind.__name__
-
-    def sequence(value: Any) -> Hashable:
-        return (name, *[each if type(each) in _ATOMS else frozen(each) for each in value])
-
-    def mapping(value: Any) -> Hashable:
-        return frozenset([(frozen(key), frozen(each)) for key, each in value.items()])
-
-    def instance(value: Any) -> Hashable:
-        held = [
-            (key, each if type(each) in _ATOMS else frozen(each))
-            for key, each in attributes(value).items()
-            if key not in SHARED
-        ]
-        return name, frozenset(held)
-
-    freezers: tuple[tuple[Any, Callable[[Any], Hashable]], ...] = (
-        (Id, cache(lambda value: _Named(int(value)))),
-        (list | tuple | deque, sequence),
-        (set | frozenset, lambda value: frozenset(map(frozen, value))),
-        (dict, mapping),
-        (int | float | str | bytes | Enum | type, lambda value: value),
-        (MethodType, lambda value: frozen(value.__func__)),
-        (FunctionType, lambda value: (name, value.__qualname__, value.__code__.co_firstlineno)),
+def _freezer(kind: Any) -> _Freezer:
+    containers: tuple[tuple[Any, _Freezer], ...] = (
+        (list | tuple | deque | bytearray, _sequence),
+        (set | frozenset, _set),
+        (dict, _mapping),
+        (
+            partial | Random | BaseException,
+            lambda each, aside: frozen(each.__reduce__(), aside),
+        ),
     )
-    for base, freezer in freezers:
+    for base, contents in containers:
+        if issubclass(kind, base):
+            return partial(_with_attributes, contents) if kind.__dictoffset__ else contents
+    others: tuple[tuple[Any, _Freezer], ...] = (
+        (Id, lambda value, _aside: _named(value)),
+        (int | float | str | bytes | Enum | type | ModuleType | Logger, _itself),
+        (MethodType | BuiltinMethodType | FunctionType, _callable),
+        (Handle, lambda _value, _aside: "io"),
+    )
+    for base, freezer in others:
         if issubclass(kind, base):
             return freezer
-    has_no_value = kind.__hash__ in (None, object.__hash__)
-    if kind.__dictoffset__ or (_slots(kind) and has_no_value):
-        return instance
-    return lambda value: value
+    has_no_value = kind.__hash__ in (None, object.__hash__) or is_dataclass(kind)
+    return _instance if kind.__dictoffset__ or (_slots(kind) and has_no_value) else _itself
+
+
+def _with_attributes(contents: _Freezer, value: Any, aside: Aside) -> Hashable:
+    snapshot = contents(value, aside)
+    return (snapshot, _instance(value, aside)) if vars(value) else snapshot

@@ -18,7 +18,15 @@ from spanproof.simulation.faults import Fault
 from spanproof.simulation.host import REQUEST, TIMER
 from spanproof.simulation.schedules import Step
 from spanproof.simulation.setup import Setup
-from spanproof.simulation.snapshots import Id, copied, frozen
+from spanproof.simulation.snapshots import (
+    Aside,
+    Handle,
+    Id,
+    copied,
+    copied_node,
+    frozen,
+    frozen_exactly,
+)
 from spanproof.simulation.world import LOCAL_MAX
 
 State = tuple[tuple[int, ...], tuple[int, ...], int, int, Hashable]
@@ -30,6 +38,14 @@ class Local(NamedTuple):
     node: Any
     timers: tuple[str, ...]
     disk: tuple[Hashable, ...]
+
+
+class Twin(NamedTuple):
+    """A local state that counts as number `local`. Without other details, its disk differs."""
+
+    local: int
+    state: Local
+    has_other_details: bool
 
 
 class Move(NamedTuple):
@@ -50,7 +66,7 @@ class Move(NamedTuple):
         return [Step(kind, node, type(self.what).__name__, int(self.source), message=self.what)]
 
 
-class Collector:
+class Collector(Handle):
     """`Effects` that keep what a step did."""
 
     now = 0
@@ -86,6 +102,9 @@ class Collector:
 
     attest = note
 
+    def finish(self) -> None:
+        """Called when the node's code has returned."""
+
 
 class Outcome(NamedTuple):
     """What a move did to its node. With clocks, also the timers that are set afterwards, each with
@@ -99,6 +118,12 @@ class Outcome(NamedTuple):
 
 
 Collect = Callable[[Local], Collector]
+DiskKey = Callable[[int, tuple[Hashable, ...]], Hashable]
+
+
+def whole_disk(_node: int, records: tuple[Hashable, ...]) -> Hashable:
+    """The `DiskKey` that distinguishes all disks."""
+    return frozen_exactly(records)
 
 
 class Machines:
@@ -106,13 +131,19 @@ class Machines:
     `snapshots` and `keys` identify the first two. The first moves are each node's crash, and then
     each node's stop.
 
-    `disk_key(node, records)` is what distinguishes disks. Without it, no disk is kept.
+    `disk_key(node, records)` is what distinguishes disks. Without it, no disk is kept. Unless it
+    `keeps_details`, those of `snapshots.Aside` do not distinguish nodes. `twins` are the local
+    states that were given the number of one with other details or another disk.
     """
 
     def __init__(
-        self, setup: Setup, disk_key: Callable[[int, tuple[Hashable, ...]], Hashable] | None
+        self, setup: Setup, disk_key: DiskKey | None, *, keeps_details: bool = True
     ) -> None:
-        self.setup, self._disk_key = setup, disk_key
+        self.setup, self._disk_key, self._keeps_details = setup, disk_key, keeps_details
+        self.twins: list[Twin] = []
+        self._callables: dict[int, list[Any]] = {}  # by the id of a node that is kept
+        self._variants: set[Hashable] = set()
+        self._details: list[Hashable] = [()]
         self.ids = tuple(map(Id, setup.ids))
         self.place: dict[int, int] = {node: place for place, node in enumerate(self.ids)}
         self.locals = [Local(None, (), ())]
@@ -123,14 +154,14 @@ class Machines:
         self.memories: list[Hashable] = []
         self._memory_numbers: dict[Hashable, int] = {}
         self._numbers: dict[Hashable, int] = {}
-        self._shared = {id(each): each for each in (self.ids, setup.settings)}
+        self.shared = {id(each): each for each in (self.ids, setup.settings)}
         for kind in (CRASH, STOP):
             for node in self.ids:
                 self.number(Move(node, kind, None))
 
     def number(self, move: Move) -> int:
         """The move's index in `moves`."""
-        key = frozen(move)
+        key = frozen_exactly(move, self.shared)
         number = self._numbers.setdefault(key, len(self.moves))
         if number == len(self.moves):
             self.moves.append(move)
@@ -156,24 +187,36 @@ class Machines:
 
     def start(self, node: int, collect: Collect = Collector) -> Outcome:
         """Run a node's `on_start`."""
-        return self._run(Local(self.new_node(node), (), ()), collect, "on_start")
+        return self._run(self.new_node(node), collect(Local(None, (), ())), "on_start")
 
     def step(self, local: int, move: int, collect: Collect = Collector) -> Outcome:
         """Run the move's handler on a copy of the node, which must be up."""
+        return self.step_from(self.locals[local], move, collect)
+
+    def step_from(self, old: Local, move: int, collect: Collect = Collector) -> Outcome:
+        """As `step`, from a local state that need not have a number of its own."""
         node, source, what = self.moves[move]
-        old = self.locals[local]
         if source == STOP:
             return Outcome(DOWN, (), ())
         if source == CRASH:
-            fresh = Local(self.new_node(node), (), old.disk)
-            return self._run(fresh, collect, "on_recover", old.disk)
+            io = collect(Local(None, (), old.disk))
+            return self._run(self.new_node(node), io, "on_recover", copied(old.disk, {}))
         timers = old.timers
         if source == TIMER:
             timers = tuple(name for name in timers if name != what)
-        copy = Local(copied(old.node, self._shared.copy()), timers, old.disk)
+        io = collect(Local(None, timers, old.disk))
+        try:
+            callables = self._callables.get(id(old.node), ())
+            copy = copied_node(old.node, callables, {**self.shared, id(Handle): io})
+        except TypeError as error:
+            raise UsageError(
+                f"the state of node {node} cannot be copied: {error}",
+                "keep no generators, locks or files in a node",
+            ) from error
+        what = copied(what, self.shared.copy())  # the handler may change it
         if source >= 0:
-            return self._run(copy, collect, "on_message", source, what)
-        return self._run(copy, collect, "on_timer" if source == TIMER else "on_request", what)
+            return self._run(copy, io, "on_message", source, what)
+        return self._run(copy, io, "on_timer" if source == TIMER else "on_request", what)
 
     def requests(self) -> list[int]:
         """The moves of the clients' requests. Raises UsageError."""
@@ -203,8 +246,8 @@ class Machines:
         flying = sorted([*requests, *(move for start in starts for move in start.sent)])
         return tuple(start.local for start in starts), tuple(flying), crashes, stops, memory
 
-    def _run(self, local: Local, collect: Collect, handler: str, *arguments: Any) -> Outcome:
-        node, io, sent = local.node, collect(local), []
+    def _run(self, node: Any, io: Collector, handler: str, *arguments: Any) -> Outcome:
+        sent = []
         getattr(node, handler)(io, *arguments)
         for nth, (to, message) in enumerate(io.sent):  # it grows as the node answers itself
             if to not in self.place or nth > LOCAL_MAX:
@@ -218,6 +261,7 @@ class Machines:
                 node.on_message(io, node.id, message)
             else:
                 sent.append(Move(self.ids[self.place[to]], node.id, message))
+        io.finish()
         try:
             numbers = tuple(map(self.number, sent))
             after = self._local(node, tuple(io.timers), tuple(io.disk))
@@ -232,10 +276,24 @@ class Machines:
 
     def _local(self, node: Any, timers: tuple[str, ...], disk: tuple[Hashable, ...]) -> int:
         on_disk = self._disk_key(node.id, disk) if self._disk_key else None
-        snapshot = (frozen(node), frozenset(timers), on_disk)
+        aside = Aside(self.shared)
+        snapshot: tuple[Hashable, ...] = (frozen(node, aside), frozenset(timers), on_disk)
+        details = tuple(aside.details)
+        if details and self._keeps_details:
+            snapshot += (details,)
         number = self._numbers.setdefault(snapshot, len(self.locals))
+        state = Local(node, timers, disk if self._disk_key else ())
+        self._callables.pop(id(node), None)  # of a node that was discarded
+        if aside.callables:
+            self._callables[id(node)] = aside.callables
+        if details or self._disk_key or (number < len(self.locals) and self._details[number]):
+            variant = (number, details, frozen_exactly(state.disk))
+            if variant not in self._variants and number < len(self.locals):
+                self.twins.append(Twin(number, state, details != self._details[number]))
+            self._variants.add(variant)
         if number == len(self.locals):
-            self.locals.append(Local(node, timers, disk if self._disk_key else ()))
+            self.locals.append(state)
+            self._details.append(details)
             self.snapshots.append(snapshot)
             self.timer_moves.append(
                 tuple(self.number(Move(node.id, TIMER, name)) for name in timers)
@@ -244,12 +302,25 @@ class Machines:
 
 
 class System(Machines):
-    """The transition system without clocks. `roots` has its one first state."""
+    """The transition system without clocks. `roots` has its one first state.
+
+    Unless it `keeps_disks`, a disk counts by what a restart would make of it.
+    """
 
     lifetime = 0  # of a message, in ticks
 
-    def __init__(self, setup: Setup, *, crashes: int, stops: int, duplicating: bool) -> None:
-        super().__init__(setup, self._recovery if crashes else None)
+    def __init__(
+        self,
+        setup: Setup,
+        *,
+        crashes: int,
+        stops: int,
+        duplicating: bool,
+        keeps_details: bool = False,
+        keeps_disks: bool = False,
+    ) -> None:
+        disk_key = whole_disk if keeps_disks else self._recovery
+        super().__init__(setup, disk_key if crashes else None, keeps_details=keeps_details)
         self.machines, self._duplicating = self, duplicating
         self._outcomes: dict[tuple[int, int], tuple[Outcome, ...]] = {}
         self._recoveries: dict[Hashable, Hashable] = {}
@@ -275,6 +346,13 @@ class System(Machines):
             self._outcomes[local, move] = found
         return found
 
+    def tried(self) -> dict[int, dict[int, Outcome]]:
+        """For each local state, the moves that `outcomes` has run, and what they did."""
+        tried: dict[int, dict[int, Outcome]] = {}
+        for (local, move), found in self._outcomes.items():
+            tried.setdefault(local, {})[move] = found[0] if found else Outcome(local, (), ())
+        return tried
+
     def successors(self, state: State) -> Iterator[tuple[int, State]]:
         """(move, next state) for each move that changes something, without bounds."""
         locals_, flying, crashes, stops, memory = state
@@ -294,10 +372,9 @@ class System(Machines):
                 yield move, (moved, network, *left, self.remember(memory, node, outcome))
 
     def _recovery(self, node: int, disk: tuple[Hashable, ...]) -> Hashable:
-        """A disk counts by what a restart would make of it."""
-        key = (node, frozen(disk))
+        key = (node, frozen_exactly(disk))
         if key not in self._recoveries:
             recovered, io = self.new_node(node), Collector(Local(None, (), disk))
-            recovered.on_recover(io, disk)
+            recovered.on_recover(io, copied(disk, {}))
             self._recoveries[key] = frozen((recovered, set(io.timers), io.sent, io.outputs))
         return self._recoveries[key]

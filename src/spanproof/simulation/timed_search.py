@@ -31,6 +31,7 @@ class TimedSearch(Search):
         """Check *always* and *sometimes*. Raises RegridError."""
         found = super().run()
         found.grid, found.is_sample = self._system.grid, self._system.is_sample
+        found.is_opaque = self._system.is_opaque
         found.unconfirmed = list(self._attempts)
         return found
 

@@ -19,8 +19,7 @@ from spanproof.simulation.faults import PPM
 from spanproof.simulation.host import START, TIMER
 from spanproof.simulation.schedules import Replay
 from spanproof.simulation.setup import Explored, Setup
-from spanproof.simulation.snapshots import frozen
-from spanproof.simulation.states import Machines, Move, Outcome
+from spanproof.simulation.states import Machines, Move, Outcome, whole_disk
 
 _DRIFTS_MAX: Final = 243  # combinations of the clocks' rates that are tried
 _ROUNDS_MAX: Final = 200  # of a sweep forwards and one backwards; a few are usual
@@ -55,6 +54,7 @@ def replays(system: TimedSystem, events: Sequence[Event], *, duplicating: bool) 
     if _earliest(fixed + _timer_bounds(timers, fastest, slowest), [0] * len(events)) is None:
         return
     ticked = [event.ticks * system.grid.tick_ns for event in events]
+    read = [system.reading_time_ns(event.outcome.local) for event in events]
     rates = [list(dict.fromkeys((0, -timing.drift_ppm, timing.drift_ppm)))] * len(machines.ids)
     if system.grid.reads_clocks:
         rates = [[system.drift_of(start.outcome.local)] for start in events[: len(machines.ids)]]
@@ -63,7 +63,9 @@ def replays(system: TimedSystem, events: Sequence[Event], *, duplicating: bool) 
         bounds = fixed + _timer_bounds(timers, drift_of, drift_of)
         if (earliest := _earliest(bounds, [0] * len(events))) is None:
             continue
-        for times in filter(None, (_latest(bounds, ticked), _earliest(bounds, ticked), earliest)):
+        tried = [_latest(bounds, ticked), _earliest(bounds, ticked), earliest]
+        tried += [_earliest(bounds, read)] if any(read) else []
+        for times in filter(None, tried):
             draws = _draws(events, timers, times, drift_of)
             setup = replace(
                 machines.setup,
@@ -82,7 +84,7 @@ def replays(system: TimedSystem, events: Sequence[Event], *, duplicating: bool) 
 
 def needs_untimely_timer(setup: Setup, moves: Sequence[Move], *, duplicating: bool) -> bool:
     """Whether a run without clocks contradicts its timers' durations and the usual delay."""
-    machines = Machines(setup, lambda _node, disk: frozen(disk))
+    machines = Machines(setup, whole_disk)
     events, locals_ = [], dict[int, int]()
     for move in (*(Move(node, START, None) for node in machines.ids), *moves):
         number, run = -1, partial(machines.start, move.node)

@@ -10,13 +10,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
+from itertools import product
 from threading import RLock
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 
 from spanproof.simulation.rows import Column, Numbers, Rows, first_occurrences
-from spanproof.simulation.snapshots import SHARED, attributes, frozen
+from spanproof.simulation.snapshots import attributes, frozen_exactly
 from spanproof.simulation.successors import Model
 
 _PATCHING: Final = RLock()
@@ -40,10 +41,15 @@ class Views:
     def __init__(self, model: Model, goals: Iterable[Goal]) -> None:
         self._model, self.goals = model, list(goals)
         self._remembers = model.machines.setup.protocol.space.remember is not None
-        self._names: set[str] = {*SHARED, "__class__"}
+        self._names: set[str] = {"__class__"}
         self._reads_all = False
         self._classes: dict[type, None] = {}
         self._forget()
+
+    @property
+    def n_names(self) -> int:
+        """How many names the properties have read."""
+        return len(self._names)
 
     def drop(self, goal: Goal) -> None:
         """Stop looking for it."""
@@ -61,16 +67,52 @@ class Views:
 
         A row of `heads` is a state's memory and its local states.
         """
-        views = self._numbers(heads)
+        views = self.numbers(heads)
         for nth in self._is_hit.array[views].nonzero()[0].tolist():
             yield nth, self._hits[views[nth]]
 
+    def misses(self, head: list[int]) -> bool:
+        """Whether one state meets no goal. Quicker than `hits`, but it records nothing."""
+        answers = self._answers(self._model.nodes(head[1:]), head[0])
+        return answers == tuple(not goal.sought for goal in self.goals)
+
     def are_hit(self, heads: Numbers) -> Numbers:
         """For each state, whether it meets a goal. Raises what a property raises."""
-        views = self._numbers(heads)
+        views = self.numbers(heads)
         if self._error:
             raise self._error
         return self._is_hit.array[views]
+
+    def can_tell_apart(self, twins: Iterable[tuple[int, Any]]) -> bool:
+        """Whether a goal may depend on which of these nodes stands in for its local state."""
+        self._project()
+        variants: dict[int, dict[int, Any]] = {}
+        for local, node in twins:
+            own, other = int(self._of_local.array[local]), self._projection(node)
+            if other != own:
+                variants.setdefault(own, {own: self._nodes[local]})[other] = node
+        if not variants:
+            return False
+        node_of = dict(zip(self._of_local.items.tolist(), self._nodes, strict=True))
+        rows = self._views.heads(0, self._views.size, 1 + len(self._model.machines.ids)).tolist()
+        n_names = len(self._names)
+        with _recording(() if self._reads_all else self._classes, self._names):
+            for memory, *row in rows:
+                choices = [
+                    variants[p].values() if p in variants else [node_of[p]] for p in row if p
+                ]
+                if any(len(each) > 1 for each in choices):
+                    answers = {self._answers(nodes, memory) for nodes in product(*choices)}
+                    if len(answers) > 1:
+                        return True
+        return len(self._names) > n_names
+
+    def _answers(self, nodes: Iterable[Any], memory: int) -> tuple[bool, ...] | None:
+        memories = [self._model.machines.memories[memory]] * self._remembers
+        try:
+            return tuple(bool(goal.test(list(nodes), *memories)) for goal in self.goals)
+        except Exception:  # noqa: BLE001 - the search raises it, if a run can get here
+            return None
 
     def _forget(self) -> None:
         self._views, self._of_local, self._is_hit = Rows(), Column(), Column()
@@ -92,12 +134,18 @@ class Views:
         if id(node) not in self._of_node:  # with clocks, many local states share a node
             self._classes[type(node)] = None
             held = attributes(node)
-            names = (held.keys() if self._reads_all else held.keys() & self._names) - set(SHARED)
-            key: Any = (type(node), frozenset([(name, frozen(held[name])) for name in names]))
+            names = held.keys() if self._reads_all else held.keys() & self._names
+            shared = self._model.machines.shared
+            values = [
+                (name, None if id(held[name]) in shared else (frozen_exactly(held[name], shared),))
+                for name in names
+            ]
+            key: Any = (type(node), frozenset(values))
             self._of_node[id(node)] = self._projections.setdefault(key, len(self._projections) + 1)
         return self._of_node[id(node)]
 
-    def _numbers(self, heads: Numbers) -> Numbers:
+    def numbers(self, heads: Numbers) -> Numbers:
+        """The number of each state's view. New views are evaluated."""
         starts = np.arange(0, heads.size + 1, heads.shape[1], dtype=np.int64)
         while True:
             self._project()
