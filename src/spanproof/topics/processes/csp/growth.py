@@ -28,6 +28,7 @@ from spanproof.topics.processes.refinement.prefixes import Growing, Unfolding
 _TERMS_MIN: Final = 10_000  # states that were evaluated
 _STATES_MIN: Final = 1_000_000  # packed states
 _ITEMS_MIN: Final = 250  # of a growing collection
+_NESTED_MIN: Final = 2_000  # states whose operators nest, which cost more
 
 _PATH_MAX: Final = 512  # states
 _PARTS_MAX: Final = 20_000  # of the states of one path
@@ -106,7 +107,7 @@ class Growth:
     def _find_endless(self, n_terms: int) -> str:
         n_states = self._system.n_states
         is_due = n_terms >= _TERMS_MIN or n_states >= _STATES_MIN
-        may_nest = n_states >= _TERMS_MIN
+        may_nest = n_states >= _NESTED_MIN
         if not (is_due or may_nest or (n_terms >= _ITEMS_MIN and self._holds_many_items())):
             return ""
         for path in self._paths():
