@@ -8,7 +8,7 @@ from typing import Final, TypeVar
 from spanproof.topics.processes.csp.terms import Term
 from spanproof.topics.processes.cspm.laziness import Sequence, Thunk, Value, Values, forced
 from spanproof.topics.processes.cspm.limits import Meter
-from spanproof.topics.processes.cspm.values import Map, Symbol, Tuple
+from spanproof.topics.processes.cspm.values import Described, Map, Symbol, Tuple
 
 T = TypeVar("T")
 
@@ -55,7 +55,10 @@ def _known(free: Values) -> Values | None:
 
 
 def _evaluated(free: Values) -> Values | None:
-    hash(values := tuple(map(forced, free)))
+    values = tuple(map(forced, free))
+    if any(isinstance(each, Described) and not each.is_listed for each in values):
+        return None
+    hash(values)
     return None if any(type(each) is Sequence and each.rest for each in values) else values
 
 
@@ -66,4 +69,6 @@ def _is_hashed(value: Value) -> bool:
         return all(map(_is_hashed, value))
     if kind is Tuple or kind is Map:
         return bool(value.hashed)
-    return kind in _SIMPLE or (value.is_hashed if kind is Sequence else isinstance(value, Term))
+    if kind is Sequence:
+        return bool(value.is_hashed)
+    return kind in _SIMPLE or isinstance(value, Term)

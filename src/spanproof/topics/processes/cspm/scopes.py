@@ -198,7 +198,9 @@ class Scope:
                 return code
             case Collection(bracket="<", statements=()) if not node.has_range:
                 return code
-            case Operation(_, "+" | "-", (left, Literal(_, int(right)))) if abs(right) < _SMALL:
+            case Operation(_, "+" | "-" | "%", (left, Literal(_, int(right)))) if (
+                0 < right < _SMALL
+            ):
                 if (index := self.local(left)) is not None:
                     return partial(_offset, code, index)
         return partial(Thunk, code)

@@ -153,6 +153,11 @@ class Described:
                 raise
         return self._listed
 
+    @property
+    def is_listed(self) -> bool:
+        """Whether `listed` has nothing more to do."""
+        return self._members is None
+
     def __contains__(self, value: Value) -> bool:
         return self._contains(value)
 
