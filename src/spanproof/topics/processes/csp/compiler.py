@@ -28,6 +28,7 @@ from spanproof.topics.processes.csp.watchdogs import watchdog
 from spanproof.topics.processes.lts.bounds import DEFAULT, BoundError, Bounds
 from spanproof.topics.processes.lts.process import Process
 from spanproof.topics.processes.lts.sources import ModelError
+from spanproof.topics.processes.refinement.prefixes import Unfolding
 
 _Answer = TypeVar("_Answer")
 _TURNS: Final = (
@@ -38,6 +39,8 @@ _TURNS: Final = (
 )
 _SEQUENTIAL_MAX: Final = 1_000  # states of a process without a network that lazynorm compresses
 _LAST_WORK: Final = 16  # transitions of leaves, for each state that the user allows
+_KEPT_MIN: Final = 20_000  # states of a space that is worth keeping for later questions
+_SAMPLE: Final = 17  # of so many interpreted states, one is searched for networks
 _NESTING_MAX: Final = 12  # compressions that start while another one explores
 _LAZY: Final = {"lazynorm": "normal", "lazyenumerate": "explicate"}
 
@@ -49,11 +52,13 @@ class Compiler:
     """
 
     def __init__(self, bounds: Bounds = DEFAULT, *, compress: bool = True) -> None:
-        self.bounds, self._compress = bounds, compress
+        self.bounds = bounds
         self._states = States(self._applied, bounds)
         self.semantics = Semantics(self._states, bounds)
-        self._kit = Toolkit(self.semantics, Offers(self.semantics), Shapes(self._states), bounds)
-        self._machines = Machines(self._kit, compress=compress)
+        self.offers = Offers(self.semantics)
+        kit = Toolkit(self.semantics, self.offers, Shapes(self._states), bounds)
+        self._machines = Machines(kit, compress=compress)
+        self._kept: dict[Term, _Attempts] = {}  # the oldest first
         self._compressing: list[Term] = []
 
     def ask(self, question: Callable[..., _Answer], *processes: tuple[Term, str]) -> _Answer:
@@ -62,19 +67,35 @@ class Compiler:
         It is asked again whenever a space gives way to a better one. Only the first process is
         given up for being infinite: a finite part of a specification may be enough.
         """
+        states = [(self._states.start(term), name) for term, name in processes]
         attempts = [
-            _Attempts(self._machines, self._states.start(term), name, stops=not place)
-            for place, (term, name) in enumerate(processes)
+            self._kept.pop(state)
+            if state in self._kept
+            else _Attempts(self._machines, state, name, stops=not place)
+            for place, (state, name) in enumerate(states)
         ]
         while True:
             try:
-                return question(*[attempt.space for attempt in attempts])
+                answer = question(*[attempt.space for attempt in attempts])
             except Restart as restart:
                 [attempt] = [a for a in attempts if a.space.system is restart.system]
                 attempt.restart(again=restart.again)
             except BoundError:
-                if not any([attempt.compress_further() for attempt in attempts]):
+                if self._kept:  # it may be their memory that is missing
+                    self._kept.clear()
+                elif not any(attempt.compress_further() for attempt in attempts):
                     raise
+            else:
+                self._keep(attempts)
+                return answer
+
+    def _keep(self, attempts: list[_Attempts]) -> None:
+        """Large spaces that are complete, since the next assertion is often of the same process."""
+        for attempt in attempts:
+            if _KEPT_MIN <= attempt.space.system.n_expanded == attempt.space.system.n_states:
+                self._kept[attempt.state] = attempt
+        while sum(kept.n_bytes for kept in self._kept.values()) > self.bounds.memory // 4:
+            del self._kept[next(iter(self._kept))]
 
     def machine(self, function: str, term: Term, name: str, budget: int = sys.maxsize) -> Machine:
         """A whole process, compressed. Raises ModelError and BoundError."""
@@ -124,12 +145,18 @@ class _Attempts:
     """The `space` of one process, and those to try after it."""
 
     def __init__(self, machines: Machines, state: Term, name: str, *, stops: bool) -> None:
-        self._machines, self._kit, self._state, self._name = machines, machines.kit, state, name
+        self._machines, self._kit, self.state, self._name = machines, machines.kit, state, name
         self._stops = stops and self._kit.bounds.states is None
         self._starts = Starts(machines)
         self._reduction: Reduction | None = None
         self._turn = 0 if self._kit.shapes.is_compound(state) else -1
         self.restart(again=True)
+
+    @property
+    def n_bytes(self) -> int:
+        """Roughly what a complete space holds: its states, and its transitions twice."""
+        lts = self.space.system.prefix.lts
+        return 48 * lts.n_states + 24 * lts.n_transitions
 
     def restart(self, *, again: bool) -> None:
         """Take a new space: with the same strategy `again`, or else with the next."""
@@ -145,16 +172,15 @@ class _Attempts:
     def compress_further(self) -> bool:
         """Whether a bound that the user set may be met with machines for more leaves."""
         reduction, allowed = self._reduction, self._kit.bounds.states or 0
-        self._reduction = None
         if not (reduction and reduction.explore_leaves(_LAST_WORK * min(allowed, NETWORK_MAX))):
             return False
         self.restart(again=True)
         return True
 
     def _build(self) -> Space:
-        state, self._reduction = self._state, None
+        state, self._reduction = self.state, None
         if self._turn < 0:
-            return self._interpret(lambda _, state: self._kit.shapes.is_compound(state))
+            return self._interpret(self._meets_network)
         if self._turn == len(_TURNS):
             return self._interpret(lambda *_: False)
         strategy = _TURNS[self._turn]
@@ -170,6 +196,11 @@ class _Attempts:
                 state, strategy = tree, Strategy()
         return TermSearch(self._kit, state, self._name, strategy._replace(stops=self._stops)).space
 
+    def _meets_network(self, n_expanded: int, state: Term) -> bool:
+        """After the first states a sample will do: rare networks cost little to interpret."""
+        is_due = n_expanded <= Unfolding.first_instalment or n_expanded % _SAMPLE == 0
+        return is_due and self._kit.shapes.is_compound(state)
+
     def _interpret(self, gives_up: Callable[[int, Term], bool]) -> Space:
         """`gives_up` is given the number of states that were expanded, and the next one."""
 
@@ -177,7 +208,7 @@ class _Attempts:
             if gives_up(unfolding.n_expanded + 1, state):
                 raise Restart(unfolding)
 
-        process = _Interpreted(self._kit.semantics, self._state, self._name, watch)
+        process = _Interpreted(self._kit.semantics, self.state, self._name, watch)
         unfolding = WatchedUnfolding(process, self._kit.bounds, stops=self._stops)
         return Space(unfolding, unfolding.states.__getitem__)
 

@@ -28,7 +28,8 @@ from spanproof.topics.processes.lts.sources import ModelError
 from spanproof.topics.processes.refinement.prefixes import Unfolding
 
 NETWORK_MAX: Final = 64_000  # states of a network that nobody asked to compress
-_FIRST_WORK: Final = 2_000  # transitions of a leaf that are explored before the search begins
+_FIRST_WORK: Final = 3_000  # transitions and evaluated terms of a leaf, before the search begins
+_VARIANTS_MAX: Final = 16  # machines for one place of a network that starts in many states
 _STATES_PER_WORK: Final = 32  # packed states that earn one more
 _COMPOUND_COST: Final = 4  # work for a transition of a leaf in which a network runs
 
@@ -47,8 +48,10 @@ class _Leaf(Process[Term]):
         cost *= _COMPOUND_COST if self._kit.shapes.is_compound(state) else 1
         if cost > self.work:
             raise OverBudgetError("its work is spent")
-        self.work -= cost
-        return list(dict.fromkeys(self._kit.semantics.moves(state)))
+        semantics, n_started = self._kit.semantics, self._kit.semantics.states.n_started
+        moves = semantics.moves(state)
+        self.work -= cost + semantics.states.n_started - n_started
+        return list(dict.fromkeys(moves))
 
 
 class Machines:
@@ -67,7 +70,9 @@ class Machines:
         """Raises ModelError and BoundError."""
         return Machine(self._compressor.system(function, space.whole(budget)), lambda: space)
 
-    def of_network(self, function: str, tree: Term, name: str, budget: int = sys.maxsize) -> Machine:
+    def of_network(
+        self, function: str, tree: Term, name: str, budget: int = sys.maxsize
+    ) -> Machine:
         """Of a network of machines. Raises BoundError, or Restart if it has too many rules."""
         try:
             holes, contents = self.kit.shapes.split(tree, is_network)
@@ -82,8 +87,12 @@ class Machines:
         def origin() -> Space:
             return TermSearch(self.kit, tree, name, Strategy()).space
 
-        lts = self._compressor.network(function, components, flat.rules, lambda: origin().whole(budget))
-        return Machine(lts, origin, 1 + sum(at.machine.size for at in contents if isinstance(at, At)))
+        lts = self._compressor.network(
+            function, components, flat.rules, lambda: origin().whole(budget)
+        )
+        return Machine(
+            lts, origin, 1 + sum(at.machine.size for at in contents if isinstance(at, At))
+        )
 
     def reduce_network(self, tree: Term) -> Term:
         """A network of machines as one machine, or itself if it is too large."""
@@ -127,7 +136,8 @@ class Starts:
         self._machines = machines
         self._shapes: dict[Term, Term] = {}
         self._first: dict[Term, Term] = {}  # by its shape
-        self._varying: set[tuple[Term, Term]] = set()  # (first network, a leaf of it)
+        self._variants: dict[tuple[Term, Term], set[Term]] = {}  # by (first network, a leaf of it)
+        self._varying: set[tuple[Term, Term]] = set()
 
     def find_varying(self, network: Term) -> set[Term]:
         """Its leaves that stay terms. Raises Restart if an earlier network had a machine there."""
@@ -135,8 +145,10 @@ class Starts:
         first, n_known = self._first.setdefault(shape, network), len(self._varying)
         pairs = list(_pair_leaves(first, network))
         for old, new in pairs:
-            if old != new and (first, old) not in self._varying and self._overlap(old, new):
-                self._varying.add((first, old))
+            if old is not new and (place := (first, old)) not in self._varying:
+                (variants := self._variants.setdefault(place, {old})).add(new)
+                if len(variants) > _VARIANTS_MAX or self._overlap(old, new):
+                    self._varying.add(place)
         if len(self._varying) > n_known:
             raise Restart(again=True)
         return {new for old, new in pairs if (first, old) in self._varying}
@@ -176,7 +188,7 @@ class Reduction:
     def explore_leaves(self, work: int) -> bool:
         """Share work among the leaves without a machine. Returns whether one has it now."""
         leaves = [leaf for leaf in self.waiting.values() if not leaf.hopeless]
-        return any([self._machines.explore(leaf, work // len(leaves)) for leaf in leaves])
+        return sum(self._machines.explore(leaf, work // len(leaves)) for leaf in leaves) > 0
 
     def _find_varying(self, state: Term) -> set[Term]:
         return self._starts.find_varying(state) if self._starts and is_network(state) else set()
@@ -202,7 +214,7 @@ class Reduction:
         if not parts:
             return node
         tree = self._shapes.states.made(rebuilt(node, parts))
-        if all([is_network(part) and part not in self._unreduced for part in parts]):
+        if all(is_network(part) and part not in self._unreduced for part in parts):
             if node is root or not (self._machines.compress and _hides(tree)):
                 return tree
             if (reduced := self._machines.reduce_network(tree)) is not tree:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -16,6 +16,7 @@ from spanproof.topics.processes.networks.rules import Part, Vector
 
 _LAZY_BITS: Final = 24  # a lazy component's field holds the number of its state among those of all
 FORMATS_MAX: Final = 1 << kernel.FORMAT_BITS
+_entry_of: Final[Callable[[int, int, Int64], int]] = kernel.entry_of
 
 PackedRule = tuple[Sequence[Part], str, int]  # its parts, its label, and its jump or 0
 
@@ -112,7 +113,10 @@ class Packing:
         fields_at = self._fields.extend([number for field in fields for number in field])
         layout = Layout(len(self.layouts), fields_at, fields, [{} for _ in components])
         self.layouts.append(layout)
-        self.width, self.n_components = max(self.width, word + 1), max(self.n_components, len(fields))
+        self.width, self.n_components = (
+            max(self.width, word + 1),
+            max(self.n_components, len(fields)),
+        )
         self._formats.extend([fields_at, len(fields), reshape])
         self._add_systems(layout, components, rules)
         return layout
@@ -131,7 +135,12 @@ class Packing:
         self._file(layout, rules)
         leads = self._filed.data[first : self._owner.size] >= 0
         if len(systems) < len(components):  # labels without a rule may get one with a lazy partner
-            leads |= np.bincount(self._parts.data[begin:self._parts.size] - first, minlength=len(leads)) == 0
+            leads |= (
+                np.bincount(
+                    self._parts.data[begin : self._parts.size] - first, minlength=len(leads)
+                )
+                == 0
+            )
         self._may_lead[first:] = leads.tolist()
         rows, leading = self._label.size, np.flatnonzero(leads[joined.label])
         led = leading.searchsorted(joined.offsets) + self._leading.extend(leading + rows)
@@ -155,11 +164,16 @@ class Packing:
         rows: list[int] = []
         parts: list[int] = []
         for named, label, jump in rules:
-            mine = [layout.labels[place][name] for place, name in named if name in layout.labels[place]]
-            if len(mine) == len(named) and all([cost[part] for part in mine]):
+            mine = [
+                layout.labels[place][name] for place, name in named if name in layout.labels[place]
+            ]
+            if len(mine) == len(named) and all(map(cost.__getitem__, mine)):
                 if len(mine) > 1:
                     mine.sort(key=lambda part: (not may_lead[part], cost[part]))
-                result, begin = self.labels.setdefault(label, len(self.labels)), self._parts.size + len(parts)
+                result, begin = (
+                    self.labels.setdefault(label, len(self.labels)),
+                    self._parts.size + len(parts),
+                )
                 following, filed[mine[0]] = filed[mine[0]], self._rules.size + len(rows)
                 rows += result, begin, begin + len(mine), following, jump
                 parts += mine
@@ -171,7 +185,9 @@ class Packing:
     ) -> None:
         """New labels of a lazy component, and the rules that they complete."""
         first = self._owner.size
-        self._add_labels(layout, place, labels, [len(layout.labels[place]) + len(labels)] * len(labels))
+        self._add_labels(
+            layout, place, labels, [len(layout.labels[place]) + len(labels)] * len(labels)
+        )
         self._file(layout, rules)
         self._may_lead[first:] = (self._filed.data[first : self._owner.size] >= 0).tolist()
 
@@ -194,7 +210,12 @@ class Packing:
         rows = self._label.extend(offer.label)
         self._target.extend(offer.target)
         leads, span = self._leading.extend(offer.leading + rows), state * kernel.SPAN
-        self._spans.data[span : span + kernel.SPAN] = rows, self._label.size, leads, self._leading.size
+        self._spans.data[span : span + kernel.SPAN] = (
+            rows,
+            self._label.size,
+            leads,
+            self._leading.size,
+        )
 
     def find_gap(self, row: int) -> int | None:
         """The place of a transition among its state's labels, if it has no target yet."""
@@ -222,7 +243,7 @@ class Packing:
         pairs = [f for c, d in copies for f in (old + c * kernel.FIELD, new + d * kernel.FIELD)]
         node = 0
         for value in key[:-1]:
-            known = int(self._trie[kernel.entry_of(node, value, self._trie) + 1])
+            known = int(self._trie[_entry_of(node, value, self._trie) + 1])
             node = known or self._add_edge(node, value, self._jumps.extend([0]))
         self._add_edge(node, key[-1], self._jumps.extend([len(words), len(copies), *words, *pairs]))
 
@@ -233,7 +254,7 @@ class Packing:
             edges += [edge for edge in self._trie.reshape(-1, 2).tolist() if edge[0]]
             self._trie = np.zeros(4 * len(self._trie), np.int64)
         for edge in edges:
-            at = kernel.entry_of(*divmod(edge[0] - 1, 1 << 31), self._trie)
+            at = _entry_of(*divmod(edge[0] - 1, 1 << 31), self._trie)
             self._trie[at : at + 2] = edge
         return child
 
