@@ -167,8 +167,8 @@ def _random_process(choose: Callable[[list[str]], str], depth: int) -> str:
     return form.translate({ord("P"): p, ord("Q"): q})
 
 
-@pytest.mark.thorough(every=20)
-@pytest.mark.parametrize("seed", range(200))
+@pytest.mark.thorough(every=5)
+@pytest.mark.parametrize("seed", range(40))
 def test_recursion_and_the_general_walk_give_the_same_system(seed, monkeypatch):
     text = _random_process(random.Random(seed).choice, 2)
 

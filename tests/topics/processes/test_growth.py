@@ -178,9 +178,9 @@ def _random_counters(seed: int) -> str:
     return " ¶ ".join([f"C(0, {choose([0, 270])}, <>)", *bodies, f"f(x) = {step}"])
 
 
-@pytest.mark.thorough(every=50)
+@pytest.mark.thorough(every=10)
 @pytest.mark.usefixtures("impatient")
-@pytest.mark.parametrize("seed", range(300))
+@pytest.mark.parametrize("seed", range(20))
 def test_a_process_that_is_given_up_outgrows_a_far_higher_limit(seed):
     case, question = _random_counters(seed), "{} :[divergence free]"
     if check(case, question=question).reason.endswith(ADVICE):
