@@ -107,8 +107,11 @@ class Growth:
     def _find_endless(self, n_terms: int) -> str:
         n_states = self._system.n_states
         is_due = n_terms >= _TERMS_MIN or n_states >= _STATES_MIN
-        may_nest = n_states >= _NESTED_MIN
-        if not (is_due or may_nest or (n_terms >= _ITEMS_MIN and self._holds_many_items())):
+        if n_terms < _ITEMS_MIN and n_states < _NESTED_MIN:
+            return ""
+        newest = self._term(n_states - 1)
+        may_nest = n_states >= _NESTED_MIN and newest.depth > self._term(0).depth + 1
+        if not (is_due or may_nest or any(_has_many_items(*v) for v in _split(newest).values)):
             return ""
         for path in self._paths():
             for rounds in _rounds(path):
@@ -121,10 +124,6 @@ class Growth:
                     also = "".join([f", as does {other.name}" for other in others[:2]])
                     return f"{first.name} keeps growing ({self._extent(first, path)}){also}"
         return ""
-
-    def _holds_many_items(self) -> bool:
-        newest = _split(self._term(self._system.n_states - 1))
-        return any(_has_many_items(*each) for each in newest.values)
 
     def _find_largest(self) -> str:
         """The parameter that reached a new size most often on the way to the newest state."""
@@ -159,6 +158,8 @@ class Growth:
                 if (n_parts := n_parts + len(path[-1].shape)) > _PARTS_MAX or path[_PATH_MAX:]:
                     break
             yield path[::-1]
+            if n_parts > _PARTS_MAX:  # other paths would cost as much
+                return
 
 
 def _attempt(explain: Callable[[], str]) -> str:

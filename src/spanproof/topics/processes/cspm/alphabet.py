@@ -35,14 +35,14 @@ class _Labels(dict[Value, tuple[str]]):
     """The label of each event, in the form that a prefix takes. It is checked on first use."""
 
     def __init__(self, values: dict[str, Value]) -> None:
-        self._values = values
+        self._values, self._show = values, lru_cache(maxsize=4096)(show)  # of one atom
 
     def __missing__(self, value: Value) -> tuple[str]:
         channel, parts = channel_of(value), atoms(value)
         if not dots.is_plain_value(parts) and dots.checked(parts):
             hint = f"{dots.declaration(channel)}; in a set, write {{| {brief(value)} |}}"
             raise EvaluationError(f"{brief(value)} is not a complete event", hint)
-        self[value] = found = (event(show(value)),)
+        self[value] = found = (event(".".join(map(self._show, parts))),)
         self._values[found[0]] = value
         return found
 

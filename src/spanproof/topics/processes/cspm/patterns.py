@@ -188,7 +188,21 @@ def _sequence(node: Node, scope: Scope) -> Matcher:
         cut = len(items := rest.whole()) - len(after)
         return cut >= 0 and middle(Sequence(items[:cut]), bound) and ends(items[cut:], bound)
 
-    return match
+    def match_head(value: Value, bound: list[Value]) -> bool:
+        """`<x>^s`, for a sequence in one piece."""
+        if type(value) is not Sequence or value.rest or not value.items:
+            return match(value, bound)
+        bound += value.items[value.start], value.tail()
+        return True
+
+    if not (heads or after or middle):
+        return _is_empty
+    return match_head if heads == [_bind] and middle is _bind and not after else match
+
+
+def _is_empty(value: Value, _bound: list[Value]) -> bool:
+    found = value if type(value) is Sequence else forced(value)
+    return type(found) is Sequence and not found.items
 
 
 def truth(value: Value) -> bool:

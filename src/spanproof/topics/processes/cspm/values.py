@@ -177,7 +177,6 @@ _KINDS: Final[dict[type, str]] = {
     int: "an integer", str: "a character", Tuple: "a tuple", Sequence: "a sequence", Map: "a map",
     frozenset: "a set", Described: "a set", Function: "a function", Term: "a process",
 }  # fmt: skip
-_WORDS: Final = frozenset([int, Symbol])
 DOTTED: Final = "an event or a dotted value"
 
 
@@ -264,8 +263,8 @@ def _rank_of_atom(atom: Value) -> Values:
 
 def show(value: Value) -> str:
     """The value as CSPm writes it. Raises UnlistableError."""
-    if _WORDS.issuperset(map(type, parts := atoms(value))):
-        return ".".join(map(str, parts))
+    if type(value) is int:
+        return str(value)
     words = list(islice(_words(value), 2 * ELEMENTS_MAX + 2))
     check_size(len(words) // 2, "the value")
     return "".join(words)
