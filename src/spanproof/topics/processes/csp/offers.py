@@ -48,13 +48,13 @@ class Offers:
             index -= offer.ends[place - 1] if place else 0
             state, offer = operands(state)[place], offer.below[place]
         if isinstance(state, t.Prefix):
-            move = Transition(state.events[index], semantics._next(state.after(index)))
+            move = Transition(state.events[index], semantics.reach(state.after(index)))
         elif isinstance(state, t.Timeout):
-            move = Transition(TAU, semantics._next(state.then))
+            move = Transition(TAU, semantics.reach(state.then))
         else:
             move = semantics.transitions(state)[index]
         for operator, place, label in reversed(above):
-            target = semantics._lifted(operator, place, move)[0][1]
+            target = semantics.lift(operator, place, move)[0][1]
             move = Transition(label, target, ((place, move),))
         return move
 

@@ -187,7 +187,7 @@ class TermSearch(PackedSearch):
     def _edit(self, node: Term, edits: dict[Term, Term | int | None], vector: Vector) -> Term:
         """The tree after the edits, with the terms of its lazy components in their holes."""
         if isinstance(edit := edits.get(node), Term):
-            return self._strategy.reduce(self._kit.semantics._next(edit))
+            return self._strategy.reduce(self._kit.semantics.reach(edit))
         if edit is not None:
             return self._edit(operands(node)[edit], edits, vector)
         if is_lazy(node):
@@ -265,7 +265,7 @@ class TermSearch(PackedSearch):
 
         def derive(node: Term, below: list[list[Transition]]) -> list[Transition]:
             if below or isinstance(node, At):
-                return semantics._derived(node, below)
+                return semantics.derive(node, below)
             return [offers.transition(node, i) for i in sorted(set(self._taken.get(node, ())))]
 
         moves = bottom_up(
@@ -286,7 +286,7 @@ class TermSearch(PackedSearch):
             if premise.label == TICK or (type(state) is t.Throw and premise.label in state.events):
                 return reduce(move.target)
             reached = Transition(premise.label, self._follow(parts[place], premise))
-            return semantics._lifted(state, place, reached)[0][1]
+            return semantics.lift(state, place, reached)[0][1]
         for place, premise in move.premises:
             parts[place] = self._follow(parts[place], premise)
         return semantics.states.made(rebuilt(state, parts))

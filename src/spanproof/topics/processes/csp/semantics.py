@@ -51,7 +51,7 @@ class Semantics:
             self._known = {}
         try:
             if state.depth > _RECURSION_MAX:
-                return bottom_up(state, operands, self._derived, self._known)
+                return bottom_up(state, operands, self.derive, self._known)
             return self._recursively(state)
         except RecursionError:
             raise BoundError("a process calls itself inside a function such as chase") from None
@@ -74,10 +74,11 @@ class Semantics:
     def _recursively(self, state: Term) -> list[Transition]:
         if (found := self._known.get(state)) is None:
             below = list(map(self._recursively, operands(state)))
-            found = self._known[state] = self._derived(state, below)
+            found = self._known[state] = self.derive(state, below)
         return found
 
-    def _derived(self, state: Term, below: list[list[Transition]]) -> list[Transition]:
+    def derive(self, state: Term, below: list[list[Transition]]) -> list[Transition]:
+        """The transitions of a state, from those of its operands."""
         if not below:
             return [_transition((label, target, ())) for label, target in self._axioms(state)]
         if type(state) is t.Compressed:
@@ -89,10 +90,10 @@ class Semantics:
                 _transition((label, target, ((place, move),)))
                 for place, moves in enumerate(below)
                 for move in moves
-                for label, target in self._lifted(state, place, move)
+                for label, target in self.lift(state, place, move)
             ]
         if type(state) is t.Timeout:
-            found.append(Transition(TAU, self._next(state.then)))
+            found.append(Transition(TAU, self.reach(state.then)))
         elif type(state) is t.Urgent and any(move.label == TAU for move in found):
             found = [m for m in found if m.label in (TAU, TICK) or m.label not in state.events]
         check_width(len(found), "transitions")
@@ -101,10 +102,10 @@ class Semantics:
     def _branches(self, prefix: t.Prefix) -> list[tuple[str, Term]]:
         events, key, source = prefix.events, prefix.key, prefix.source
         if len(events) == 1:
-            return [(events[0], self._next(source.after(key, 0) if source else key))]
+            return [(events[0], self.reach(source.after(key, 0) if source else key))]
         if isinstance(key, Term):
-            return list(zip(events, repeat(self._next(key))))
-        return list(zip(events, map(self._next, map(prefix.after, count())), strict=False))
+            return list(zip(events, repeat(self.reach(key))))
+        return list(zip(events, map(self.reach, map(prefix.after, count())), strict=False))
 
     def _axioms(self, state: Term) -> Sequence[tuple[str, Term]]:
         """The moves of a term without running operands."""
@@ -120,24 +121,24 @@ class Semantics:
                 moves = [(event, state) for event in events]
             case t.Chaos(events):
                 moves = [(TAU, t.STOP), *((TAU, t.Prefix(((e, state),))) for e in events)]
-            case t.Call():  # left by `_next`: now its error counts
+            case t.Call():  # left by `reach`: now its error counts
                 moves = [move[:2] for move in self.transitions(self.states.start(state))]
             case t.SKIP:
                 moves = [(TICK, OMEGA)]
             case t.DIV:
                 moves = [(TAU, state)]
-        return [(label, self._next(target)) for label, target in moves]
+        return [(label, self.reach(target)) for label, target in moves]
 
-    def _lifted(self, state: Term, place: int, move: Transition) -> list[tuple[str, Term]]:
+    def lift(self, state: Term, place: int, move: Transition) -> list[tuple[str, Term]]:
         """What an operator makes of a move of one operand."""
         label, target, _ = move
         if label == TICK:
-            return [(TAU, self._next(state.then)) if type(state) is t.Sequential else (TICK, OMEGA)]
+            return [(TAU, self.reach(state.then)) if type(state) is t.Sequential else (TICK, OMEGA)]
         if label != TAU:
             if type(state) in _RESOLVED or (place and type(state) is t.Interrupt):
                 return [(label, target)]
             if type(state) is t.Throw and label in state.events:
-                return [(label, self._next(state.then))]
+                return [(label, self.reach(state.then))]
         after = self._advanced(state, ((place, move),))
         if label != TAU:
             if type(state) is t.Hide and label in state.events:
@@ -161,7 +162,7 @@ class Semantics:
             parts[place] = move.target
         return self.states.made(rebuilt(state, parts))
 
-    def _next(self, term: Term) -> Term:
+    def reach(self, term: Term) -> Term:
         """The state after a move. The context may block the move, so an error has to wait."""
         try:
             return self.states.start(term)
