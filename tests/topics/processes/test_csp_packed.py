@@ -131,7 +131,7 @@ Idle(n) = if n < 1500 then (up -> Idle(n + 1)) \ {up} else go -> STOP
 def evaluated(monkeypatch):
     """Grows with every target of a transition that the semantics evaluates or builds."""
     calls = []
-    for name in ("_next", "_advanced"):
+    for name in ("reach", "_advanced"):
         real = getattr(Semantics, name)
         monkeypatch.setattr(Semantics, name, lambda *a, real=real: calls.append(1) or real(*a))
     return calls

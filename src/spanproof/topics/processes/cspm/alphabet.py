@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import dataclass
 from functools import lru_cache
 
 from spanproof.topics.processes.csp.events import EventSet, Relation, event
 from spanproof.topics.processes.cspm import dots, sets
-from spanproof.topics.processes.cspm.laziness import Value
+from spanproof.topics.processes.cspm.laziness import Value, Values
 from spanproof.topics.processes.cspm.limits import EvaluationError
 from spanproof.topics.processes.cspm.values import (
     Set,
@@ -36,15 +37,32 @@ class _Labels(dict[Value, tuple[str]]):
 
     def __init__(self, values: dict[str, Value]) -> None:
         self._values, self._show = values, lru_cache(maxsize=4096)(show)  # of one atom
+        self._stem = lru_cache(maxsize=4096)(self._find_stem)
 
     def __missing__(self, value: Value) -> tuple[str]:
+        if type(value) is tuple and type(value[-1]) is int:  # a counter makes one for each state
+            text, numbers = self._stem(value[:-1])
+            label = f"{text}.{value[-1]}" if value[-1] in numbers else self._checked(value)
+        else:
+            label = self._checked(value)
+        self._values[label] = value
+        self[value] = found = (label,)
+        return found
+
+    def _checked(self, value: Value) -> str:
         channel, parts = channel_of(value), atoms(value)
-        if not dots.is_plain_value(parts) and dots.checked(parts):
+        if dots.checked(parts):
             hint = f"{dots.declaration(channel)}; in a set, write {{| {brief(value)} |}}"
             raise EvaluationError(f"{brief(value)} is not a complete event", hint)
-        self[value] = found = (event(".".join(map(self._show, parts))),)
-        self._values[found[0]] = value
-        return found
+        return event(".".join(map(self._show, parts)))
+
+    def _find_stem(self, begun: Values) -> tuple[str, Container[Value]]:
+        """The text of the start of an event, and integers that are known to complete it."""
+        is_channel = type(begun[0]) is Symbol and begun[0].is_channel
+        match is_channel and len(dots.fields(begun[0])) == len(begun) and dots.missing(begun):
+            case [frozenset() | sets.Integers() as last]:
+                return ".".join(map(self._show, begun)), last
+        return "", ()
 
 
 class Alphabet:

@@ -7,7 +7,6 @@ type that it need not, so events of a channel over `Int` or a recursive datatype
 from __future__ import annotations
 
 import math
-import operator
 from collections.abc import Iterator
 from functools import lru_cache
 from typing import Final
@@ -29,7 +28,6 @@ from spanproof.topics.processes.cspm.values import (
 )
 
 _REMEMBERED: Final = 1 << 16
-_LISTED: Final = frozenset([frozenset, sets.Integers])
 _SHORT: Final = 1000  # atoms
 
 
@@ -121,14 +119,6 @@ def _suffixes(field: Set, begun: Values) -> Set:
     return Described(
         "extensions", (dotted(begun), field), lambda rest: begun + atoms(rest) in field
     )
-
-
-def is_plain_value(parts: Values) -> bool:
-    """A quick test for the most common complete values: each field is one listed atom."""
-    wanted = fields(parts[0])
-    if len(wanted) != len(parts) - 1 or not are_complete(given := parts[1:]):
-        return False
-    return _LISTED.issuperset(map(type, wanted)) and all(map(operator.contains, wanted, given))
 
 
 def checked(parts: Values) -> tuple[Set, ...]:

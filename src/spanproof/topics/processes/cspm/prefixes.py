@@ -96,7 +96,13 @@ def _event(node: Prefix, outputs: list[Field], scope: Scope) -> Code:
             event += value if type(value := code(environment)) is tuple else (value,)
         return event
 
-    return run if outputs else head
+    channel = patterns.constant(node.head, scope)
+    if len(codes) != 1 or type(channel) is not Symbol or not channel.is_channel:
+        return run if outputs else head
+    [only] = codes
+    return lambda environment: (
+        (channel, *value) if type(value := only(environment)) is tuple else (channel, value)
+    )
 
 
 class _Offer(NamedTuple):

@@ -200,7 +200,7 @@ class Lts:
 
 def alphabet(*systems: Lts) -> tuple[str, ...]:
     """One table of labels for all: τ, then the others sorted."""
-    return (TAU, *sorted({name for system in systems for name in system.labels[1:]}))
+    return (TAU, *sorted({name: None for system in systems for name in system.labels[1:]}))
 
 
 def united(left: Lts, right: Lts) -> tuple[Lts, int, int]:
