@@ -151,6 +151,20 @@ def test_a_random_number_that_does_more_than_delay_a_timer(is_bad, verdict, is_s
     assert (verdict_of(found), "notes" in content(found, None)) == (verdict, is_sample)
 
 
+@pytest.mark.parametrize(("n_values", "is_named"), [(1, False), (2, True), (10 * MS, False)])
+def test_without_clocks_a_choice_that_was_not_tried_is_named(n_values, is_named):
+    class Gambler(Node):
+        def on_start(self, io):
+            io.set_timer("rest", io.random(n_values))
+
+        def on_timer(self, io, name):
+            pass
+
+    gambler = Protocol(name="gambler", node=Gambler, space=Space(always={"good": bool}))
+    notes = content(explore(gambler, None, nodes=1), None).get("notes", [])
+    assert any("always returned 0" in note for note in notes) == is_named
+
+
 def test_timers_that_share_a_random_number_raise_no_false_alarm():
     class Pair(Node):
         def on_start(self, io):

@@ -99,6 +99,8 @@ def _notes(found: Exploration) -> Iterator[str]:
             f"disks of {plural(found.n_records, 'record')} or more count as equal if a restart "
             "makes the same of them; later appends were not tried on each"
         )
+    if found.has_fixed_choices and not failed:
+        yield "io.random always returned 0; help: add --delay to try its other results"
     if found.is_sample:
         yield (
             f"not every result of io.random was tried: of over {VALUES_MAX} values that do more "

@@ -67,6 +67,7 @@ class Exploration:
 
     `n_records`: disks of this length or more that recover alike were taken to stay alike.
     `changed_outside`: a variable that the nodes changed, but that is no part of a state.
+    `has_fixed_choices`: without clocks, `random` was asked for one of a few values, and gave 0.
     """
 
     setup: Setup
@@ -85,3 +86,4 @@ class Exploration:
     is_opaque: bool = False
     n_records: int | None = None
     changed_outside: str = ""
+    has_fixed_choices: bool = False

@@ -14,6 +14,7 @@ from typing import Final
 from spanproof.errors import UsageError
 from spanproof.simulation.bounds import STATES_MAX, Bounds, Counterexample, Exploration
 from spanproof.simulation.clocks import TICKS_MAX, Grid, RegridError, TimedSystem, Timing
+from spanproof.simulation.draws import VALUES_MAX
 from spanproof.simulation.outside import Outside
 from spanproof.simulation.reduction import Reduction
 from spanproof.simulation.search import Search
@@ -63,6 +64,7 @@ def _explore_without_clocks(
         is_finer = (twins.details_matter > keeps_details) or (twins.disks_matter > keeps_disks)
         if not is_finer:
             found.n_records = twins.n_records
+            found.has_fixed_choices = system.least_draw <= VALUES_MAX  # more only spread timers
             search.check_eventually()
             return found
         keeps_details |= twins.details_matter

@@ -9,6 +9,7 @@ would change nothing is not delivered.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from math import inf
 from typing import Any, Final, NamedTuple
 
 from spanproof.errors import UsageError
@@ -70,13 +71,15 @@ class Collector(Handle):
     """`Effects` that keep what a step did."""
 
     now = 0
+    least_draw = inf  # of those with a choice
 
     def __init__(self, local: Local) -> None:
         self.timers, self.disk = dict.fromkeys(local.timers), list(local.disk)
         self.sent: list[tuple[int, Hashable]] = []
         self.outputs: list[tuple[Request, Hashable]] = []
 
-    def random(self, _n: int) -> int:
+    def random(self, n: int) -> int:
+        self.least_draw = min(self.least_draw, n) if n > 1 else self.least_draw
         return 0
 
     def send(self, to: int, message: Hashable) -> None:
@@ -141,6 +144,7 @@ class Machines:
     ) -> None:
         self.setup, self._disk_key, self._keeps_details = setup, disk_key, keeps_details
         self.twins: list[Twin] = []
+        self.least_draw = inf
         self._callables: dict[int, list[Any]] = {}  # by the id of a node that is kept
         self._variants: set[Hashable] = set()
         self._details: list[Hashable] = [()]
@@ -262,6 +266,7 @@ class Machines:
             else:
                 sent.append(Move(self.ids[self.place[to]], node.id, message))
         io.finish()
+        self.least_draw = min(self.least_draw, io.least_draw)
         try:
             numbers = tuple(map(self.number, sent))
             after = self._local(node, tuple(io.timers), tuple(io.disk))
