@@ -182,12 +182,21 @@ def _call(node: Operation, scope: Scope) -> Code:
     code, codes = scope.code(callee), [scope.code(each) for each in given]
     lazy, settled = (together(map(how, given, codes)) for how in (scope.lazy, scope.settled))
 
-    def run(environment: Values) -> Value:
+    is_global = isinstance(callee, Name) and scope.local(callee) is None
+    known: Function | None = None
+
+    def find(environment: Values) -> Function:
+        nonlocal known
         function = code(environment)
         if type(function) is not Function:
             raise mismatch("a function", function).at(at)
         if function.arity != n_given:
             raise _wrong_arity(function.name, function.arity, n_given).at(at)
+        known = function if is_global else None
+        return function
+
+    def run(environment: Values) -> Value:
+        function = known or find(environment)
         try:
             return function.apply(settled(environment) if function.settles else lazy(environment))
         except EvaluationError as error:

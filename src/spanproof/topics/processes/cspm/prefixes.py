@@ -58,9 +58,11 @@ def prefix(node: Prefix, scope: Scope) -> Code:
     source = None if is_named(node.then, scope) else _continuation(node.then, closure, closure)
     then = source.capture if source else process(node.then, scope)
 
+    fixed = None if fields else symbol
+
     def run(environment: Values) -> terms.Term:
         try:
-            events, following = single[event(environment)], then(environment)
+            events, following = single[fixed or event(environment)], then(environment)
             return build(
                 events, (source, None, settled(following)) if source else following, source
             )
