@@ -214,6 +214,14 @@ SECTIONS: Final = (
                 "plain Python, timed on a tenth of the traces"),
             Row("refinement", 1, "Check that 12 buffers refine a queue in the "
                 "failures-divergences model, from files", "mCRL2: {2}", result="{1}"),
+            Row("cspm_large", 0, "Check `go -> NET`, a CSPm process of 262,145 states",
+                "the network alone: {1}", LONGER),
+            Row("cspm_large", 3, "`refine wide-input.csp`, whose partner allows one of many inputs",
+                "the input restricted by hand: {1}", LONGER),
+            Row("cspm_large", 5, "Evaluate and check a CSPm counter to 50,000",
+                "a Python search written for it: {1} states/s", LONGER),
+            Row("cspm_large", 6, "Check a network of 1,048,576 states on two cores",
+                "on one core: {1}"),
             Row("minimisation", 1, "Minimise a random system of 10⁶ transitions by strong "
                 "bisimilarity", "mCRL2: {1}"),
             Row("turing", 0, "Run the five-state busy beaver for 47,176,870 steps",
