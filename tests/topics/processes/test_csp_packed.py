@@ -9,7 +9,7 @@ import pytest
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.csp import compiler, reduction
 from spanproof.topics.processes.csp.checking import Checker
-from spanproof.topics.processes.csp.packed import Strategy
+from spanproof.topics.processes.csp.packed import Strategy, TermSearch
 from spanproof.topics.processes.csp.process import CspProcess
 from spanproof.topics.processes.csp.semantics import Semantics
 from spanproof.topics.processes.cspm.script import Script
@@ -155,7 +155,7 @@ def evaluated(monkeypatch):
 def test_no_operator_has_a_network_interpreted(process, n_states, evaluated):
     result = Checker().check(SCRIPT.assertion(f"{process} :[deadlock free [F]]"))
     assert (result.verdict, result.visited[0]) == (Verdict.HOLDS, n_states)
-    assert len(evaluated) < 2500
+    assert len(evaluated) < 4000
 
 
 def test_an_input_is_evaluated_only_as_far_as_its_context_allows_even_in_a_counterexample(
@@ -209,3 +209,24 @@ def test_a_discarded_process_takes_no_more_steps():
     """)
     result = Checker().check(script.assertion("P [| {b} |> STOP :[deadlock free]"))
     assert result.failure.steps[-1].label == "b"
+
+
+@pytest.mark.compiled
+def test_a_network_that_starts_inside_another_is_compressed(monkeypatch):
+    monkeypatch.setattr(reduction.Reduction, "catch_up", lambda *_: None)
+    worker = r"at.j -> (NET \ {| step.0, step.1, step.2, step.3, step.4 |})"
+    assertion = SCRIPT.assertion(f"||| j : {{0, 1}} @ {worker} :[deadlock free [F]]")
+    result = Checker(Bounds(states=50_000)).check(assertion)
+    assert (result.verdict, result.visited[0]) == (Verdict.HOLDS, 5 * 5)
+
+
+def test_choices_that_double_are_not_copied_into_a_format():
+    script = Script.of(r"""
+    channel a, b
+    D(n) = if n == 0 then a -> STOP [| {a} |] a -> STOP else (D(n - 1) [] D(n - 1)) \ {b}
+    """)
+    checker = Checker()
+    assertion = script.assertion("D(13) :[divergence free]")
+    space = checker._compiler.ask(lambda space: space, (assertion.process, "D"))
+    assert not isinstance(space.system, TermSearch)
+    assert checker.check(assertion).visited[0] == 2

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
+from itertools import count
 from typing import Final, NamedTuple, TypeAlias, TypeGuard
 
 from spanproof.topics.processes.csp import terms as t
@@ -18,11 +19,13 @@ from spanproof.topics.processes.csp.states import States, check_width
 from spanproof.topics.processes.csp.structure import bottom_up, is_guarded, operands, rebuilt
 from spanproof.topics.processes.csp.synchronisation import together
 from spanproof.topics.processes.csp.terms import OMEGA, Term, term
+from spanproof.topics.processes.lts.bounds import BoundError
 from spanproof.topics.processes.lts.columns import Lts
 from spanproof.topics.processes.lts.labels import TAU, TICK
 from spanproof.topics.processes.networks.rules import Part
 
 _ENDED: Final = "ended"
+_EDITABLE_MAX: Final = 2_048  # operators in one format, which has a copy of each shared operand
 
 # What becomes of some operators: a process that starts, the place of the one operand that stays,
 # or None if only the operands have to be looked at again.
@@ -80,6 +83,7 @@ class Shapes:
         """
         self.states.check_depth(state)
         contents: list[Term] = []
+        editable = count(1)
 
         def descend(node: Term) -> tuple[Term, bool]:
             """Its tree, and whether that may terminate."""
@@ -90,6 +94,9 @@ class Shapes:
                     return Tally(len(contents) - 1, node.n), True
                 machine = node.machine if isinstance(node, At | Hole) else None
                 return Hole(len(contents) - 1, machine), not machine or TICK in machine.lts.ids
+            is_static = isinstance(node, t.Parallel | t.Hide | t.Rename)
+            if not is_static and next(editable) > _EDITABLE_MAX:
+                raise BoundError(f"more than {_EDITABLE_MAX:,} operators run above networks")
             parts, ending = [], True
             for operand in operands(node):  # not a comprehension: one stack frame for each level
                 part, ends = descend(operand)
@@ -97,8 +104,7 @@ class Shapes:
                 ending &= ends
             if isinstance(node, t.Parallel) and ending and not isinstance(parts[-1], Tally):
                 parts.append(descend(Tally(-1, len(parts)))[0])
-            ending |= not isinstance(node, t.Parallel | t.Hide | t.Rename)
-            return self.states.made(rebuilt(node, parts)), ending
+            return self.states.made(rebuilt(node, parts)), ending or not is_static
 
         return descend(state)[0], contents
 

@@ -31,6 +31,8 @@ NETWORK_MAX: Final = 64_000  # states of a network that nobody asked to compress
 _FIRST_WORK: Final = 3_000  # transitions and evaluated terms of a leaf, before the search begins
 _VARIANTS_MAX: Final = 16  # machines for one place of a network that starts in many states
 _STATES_PER_WORK: Final = 32  # packed states that earn one more
+_EARLY_FACTOR: Final = 8  # in a small search, they earn so many times as much
+_EARLY_WORK: Final = 64_000  # but no more than this for one instalment
 _COMPOUND_COST: Final = 4  # work for a transition of a leaf in which a network runs
 
 
@@ -173,16 +175,21 @@ class Reduction:
         self.waiting: dict[Term, _Leaf] = {}  # leaves that have no machine
 
     def reduce(self, state: Term) -> Term:
-        """The outermost operator is left alone, since a check may not need all of its states."""
+        """The outermost operator is left alone, since a check may not need all of its states.
+
+        Once a network has a lazy leaf, later ones may start inside it, and are reduced whole.
+        """
         if state not in self._reduced and self._shapes.is_compound(state):
             terms = self._find_varying(state)
-            below, combine = partial(self._below, terms), partial(self._combine, state)
+            root = None if self.waiting else state
+            below, combine = partial(self._below, terms), partial(self._combine, root)
             self._reduced[state] = bottom_up(state, below, combine, {})
         return self._reduced.get(state, state)
 
     def catch_up(self, n_states: int) -> None:
         """Raises Restart if the work that so many states earn gives a leaf its machine."""
-        if self.explore_leaves(n_states // _STATES_PER_WORK):
+        work = n_states // _STATES_PER_WORK
+        if self.explore_leaves(max(work, min(_EARLY_FACTOR * work, _EARLY_WORK))):
             raise Restart(again=True)
 
     def explore_leaves(self, work: int) -> bool:
@@ -210,7 +217,7 @@ class Reduction:
         self.waiting[part] = leaf
         return part
 
-    def _combine(self, root: Term, node: Term, parts: list[Term]) -> Term:
+    def _combine(self, root: Term | None, node: Term, parts: list[Term]) -> Term:
         if not parts:
             return node
         tree = self._shapes.states.made(rebuilt(node, parts))
