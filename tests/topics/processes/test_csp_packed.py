@@ -230,3 +230,17 @@ def test_choices_that_double_are_not_copied_into_a_format():
     space = checker._compiler.ask(lambda space: space, (assertion.process, "D"))
     assert not isinstance(space.system, TermSearch)
     assert checker.check(assertion).visited[0] == 2
+
+
+def test_an_infinite_process_is_searched_until_it_has_outrun_a_finite_specification():
+    script = Script.of("""
+    channel up
+    Bounded(n) = n < 300 & up -> Bounded(n + 1)
+    Count(n) = up -> Count(n + 1)
+    Queue(s) = up -> Queue(s ^ <1>)
+    """)
+    result = Checker().check(script.assertion("Bounded(0) [T= Queue(<>)"))
+    assert len(result.failure.counterexample.trace) == 301
+    for specification in ("Count(0)", "RUN({up})"):
+        result = Checker().check(script.assertion(f"{specification} [T= Queue(<>)"))
+        assert "Queue's parameter s keeps growing" in result.reason

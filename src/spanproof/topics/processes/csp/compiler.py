@@ -16,7 +16,7 @@ from typing import Final, TypeVar
 
 from spanproof.topics.processes.csp import terms as t
 from spanproof.topics.processes.csp.formats import Shapes, is_network
-from spanproof.topics.processes.csp.growth import WatchedUnfolding
+from spanproof.topics.processes.csp.growth import Growth, Stops, WatchedUnfolding
 from spanproof.topics.processes.csp.machines import Machine, Restart, Space
 from spanproof.topics.processes.csp.offers import Offers
 from spanproof.topics.processes.csp.packed import Strategy, TermSearch, Toolkit
@@ -65,13 +65,18 @@ class Compiler:
         """Ask a question of the spaces of some (term, name). Raises ModelError and BoundError.
 
         It is asked again whenever a space gives way to a better one. Only the first process is
-        given up for being infinite: a finite part of a specification may be enough.
+        given up for being infinite: a finite part of a specification may be enough. And it is given
+        up only when it has outrun the others, since a finite specification may forbid its growth.
         """
+
+        def has_outrun(n_states: int) -> bool:
+            return all(attempt.growth.is_outrun(n_states) for attempt in attempts[1:])
+
         states = [(self._states.start(term), name) for term, name in processes]
-        attempts = [
+        attempts: list[_Attempts] = [
             self._kept.pop(state)
             if state in self._kept
-            else _Attempts(self._machines, state, name, stops=not place)
+            else _Attempts(self._machines, state, name, stops=None if place else has_outrun)
             for place, (state, name) in enumerate(states)
         ]
         while True:
@@ -144,9 +149,9 @@ class Compiler:
 class _Attempts:
     """The `space` of one process, and those to try after it."""
 
-    def __init__(self, machines: Machines, state: Term, name: str, *, stops: bool) -> None:
+    def __init__(self, machines: Machines, state: Term, name: str, *, stops: Stops | None) -> None:
         self._machines, self._kit, self.state, self._name = machines, machines.kit, state, name
-        self._stops = stops and self._kit.bounds.states is None
+        self._stops = stops if self._kit.bounds.states is None else None
         self._starts = Starts(machines)
         self._reduction: Reduction | None = None
         self._turn = 0 if self._kit.shapes.is_compound(state) else -1
@@ -157,6 +162,10 @@ class _Attempts:
         """Roughly what a complete space holds: its states, and its transitions twice."""
         lts = self.space.system.prefix.lts
         return 48 * lts.n_states + 24 * lts.n_transitions
+
+    @property
+    def growth(self) -> Growth:
+        return Growth(self.space.system, self.space.term, self._name)
 
     def restart(self, *, again: bool) -> None:
         """Take a new space: with the same strategy `again`, or else with the next."""

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
-from typing import Any, Final, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 
 from spanproof.errors import SpanproofError
 from spanproof.topics.processes.csp import terms as t
@@ -34,6 +34,9 @@ _PATH_MAX: Final = 512  # states
 _PARTS_MAX: Final = 20_000  # of the states of one path
 _SHORT_ROUND: Final = 4  # steps; a longer round is found only at the end of a path
 _RISES_MIN: Final = 3  # of a parameter that is named at a limit
+
+# Whether an infinite process has been searched far enough, given the number of its states.
+Stops: TypeAlias = Callable[[int], bool]
 
 
 class Parameter(Protocol):
@@ -72,13 +75,13 @@ class _Split(NamedTuple):
 class WatchedUnfolding(Unfolding[Term]):
     """An interpreted search with a `Growth`."""
 
-    def __init__(self, process: Process[Term], bounds: Bounds, *, stops: bool) -> None:
+    def __init__(self, process: Process[Term], bounds: Bounds, *, stops: Stops | None) -> None:
         super().__init__(process, bounds)
         self._stops = stops
 
     def grow(self, n_events: int | None = None) -> None:
         growth = Growth(self, self.states.__getitem__, self._process.name)
-        with growth.instalment(self.n_states, stops=self._stops and n_events is None):
+        with growth.instalment(self.n_states, stops=self._stops if n_events is None else None):
             super().grow(n_events)
 
 
@@ -89,13 +92,14 @@ class Growth:
         self._system, self._term, self._name = system, term, name
 
     @contextmanager
-    def instalment(self, n_terms: int, *, stops: bool) -> Iterator[None]:
+    def instalment(self, n_terms: int, *, stops: Stops | None) -> Iterator[None]:
         """Surrounds `grow`. `n_terms` counts the states of the process, or of its lazy components.
 
         If it `stops`, it raises BoundError for a search without an end. In any case, it adds the
         parameter that grew most to the BoundError of a limit.
         """
-        if stops and n_terms and (reason := _attempt(partial(self._find_endless, n_terms))):
+        reason = _attempt(partial(self._find_endless, n_terms)) if stops and n_terms else ""
+        if stops and reason and stops(self._system.n_states):
             raise BoundError(f"{reason}; bound it, or raise --max-states")
         try:
             yield
@@ -103,6 +107,15 @@ class Growth:
             if n_terms and type(error) is BoundError and (largest := _attempt(self._find_largest)):
                 raise BoundError(f"{error}; {largest}") from None
             raise
+
+    def is_outrun(self, n_states: int) -> bool:
+        """Whether so many states are over twice the depth of this search, or it has no end."""
+        system = self._system
+        path = Ancestry(system.logged(), system.n_expanded).ancestors(system.n_states - 1)
+        if 2 * sum(1 for _ in path) < n_states:
+            return True
+        is_open = system.n_expanded < system.n_states
+        return is_open and bool(_attempt(partial(self._find_endless, _TERMS_MIN)))
 
     def _find_endless(self, n_terms: int) -> str:
         n_states = self._system.n_states

@@ -17,7 +17,7 @@ from spanproof.topics.processes.csp.formats import (
     is_lazy,
     is_network,
 )
-from spanproof.topics.processes.csp.growth import Growth
+from spanproof.topics.processes.csp.growth import Growth, Stops
 from spanproof.topics.processes.csp.machines import At, Restart, Space, unchanged
 from spanproof.topics.processes.csp.offers import Offers
 from spanproof.topics.processes.csp.semantics import Semantics, Transition
@@ -58,7 +58,7 @@ class Strategy(NamedTuple):
     - `exact`: have exactly one state for each of the semantics.
     - `reduce`: replaces a process that starts by an equivalent one.
     - `watch`: is given the number of states before each instalment, and may raise Restart.
-    - `stops`: give up early on a process that is shown to be infinite.
+    - `stops`: when to give up on a process that is shown to be infinite.
     """
 
     n_formats: int = 0
@@ -66,7 +66,7 @@ class Strategy(NamedTuple):
     exact: bool = False
     reduce: Callable[[Term], Term] = unchanged
     watch: Callable[[int], object] = int
-    stops: bool = False
+    stops: Stops | None = None
 
 
 class _Packed:
@@ -120,7 +120,7 @@ class TermSearch(PackedSearch):
     def grow(self, n_events: int | None = None) -> None:
         try:
             self._strategy.watch(self.n_states)
-            stops = self._strategy.stops and n_events is None
+            stops = self._strategy.stops if n_events is None else None
             with Growth(self, self._term, self._name).instalment(len(self._terms), stops=stops):
                 super().grow(n_events)
         except Restart as restart:
