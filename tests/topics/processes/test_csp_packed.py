@@ -244,3 +244,8 @@ def test_an_infinite_process_is_searched_until_it_has_outrun_a_finite_specificat
     for specification in ("Count(0)", "RUN({up})"):
         result = Checker().check(script.assertion(f"{specification} [T= Queue(<>)"))
         assert "Queue's parameter s keeps growing" in result.reason
+
+
+def test_large_components_are_compressed_before_a_trace_is_followed():
+    assertion = SCRIPT.assertion("Idle(0) ||| Idle(1) :[has trace]: <go, go>")
+    assert Checker(Bounds(states=9000)).check(assertion).verdict is Verdict.HOLDS

@@ -39,6 +39,7 @@ _TURNS: Final = (
 )
 _SEQUENTIAL_MAX: Final = 1_000  # states of a process without a network that lazynorm compresses
 _LAST_WORK: Final = 16  # transitions of leaves, for each state that the user allows
+_TRACE_WORK: Final = 64_000  # transitions of leaves, before a search that cannot start again
 _KEPT_MIN: Final = 20_000  # states of a space that is worth keeping for later questions
 _SAMPLE: Final = 17  # of so many interpreted states, one is searched for networks
 _NESTING_MAX: Final = 12  # compressions that start while another one explores
@@ -113,8 +114,11 @@ class Compiler:
 
     def process(self, term: Term, name: str) -> Process[Term]:
         """On the fly over compiled components, for a search that follows one trace."""
-        state = Reduction(self._machines).reduce(self._states.start(term))
-        return _Interpreted(self.semantics, state, name)
+        state, reduction = self._states.start(term), Reduction(self._machines)
+        tree = reduction.reduce(state)
+        if reduction.explore_leaves(_TRACE_WORK):
+            tree = Reduction(self._machines).reduce(state)
+        return _Interpreted(self.semantics, tree, name)
 
     def _if_small(self, function: str, state: Term) -> Machine | None:
         """A process compressed, unless it is large or has an error that may never be reached."""
