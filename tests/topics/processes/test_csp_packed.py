@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from spanproof.findings.verdicts import Verdict
-from spanproof.topics.processes.csp import compiler, reduction
+from spanproof.topics.processes.csp import compiler, packed, reduction
 from spanproof.topics.processes.csp.checking import Checker
 from spanproof.topics.processes.csp.packed import Strategy, TermSearch
 from spanproof.topics.processes.csp.process import CspProcess
@@ -77,8 +77,8 @@ def compare_with_the_interpreter(seed: int, monkeypatch) -> bool:
         plain, plain_spec = (explore(each, Bounds(states=1500))[0] for each in (impl, spec))
     except BoundError:
         return False
-    packed = impl.lts()
-    assert (packed.n_states, packed.n_transitions) == (plain.n_states, plain.n_transitions), text
+    whole = impl.lts()
+    assert (whole.n_states, whole.n_transitions) == (plain.n_states, plain.n_transitions), text
     model, checker = draw.choice(["T", "F", "FD"]), Checker(compress=draw.random() < 0.8)
     expected = {
         f"S(1) [{model}= P(1)": checks.refines(plain_spec, plain, model),
@@ -249,3 +249,12 @@ def test_an_infinite_process_is_searched_until_it_has_outrun_a_finite_specificat
 def test_large_components_are_compressed_before_a_trace_is_followed():
     assertion = SCRIPT.assertion("Idle(0) ||| Idle(1) :[has trace]: <go, go>")
     assert Checker(Bounds(states=9000)).check(assertion).verdict is Verdict.HOLDS
+
+
+def test_a_recursion_through_a_network_soon_gives_way_to_the_interpreter(monkeypatch):
+    built, real = [], packed.Format
+    monkeypatch.setattr(packed, "Format", lambda *a, **k: built.append(1) or real(*a, **k))
+    script = Script.of("channel a\nP = a -> (P [| {a} |] RUN({a}))")
+    result = Checker().check(script.assertion("a -> a -> STOP [T= P"))
+    assert len(result.failure.counterexample.trace) == 3
+    assert len(built) < 64

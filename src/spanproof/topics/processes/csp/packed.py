@@ -36,6 +36,7 @@ from spanproof.topics.processes.networks.search import PackedSearch
 from spanproof.topics.processes.refinement.prefixes import PATIENCE, Unfolding
 
 _STATES_PER_FORMAT: Final = 64  # with fewer, interpreting them is faster than building a format
+_DEPTH_PER_FORMAT: Final = 8  # a deep format counts once more for so many nested operators
 _STATES_PER_TERM: Final = 16  # with fewer, most of the time goes into evaluation
 _CHECK_EVERY: Final = 1024  # states of lazy components
 
@@ -98,6 +99,7 @@ class TermSearch(PackedSearch):
         self._opens = kit.shapes.is_compound if strategy.n_formats else is_network
         self._by_tree: dict[Term, _Packed] = {}
         self._formats: list[_Packed] = []
+        self._spent = 0  # of the formats that the strategy allows
         self._jumps: dict[int, tuple[Edits, list[int]]] = {}
         self._transfers: set[tuple[int, ...]] = set()
         self._terms: dict[int, tuple[_Lazy, Term]] = {}  # by the number of each lazy state
@@ -217,8 +219,9 @@ class TermSearch(PackedSearch):
     def _add_format(self, tree: Term, contents: list[Term]) -> _Packed:
         strategy = self._strategy
         allowed = strategy.n_formats + self.n_states // _STATES_PER_FORMAT
-        if len(self._formats) > min(allowed, FORMATS_MAX - 1):
+        if self._spent > min(allowed, FORMATS_MAX - 1):
             raise Restart
+        self._spent += 1 + tree.depth // _DEPTH_PER_FORMAT
         packed = _Packed(
             Format(tree, len(contents), forgets=strategy.exact and strategy.n_formats > 0)
         )
