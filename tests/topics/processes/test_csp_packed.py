@@ -7,9 +7,9 @@ from random import Random
 import pytest
 
 from spanproof.findings.verdicts import Verdict
-from spanproof.topics.processes.csp import compiler, reduction
+from spanproof.topics.processes.csp import compiler, packed, reduction
 from spanproof.topics.processes.csp.checking import Checker
-from spanproof.topics.processes.csp.packed import Strategy
+from spanproof.topics.processes.csp.packed import Strategy, TermSearch
 from spanproof.topics.processes.csp.process import CspProcess
 from spanproof.topics.processes.csp.semantics import Semantics
 from spanproof.topics.processes.cspm.script import Script
@@ -77,8 +77,8 @@ def compare_with_the_interpreter(seed: int, monkeypatch) -> bool:
         plain, plain_spec = (explore(each, Bounds(states=1500))[0] for each in (impl, spec))
     except BoundError:
         return False
-    packed = impl.lts()
-    assert (packed.n_states, packed.n_transitions) == (plain.n_states, plain.n_transitions), text
+    whole = impl.lts()
+    assert (whole.n_states, whole.n_transitions) == (plain.n_states, plain.n_transitions), text
     model, checker = draw.choice(["T", "F", "FD"]), Checker(compress=draw.random() < 0.8)
     expected = {
         f"S(1) [{model}= P(1)": checks.refines(plain_spec, plain, model),
@@ -155,7 +155,7 @@ def evaluated(monkeypatch):
 def test_no_operator_has_a_network_interpreted(process, n_states, evaluated):
     result = Checker().check(SCRIPT.assertion(f"{process} :[deadlock free [F]]"))
     assert (result.verdict, result.visited[0]) == (Verdict.HOLDS, n_states)
-    assert len(evaluated) < 2500
+    assert len(evaluated) < 4000
 
 
 def test_an_input_is_evaluated_only_as_far_as_its_context_allows_even_in_a_counterexample(
@@ -209,3 +209,52 @@ def test_a_discarded_process_takes_no_more_steps():
     """)
     result = Checker().check(script.assertion("P [| {b} |> STOP :[deadlock free]"))
     assert result.failure.steps[-1].label == "b"
+
+
+@pytest.mark.compiled
+def test_a_network_that_starts_inside_another_is_compressed(monkeypatch):
+    monkeypatch.setattr(reduction.Reduction, "catch_up", lambda *_: None)
+    worker = r"at.j -> (NET \ {| step.0, step.1, step.2, step.3, step.4 |})"
+    assertion = SCRIPT.assertion(f"||| j : {{0, 1}} @ {worker} :[deadlock free [F]]")
+    result = Checker(Bounds(states=50_000)).check(assertion)
+    assert (result.verdict, result.visited[0]) == (Verdict.HOLDS, 5 * 5)
+
+
+def test_choices_that_double_are_not_copied_into_a_format():
+    script = Script.of(r"""
+    channel a, b
+    D(n) = if n == 0 then a -> STOP [| {a} |] a -> STOP else (D(n - 1) [] D(n - 1)) \ {b}
+    """)
+    checker = Checker()
+    assertion = script.assertion("D(13) :[divergence free]")
+    space = checker._compiler.ask(lambda space: space, (assertion.process, "D"))
+    assert not isinstance(space.system, TermSearch)
+    assert checker.check(assertion).visited[0] == 2
+
+
+def test_an_infinite_process_is_searched_until_it_has_outrun_a_finite_specification():
+    script = Script.of("""
+    channel up
+    Bounded(n) = n < 300 & up -> Bounded(n + 1)
+    Count(n) = up -> Count(n + 1)
+    Queue(s) = up -> Queue(s ^ <1>)
+    """)
+    result = Checker().check(script.assertion("Bounded(0) [T= Queue(<>)"))
+    assert len(result.failure.counterexample.trace) == 301
+    for specification in ("Count(0)", "RUN({up})"):
+        result = Checker().check(script.assertion(f"{specification} [T= Queue(<>)"))
+        assert "Queue's parameter s keeps growing" in result.reason
+
+
+def test_large_components_are_compressed_before_a_trace_is_followed():
+    assertion = SCRIPT.assertion("Idle(0) ||| Idle(1) :[has trace]: <go, go>")
+    assert Checker(Bounds(states=9000)).check(assertion).verdict is Verdict.HOLDS
+
+
+def test_a_recursion_through_a_network_soon_gives_way_to_the_interpreter(monkeypatch):
+    built, real = [], packed.Format
+    monkeypatch.setattr(packed, "Format", lambda *a, **k: built.append(1) or real(*a, **k))
+    script = Script.of("channel a\nP = a -> (P [| {a} |] RUN({a}))")
+    result = Checker().check(script.assertion("a -> a -> STOP [T= P"))
+    assert len(result.failure.counterexample.trace) == 3
+    assert len(built) < 64

@@ -17,7 +17,7 @@ from spanproof.topics.processes.csp.formats import (
     is_lazy,
     is_network,
 )
-from spanproof.topics.processes.csp.growth import Growth
+from spanproof.topics.processes.csp.growth import Growth, Stops
 from spanproof.topics.processes.csp.machines import At, Restart, Space, unchanged
 from spanproof.topics.processes.csp.offers import Offers
 from spanproof.topics.processes.csp.semantics import Semantics, Transition
@@ -36,6 +36,7 @@ from spanproof.topics.processes.networks.search import PackedSearch
 from spanproof.topics.processes.refinement.prefixes import PATIENCE, Unfolding
 
 _STATES_PER_FORMAT: Final = 64  # with fewer, interpreting them is faster than building a format
+_DEPTH_PER_FORMAT: Final = 8  # a deep format counts once more for so many nested operators
 _STATES_PER_TERM: Final = 16  # with fewer, most of the time goes into evaluation
 _CHECK_EVERY: Final = 1024  # states of lazy components
 
@@ -58,7 +59,7 @@ class Strategy(NamedTuple):
     - `exact`: have exactly one state for each of the semantics.
     - `reduce`: replaces a process that starts by an equivalent one.
     - `watch`: is given the number of states before each instalment, and may raise Restart.
-    - `stops`: give up early on a process that is shown to be infinite.
+    - `stops`: when to give up on a process that is shown to be infinite.
     """
 
     n_formats: int = 0
@@ -66,7 +67,7 @@ class Strategy(NamedTuple):
     exact: bool = False
     reduce: Callable[[Term], Term] = unchanged
     watch: Callable[[int], object] = int
-    stops: bool = False
+    stops: Stops | None = None
 
 
 class _Packed:
@@ -98,6 +99,7 @@ class TermSearch(PackedSearch):
         self._opens = kit.shapes.is_compound if strategy.n_formats else is_network
         self._by_tree: dict[Term, _Packed] = {}
         self._formats: list[_Packed] = []
+        self._spent = 0  # of the formats that the strategy allows
         self._jumps: dict[int, tuple[Edits, list[int]]] = {}
         self._transfers: set[tuple[int, ...]] = set()
         self._terms: dict[int, tuple[_Lazy, Term]] = {}  # by the number of each lazy state
@@ -120,7 +122,7 @@ class TermSearch(PackedSearch):
     def grow(self, n_events: int | None = None) -> None:
         try:
             self._strategy.watch(self.n_states)
-            stops = self._strategy.stops and n_events is None
+            stops = self._strategy.stops if n_events is None else None
             with Growth(self, self._term, self._name).instalment(len(self._terms), stops=stops):
                 super().grow(n_events)
         except Restart as restart:
@@ -217,8 +219,9 @@ class TermSearch(PackedSearch):
     def _add_format(self, tree: Term, contents: list[Term]) -> _Packed:
         strategy = self._strategy
         allowed = strategy.n_formats + self.n_states // _STATES_PER_FORMAT
-        if len(self._formats) > min(allowed, FORMATS_MAX - 1):
+        if self._spent > min(allowed, FORMATS_MAX - 1):
             raise Restart
+        self._spent += 1 + tree.depth // _DEPTH_PER_FORMAT
         packed = _Packed(
             Format(tree, len(contents), forgets=strategy.exact and strategy.n_formats > 0)
         )
