@@ -23,6 +23,7 @@ from spanproof.topics.processes.csp.packed import Strategy, TermSearch, Toolkit
 from spanproof.topics.processes.csp.structure import bottom_up, operands, rebuilt
 from spanproof.topics.processes.csp.terms import Term
 from spanproof.topics.processes.lts.bounds import BoundError
+from spanproof.topics.processes.lts.labels import TAU
 from spanproof.topics.processes.lts.process import Process
 from spanproof.topics.processes.lts.sources import ModelError
 from spanproof.topics.processes.refinement.prefixes import Unfolding
@@ -43,10 +44,12 @@ class _Leaf(Process[Term]):
         self.name, self.initial, self._kit = "a component", state, kit
         self.unfolding = Unfolding(self, kit.bounds)
         self.machine: Machine | None = None
-        self.hopeless, self.work = False, 0
+        self.hopeless, self.has_tau, self.work = False, False, 0
 
     def moves(self, state: Term) -> Sequence[tuple[str, Term]]:
-        cost = len(self._kit.offers.labels(state)) + 1
+        labels = self._kit.offers.labels(state)
+        self.has_tau |= TAU in labels
+        cost = len(labels) + 1
         cost *= _COMPOUND_COST if self._kit.shapes.is_compound(state) else 1
         if cost > self.work:
             raise OverBudgetError("its work is spent")
@@ -189,7 +192,9 @@ class Reduction:
     def catch_up(self, n_states: int) -> None:
         """Raises Restart if the work that so many states earn gives a leaf its machine."""
         work = n_states // _STATES_PER_WORK
-        if self.explore_leaves(max(work, min(_EARLY_FACTOR * work, _EARLY_WORK))):
+        if any(leaf.has_tau for leaf in self.waiting.values()):  # which is what compresses well
+            work = max(work, min(_EARLY_FACTOR * work, _EARLY_WORK))
+        if self.explore_leaves(work):
             raise Restart(again=True)
 
     def explore_leaves(self, work: int) -> bool:

@@ -18,6 +18,7 @@ from spanproof.topics.processes.lts.labels import TAU
 from spanproof.topics.processes.lts.process import Process, State
 
 _GROWTH: Final = 4
+_LARGE: Final = 65_536  # states
 PATIENCE: Final = 256  # first instalments to spend on a shorter trace, if no bound is given
 _CHECK_EVERY: Final = 2048  # transitions
 _ALLOCATIONS: Final = 100_000  # of objects, between two garbage collections
@@ -110,6 +111,9 @@ class Growing(ABC):
         try:
             if n_events is None:
                 self._expand(np.arange(goal, dtype=np.int32))
+                if goal >= _LARGE and 0 < self.n_states - self.n_expanded < goal // 32:
+                    # The end may be near, and to reach it costs less than one more check.
+                    self._expand(np.arange(goal, goal + goal // 4, dtype=np.int32))
             else:
                 self._expand_within(n_events, goal)
         except BoundError:
