@@ -113,10 +113,8 @@ class Packing:
         fields_at = self._fields.extend([number for field in fields for number in field])
         layout = Layout(len(self.layouts), fields_at, fields, [{} for _ in components])
         self.layouts.append(layout)
-        self.width, self.n_components = (
-            max(self.width, word + 1),
-            max(self.n_components, len(fields)),
-        )
+        self.width = max(self.width, word + 1)
+        self.n_components = max(self.n_components, len(fields))
         self._formats.extend([fields_at, len(fields), reshape])
         self._add_systems(layout, components, rules)
         return layout
@@ -135,12 +133,8 @@ class Packing:
         self._file(layout, rules)
         leads = self._filed.data[first : self._owner.size] >= 0
         if len(systems) < len(components):  # labels without a rule may get one with a lazy partner
-            leads |= (
-                np.bincount(
-                    self._parts.data[begin : self._parts.size] - first, minlength=len(leads)
-                )
-                == 0
-            )
+            in_rules = self._parts.data[begin : self._parts.size] - first
+            leads |= np.bincount(in_rules, minlength=len(leads)) == 0
         self._may_lead[first:] = leads.tolist()
         rows, leading = self._label.size, np.flatnonzero(leads[joined.label])
         led = leading.searchsorted(joined.offsets) + self._leading.extend(leading + rows)
@@ -170,10 +164,8 @@ class Packing:
             if len(mine) == len(named) and all(map(cost.__getitem__, mine)):
                 if len(mine) > 1:
                     mine.sort(key=lambda part: (not may_lead[part], cost[part]))
-                result, begin = (
-                    self.labels.setdefault(label, len(self.labels)),
-                    self._parts.size + len(parts),
-                )
+                result = self.labels.setdefault(label, len(self.labels))
+                begin = self._parts.size + len(parts)
                 following, filed[mine[0]] = filed[mine[0]], self._rules.size + len(rows)
                 rows += result, begin, begin + len(mine), following, jump
                 parts += mine
