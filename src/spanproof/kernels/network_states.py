@@ -267,8 +267,11 @@ def explore(
 def look_up(n_found, width, words, slots, found, target, rows, hashes):
     """Give rows 1 to `n_found` their targets, where the states that `explore` found are known.
 
-    found   int64  both     the others are moved to its beginning
-    rows    int32  written  the row of each of those
+    words   int64[n·width]  read     as for `explore`
+    slots   int32[2n]       read
+    found   int64           both     the others are moved to its beginning
+    target  int32           written  −1 for those
+    rows    int32           written  the row of each of those
     hashes  int64[2·BATCH]  scratch
     Returns how many they are. O(width) a row, expected.
     """
@@ -291,6 +294,12 @@ def look_up(n_found, width, words, slots, found, target, rows, hashes):
 def enter(found, rows, width, n, words, slots, target, hashes):
     """Add what `look_up` left to the n states, which have room for it, as `explore` would have.
 
+    found   int64           read
+    rows    int32           read     the row of each found state
+    words   int64[n·width]  both     as for `explore`
+    slots   int32[2n]       both
+    target  int32           written  at `rows`
+    hashes  int64[2·BATCH]  scratch
     Returns the number of states. O(width) a row, expected.
     """
     for begin in range(0, rows.size, BATCH):
@@ -304,7 +313,13 @@ def enter(found, rows, width, n, words, slots, target, hashes):
 
 @kernel(i8(ro(i8), i8, i8, out(i4), out(i8)))
 def index(words, width, n, slots, hashes):
-    """Enter the first n states of `words` into the empty hash table `slots`. O(n·width)."""
+    """Enter the first n states into an empty hash table.
+
+    words   int64[n·width]  read     as for `explore`
+    slots   int32[2n]       written  zeros on entry
+    hashes  int64[2·BATCH]  scratch
+    Returns n. O(n·width), expected.
+    """
     for begin in range(0, n, BATCH):
         end = min(begin + BATCH, n)
         for state in range(begin, end):
