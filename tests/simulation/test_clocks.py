@@ -184,6 +184,8 @@ def test_timers_that_share_a_random_number_raise_no_false_alarm():
 
 
 def compare_with_simulator(seeds):
+    """Returns how many protocols were small enough to compare."""
+    n_compared = 0
     for seed in seeds:
         seen, protocol = set(), random_protocol(seed)
         space = Space(always={"watch": lambda nodes, seen=seen: not seen.add(lights(nodes))})
@@ -194,12 +196,14 @@ def compare_with_simulator(seeds):
             for run in range(10):
                 next(runs.worlds(run))
             assert seen == covered
+            n_compared += 1
+    return n_compared
 
 
 def test_the_search_covers_what_the_simulator_does_with_drifting_clocks():
-    compare_with_simulator(range(8))
+    assert compare_with_simulator(range(8)) >= 4
 
 
 @pytest.mark.long
 def test_the_search_covers_many_runs_of_the_simulator():
-    compare_with_simulator(range(100, 400))
+    assert compare_with_simulator(range(100, 400)) >= 100

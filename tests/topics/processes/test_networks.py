@@ -110,5 +110,5 @@ def test_states_have_the_same_numbers_on_any_number_of_cores(n_cores, monkeypatc
 def test_progress_has_states_rate_and_memory():
     lines = []
     Exploration(philosophers(8), Bounds(told=lines.append)).lts()
-    pattern = r"exploring the table: [\d,]+ states, [\d,]+ a second(, [\d,]+ MB)?"
+    pattern = r"exploring the table: [\d,]+ states, [\d,]+/s(, [\d,]+ MB)?"
     assert any(re.fullmatch(pattern, line) for line in lines)

@@ -68,7 +68,7 @@ class Bounds:
             then, n_then = self._began[what] = now, n_states
         parts = [f"{n_states:,} states"]
         if n_states > n_then and now > then:
-            parts.append(f"{(n_states - n_then) / (now - then):,.0f} a second")
+            parts.append(f"{(n_states - n_then) / (now - then):,.0f}/s")
         if resident:
             parts.append(f"{resident / 2**20:,.0f} MB")
         return f"{what}: {', '.join(parts)}"
