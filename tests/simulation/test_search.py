@@ -28,11 +28,14 @@ def with_space(protocol, **fields):
 
 def small_models(seeds, **fixed):
     """Each protocol with its bounds, and the search for no property."""
+    n_small = 0
     for seed in seeds:
         protocol, bounds = random_protocol(seed), Bounds(**random_bounds(seed) | fixed)
         bare = with_space(protocol, always={}, eventually={})
         if (whole := explore(bare, bounds._replace(states=STATES_MAX))).finished:
+            n_small += 1
             yield protocol, bounds, whole
+    assert 3 * n_small >= len(seeds), "too few protocols were small enough to compare"
 
 
 def assert_replays(found):
