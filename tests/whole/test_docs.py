@@ -228,11 +228,19 @@ def test_every_page_that_the_source_mentions_exists() -> None:
     assert sorted(pair for pair in mentioned if not (ROOT / pair[0]).is_file()) == []
 
 
-def test_the_written_manual_stays_short() -> None:
-    """A new feature displaces weaker text. Generated pages do not count."""
-    texts = (path.read_text("utf-8") for path in PAGES if not name_of(path).startswith("examples/"))
-    written = (text for text in texts if not text.startswith(GENERATED))
-    assert sum(len(text.split()) for text in written) < 50_000
+@pytest.mark.parametrize(
+    "path",
+    [
+        pytest.param(path, id=name_of(path))
+        for path in PAGES
+        if path.name != "CHANGELOG.md" and not path.read_text("utf-8").startswith(GENERATED)
+    ],
+)
+def test_a_written_page_stays_short(path: Path) -> None:
+    """A page that is too long loses a topic, or moves its limits to the reference."""
+    is_reference = path.parent == REFERENCE or name_of(path) == "docs/decisions.md"
+    words_max = 900 if name_of(path) == "README.md" else 3000 if is_reference else 1800
+    assert len(path.read_text("utf-8").split()) <= words_max
 
 
 def test_every_page_is_in_the_navigation() -> None:
