@@ -74,14 +74,9 @@ def page() -> str:
 
 
 def thresholds() -> str:
-    from dataclasses import fields
+    from spanproof.topics.requests.judge import list_thresholds
 
-    from spanproof.vocabulary.thresholds import Thresholds
-
-    rows = (
-        (code(row.name.replace("_", "-")), f"{row.default:g}", row.metadata["meaning"])
-        for row in fields(Thresholds)
-    )
+    rows = ((code(row.name), f"{row.default:g}", row.meaning) for row in list_thresholds().values())
     return (
         "# Thresholds\n\nThe checks of [requests](../requests.md#change-the-thresholds) report a "
         "pattern only if it reaches these values.\nEach is a minimum, unless the table calls it a "

@@ -11,7 +11,7 @@ def attributes() -> str:
     from spanproof.vocabulary import calls
 
     read: list[str] = []
-    prefixes = {"OTHER_SYSTEMS", "OWN_SPANS", "SCOPE_KEYS"}
+    no_names = {"DATABASES", "GRPC_CODES", "OTHER_SYSTEMS", "OWN_SPANS", "SCOPE_KEYS"}
     for name, value in vars(names).items():
         if name.isupper() and name not in {"LOGFIRE_PENDING", "FOLLOWS_FROM"}:
             read += [value] if isinstance(value, str) else value
@@ -31,7 +31,7 @@ def attributes() -> str:
         "(../requests.md).\nEach line lists alternatives, and the first one that a span has is "
         "used.\n\n"
     )
-    lists = (keys for name, keys in vars(calls).items() if name.isupper() and name not in prefixes)
+    lists = (keys for name, keys in vars(calls).items() if name.isupper() and name not in no_names)
     return text + "".join(f"- {', '.join(map(code, keys))}\n" for keys in lists)
 
 

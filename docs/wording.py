@@ -173,17 +173,13 @@ ATTRIBUTES: Final = {
         "compared",
     ),
     **dict.fromkeys(
-        (
-            *("peer.service", "server.address", "server.port", "net.peer.name", "net.peer.port"),
-            *("url.full", "http.url", "rpc.service", "db.system.name", "db.system"),
-        ),
-        "the callee of a failed call",
+        ("service.namespace", "deployment.environment.name", "deployment.environment"),
+        "tells services with the same name apart, in findings about requests",
     ),
     **dict.fromkeys(
         (
             *("exception.message", "exception.type", "error", "error.message", "error.type"),
-            *("grpc.error_message", "rpc.grpc.status_code"),
-            *("http.response.status_code", "http.status_code"),
+            "grpc.error_message",
         ),
         "describes the error of a span that has no status message",
     ),

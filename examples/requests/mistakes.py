@@ -76,6 +76,19 @@ def leak() -> None:
         serve("web", "/", (start, start + 20), first)
 
 
+def loop() -> None:
+    """The author and the cover of each book are loaded one by one."""
+    request = serve("library", "/books", (0, 30))
+    for nth in range(24):
+        table, line = (("authors", 42), ("covers", 43))[nth % 2]
+        query: Attributes = {
+            "db.query.text": f"SELECT id, name, created FROM {table} WHERE book_id = %s",  # noqa: S608 - never run
+            "code.file.path": "library/views.py",
+            "code.line.number": line,
+        }
+        span("library", "SELECT", SpanKind.CLIENT, (2 + nth, 3 + nth), request, query)
+
+
 def gap() -> None:
     """The code that ranks the results has no span."""
     request = serve("search", "/results", (0, 1900))
@@ -113,7 +126,7 @@ def kinds() -> None:
     serve("stock", "/level", (5, 25), call, SpanKind.INTERNAL)
 
 
-MISTAKES = {one.__name__: one for one in (leak, gap, serial, mismatch, unnamed, ids, kinds)}
+MISTAKES = {one.__name__: one for one in (loop, leak, gap, serial, mismatch, unnamed, ids, kinds)}
 
 if __name__ == "__main__":
     if len(sys.argv) != 2 or sys.argv[1] not in MISTAKES:

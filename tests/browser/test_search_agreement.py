@@ -73,7 +73,7 @@ def test_a_report_and_a_server_list_the_same_rows(browser, page, tmp_path):
             assert rows == live.evaluate(LIST_ROWS, query), query
             assert (None if rows is None else "".join(row[-1][-1] for row in rows)) == wanted, query
     assert rows[0] == [
-        "web · GET /items/7 1 error", "2", "2", "1.5 ms of 1 min 40 s",
+        "web · GET /items/{id} 1 error", "2", "2", "1.5 ms of 1 min 40 s",
         "2023-11-14 22:13:20.000", "00000001",
     ]  # fmt: skip
     page.evaluate(LIST_ROWS, "service=web&stretch=1700000000000000_1700000001000000")

@@ -23,10 +23,10 @@ from tests.oracles.requests import (
     in_order,
     is_probe,
     is_root,
+    is_served,
     length,
     method,
     operation,
-    path,
     service,
     statement,
     status,
@@ -84,12 +84,13 @@ class Instrumentation(Spans):
 
     def process(self):
         def aim(span):
+            span = self.wrapped(span)
             return template(url(span) or "", "url"), template(statement(span) or "", "shape")
 
         calling = {id(entry(span)) for span in self.of_kind(CLIENT, PRODUCER)}
         every = [s for s in self.of_kind(CLIENT, PRODUCER, INTERNAL) if is_root(s)]
         every, lost = [s for s in every if id(s) in calling], []
-        for roots in by(every, lambda s: (id(s.on), operation(s))).values():
+        for roots in by(every, lambda s: (id(s.on), operation(self.wrapped(s)))).values():
             serving = [
                 s
                 for s in self.of_kind(SERVER, CONSUMER)
@@ -103,7 +104,7 @@ class Instrumentation(Spans):
                 lost += [
                     root for own in tries for root in self._lost(own, groups, serving, len(tries))
                 ]
-        return totals(((service(root), operation(root)), 1, 0) for root in lost)
+        return totals(((service(root), operation(self.wrapped(root))), 1, 0) for root in lost)
 
     def _pairs(self, callers, roots):
         fits = [
@@ -194,24 +195,13 @@ class Instrumentation(Spans):
         )
 
     def _adopted(self):
-        def route(span):
-            return get(span, "http.route")
-
-        def is_layer(span):
-            top = entry(span)
-            other = any(len({read(span), read(top)} - {None}) > 1 for read in (path, route))
-            return not other and top.kind == SERVER and method(top) and span.start < top.end
-
-        def is_incoming(span):
-            if span.kind == SERVER:
-                return method(span) or get(span, "rpc.method")
-            served = route(span) or (path(span) and not get(span, "url.full"))
-            return span.kind == INTERNAL and method(span) and served and not is_layer(span)
-
         return [
             span
-            for span in filter(is_incoming, self.spans)
-            if span.parent and span.parent.on is span.on and span.parent.kind in {SERVER, INTERNAL}
+            for span in filter(is_served, self.spans)
+            if (method(span) or get(span, "rpc.method"))
+            and span.parent
+            and span.parent.on is span.on
+            and span.parent.kind in {SERVER, INTERNAL}
         ]
 
     def _siblings(self, spans, test=bool):

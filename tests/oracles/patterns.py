@@ -15,18 +15,21 @@ from tests.oracles.requests import (
     ancestors,
     by,
     by_end,
+    call_key,
     covered,
+    endpoint,
     entry,
     failed,
     get,
     in_order,
     is_local,
+    is_served,
     length,
     method,
     operation,
     path,
+    repeats_by_design,
     service,
-    shape,
     status,
     target,
     totals,
@@ -38,13 +41,18 @@ class Patterns(Spans):
     def attempts(self):
         runs = []
         for parent in self.spans:
-            alike = by(self.children(parent), lambda s: (id(s.on), s.name, s.kind, target(s)))
+            children = in_order(map(self.wrapped, self.children(parent)))
+            alike = by(children, lambda s: (id(s.on), s.name, s.kind, target(s)))
             for first, *later in alike.values():
                 runs.append([first])
                 for span in later:
                     last = runs[-1][-1]
                     final = status(last) == 401 or (status(last) == 409 and method(last) != "GET")
-                    if failed(last) and not final and span.start >= last.end:
+                    if (
+                        (failed(last) or failed(self.wrapper(last)))
+                        and not final
+                        and span.start >= last.end
+                    ):
                         runs[-1].append(span)
                     else:
                         runs.append([span])
@@ -72,17 +80,20 @@ class Patterns(Spans):
             if (nested(run) or tight) and not any(above(storm, run[0]) for storm in storms):
                 n = nested(run) or len(run)
                 how = "nested" if nested(run) else "tight"
-                cases.append(((service(run[0]), operation(run[0])), n, (how == "nested", n)))
+                cases.append(((service(run[0]),), n, (how == "nested", n)))
         return totals(cases)
 
     def abandoned(self):
         cases, limits, runs = [], self.limits, self.attempts()
         for server in self.of_kind(SERVER):
             caller = server.parent
-            if not caller or 0 < status(caller) == status(server) or 0 < status(caller) < 300:
+            if not caller or self.is_scheduled(server):
+                continue
+            if 0 < status(caller) == status(server) or 0 < status(caller) < 300:
                 continue
             unanswered = caller.kind == CLIENT and method(caller) and not status(caller)
-            cancelled = unanswered and status(server) and caller.parent and failed(caller.parent)
+            above = filter(None, (caller.parent, self.wrapper(caller).parent))
+            cancelled = unanswered and status(server) and any(map(failed, above))
             if not failed(caller) and not cancelled:
                 continue
             hung_up = unanswered and failed(caller) and not failed(server)
@@ -97,33 +108,22 @@ class Patterns(Spans):
         return totals(cases)
 
     def repeats(self):
-        limits, loops = self.limits, []
+        limits, cases = self.limits, []
         least = min(limits.n_plus_one_calls, limits.n_plus_one_many)
-        calls = [s for s in self.of_kind(CLIENT) if s.parent and not failed(s) and shape(s)]
-        calls = [
-            s
-            for s in calls
-            if not any(s.parent is other and shape(other) == shape(s) for other in calls)
-        ]
-        for (_entry, of), own in by(calls, lambda s: (id(entry(s)), shape(s))).items():
-            in_turn, free = 0, -1
+        calls = [call for call in self.calls() if not failed(call)]
+        for (_entry, key), own in by(calls, lambda s: (id(entry(s)), call_key(s))).items():
+            top, in_turn, free = entry(own[0]), 0, -1
             for span in by_end(own):
                 in_turn, free = (in_turn + 1, span.end) if span.start >= free else (in_turn, free)
-            time = max(limits.n_plus_one_ms * MS, limits.n_plus_one_share * length(entry(own[0])))
+            time = max(limits.n_plus_one_ms * MS, limits.n_plus_one_share * length(top))
             slow = in_turn >= limits.n_plus_one_calls and covered(own) >= time
-            varied = of[0] != "url" or len({url(s) or path(s) for s in own}) >= least
-            if (varied or self.looks_up_again(own)) and (slow or in_turn >= limits.n_plus_one_many):
-                loops.append((of, own))
-        detailed = {id(s) for of, own in loops if of[0] != "name" for s in own}
-        outer = {id(s.parent) for _of, own in loops for s in own}
-        cases = [
-            ((service(entry(own[0])), operation(entry(own[0])), repr(of)), len(own), len(own))
-            for of, own in loops
-            if not all(
-                id(s.parent) in detailed or (of[0] == "name" and id(s) in outer) for s in own
-            )
-        ]
-        return sorted((key[:2], *rest) for key, *rest in totals(cases))
+            at_once = key[1] == "statement" and len(own) >= 10 and key[2].startswith("SELECT")
+            varied = key[1] != "url" or len({url(s) or path(s) for s in own}) >= least
+            per_item = not repeats_by_design(key) and (varied or self.looks_up_again(own))
+            if per_item and (slow or at_once or in_turn >= limits.n_plus_one_many):
+                route = operation(top) if "/" in top.name or not endpoint(top) else endpoint(top)
+                cases.append(((service(top), str(route), key), len(own), len(own)))
+        return sorted((key[:1], *rest) for key, *rest in totals(cases))
 
     def looks_up_again(self, calls):
         calls = in_order(calls)
@@ -139,15 +139,20 @@ class Patterns(Spans):
         cases, limits, busy_until = [], self.limits, self.busy_until
         for span in self.of_kind(SERVER, INTERNAL):
             children, top = self.children(span), entry(span)
-            if top.kind != SERVER or status(top) == 101:
+            if not is_served(top) or status(top) == 101 or self.wrapped(span) is not span:
                 continue
             if not all(child.on is span.on or is_local(child) for child in children):
                 continue
             for nth, after in enumerate(children):
                 before = max(children[:nth][::-1], key=busy_until, default=None)
                 gap = after.start - max(span.start, busy_until(before) if before else 0)
-                again = before and (before.name, target(before)) == (after.name, target(after))
-                if again or (before and failed(before)) or get(after, "asgi.event.type"):
+                last, call = before and self.wrapped(before), self.wrapped(after)
+                again = before and (last.name, target(last)) == (call.name, target(call))
+                if (
+                    again
+                    or (before and (failed(before) or failed(last)))
+                    or get(after, "asgi.event.type")
+                ):
                     continue
                 least = max(limits.gap_ms * MS, limits.gap_share * length(top))
                 if gap >= least and after.start <= min(span.end, top.end):
@@ -168,20 +173,26 @@ class Patterns(Spans):
 
         def is_read(span):
             slow = length(span) >= limits.serial_call_ms * MS
-            return slow and method(span) == "GET" and not failed(span) and shape(span)
+            return (
+                slow
+                and method(span) == "GET"
+                and not failed(span)
+                and "page" not in call_key(span)[2]
+            )
 
         for parent in self.spans:
             runs = []
-            for span in (child for child in self.children(parent) if child.kind == CLIENT):
+            children = (s for s in self.children(parent) if is_local(s) and self.wrapper(s) is s)
+            for span in in_order(filter(self.is_call, map(self.wrapped, children))):
                 last = runs[-1][-1] if runs else None
                 follows = last and 0 <= span.start - last.end <= limits.serial_pause_ms * MS
-                if follows and is_read(last) and is_read(span) and shape(last) != shape(span):
+                if follows and is_read(last) and is_read(span) and call_key(last) != call_key(span):
                     runs[-1].append(span)
                 else:
                     runs.append([span])
             for run in runs:
                 saving = sum(map(length, run)) - max(map(length, run))
-                enough = len(set(map(shape, run))) >= limits.serial_calls
+                enough = len(set(map(call_key, run))) >= limits.serial_calls
                 if enough and saving >= limits.serial_saving_ms * MS:
                     cases.append(((service(parent), operation(parent)), 1, saving))
         return totals(cases)
@@ -212,7 +223,10 @@ class Patterns(Spans):
         return best
 
     def queue(self):
-        lines = by(filter(length, self.spans), lambda s: (id(s.on), operation(s), s.kind)).values()
+        lines = by(
+            (s for s in self.spans if length(s) and self.wrapped(s) is s),
+            lambda s: (id(s.on), operation(s), s.kind),
+        ).values()
         lines = [by_end(line) for line in lines if len(line) >= self.limits.queue_spans]
         queues = [(line, *found) for line in lines if (found := self._servers(line))]
         cases = []
@@ -229,7 +243,7 @@ class Patterns(Spans):
         cases, limits = [], self.limits
         for parent in self.spans:
             children = filter(length, self.children(parent))
-            for tasks in by(children, lambda s: (id(s.on), operation(s))).values():
+            for tasks in by(children, lambda s: (id(s.on), operation(self.wrapped(s)))).values():
                 k = max(sum(t.start <= s.start < t.end for t in tasks) for s in tasks)
                 if len(tasks) < limits.pool_tasks or not 2 <= k <= len(tasks) / limits.pool_rounds:
                     continue
@@ -241,5 +255,5 @@ class Patterns(Spans):
                     busy >= 1.5 * (final - full)
                 ):
                     n = sum(task.end > full for task in tasks)
-                    cases.append(((service(tasks[0]), operation(tasks[0])), n, 0))
+                    cases.append(((service(tasks[0]),), n, 0))
         return totals(cases)

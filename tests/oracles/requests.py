@@ -9,8 +9,11 @@ import math
 import re
 from collections import defaultdict
 from itertools import pairwise
+from types import SimpleNamespace
 
 from tests.oracles.templates import MASK, template
+
+from spanproof.topics.requests.judge import list_thresholds
 
 INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = range(1, 6)
 MS = 10**6
@@ -84,11 +87,31 @@ def target(span):
     return what and (method(span), what)
 
 
+def is_incoming(span):
+    """A SERVER span, or an INTERNAL one that describes an incoming HTTP request."""
+    handles = get(span, "http.route") or (path(span) and not url(span))
+    return span.kind == SERVER or (span.kind == INTERNAL and method(span) and handles)
+
+
+def is_layer(span):
+    if span.parent.kind not in {SERVER, INTERNAL}:
+        return False
+    top = entry(span.parent)
+    same = is_incoming(top) and endpoint(top) and endpoint(span)
+    return bool(same and endpoint(top)[2] == endpoint(span)[2] and span.start < top.end)
+
+
+def is_served(span):
+    return span.kind == SERVER or (is_incoming(span) and not is_local(span))
+
+
 def is_local(span):
     """Whether it is in its parent's request."""
-    if span.parent is None or span.kind in {SERVER, CONSUMER}:
+    if span.parent is None or span.kind == CONSUMER:
         return False
-    return span.kind == CLIENT or span.on is span.parent.on
+    if span.kind == CLIENT or span.on is not span.parent.on:
+        return span.kind == CLIENT
+    return not is_incoming(span) or is_layer(span)
 
 
 def entry(span):
@@ -124,28 +147,30 @@ def is_root(span):
     return span.parent is None and span.link is None
 
 
-def shape(span):
-    """None for what repeats by design, as far as the tests' worlds have it."""
-    peer = get(span, "server.address")
-    if statement(span) and "db.operation.batch.size" not in span.attributes:
-        text = template(statement(span), "shape")
-        bulk = re.search(r"^(BEGIN|COMMIT|\w+)$|OFFSET|>.*LIMIT|IN \(|\), \(", text)
-        return None if bulk else ("statement", text, peer)
-    if any(key.startswith(("db.", "gen_ai.", "llm.", "messaging.")) for key in span.attributes):
-        return None
+NONE, NAME, REMOTE, STATEMENT = range(4)  # how much a key says
+
+
+def call_key(span):
+    """(how much it says, what it is made of, its text), as far as the tests' worlds have it."""
+    if statement(span):
+        return STATEMENT, "statement", template(statement(span), "shape")
+    if any(key.startswith(("gen_ai.", "messaging.")) for key in span.attributes):
+        return REMOTE, "other", operation(span)
     if get(span, "rpc.method"):
-        return "rpc", get(span, "rpc.service"), get(span, "rpc.method")
+        return REMOTE, "rpc", f"{get(span, 'rpc.service')}/{get(span, 'rpc.method')}"
     if method(span) and (place := url(span) or path(span)):
-        text = template(place, "url_shape")
-        return None if re.search(r"\?.*page", text) else ("url", method(span), text, peer)
-    if method(span) or span.name == "GET" or (span.parent and span.parent.kind == CLIENT):
-        return None
-    return "name", operation(span)
+        return REMOTE, "url", f"{method(span)} {template(place, 'url_shape')}"
+    return (NONE, "none", "") if span.name == "GET" else (NAME, "name", operation(span))
+
+
+def repeats_by_design(key):
+    return key[1] in {"none", "other"} or re.search(r"^COMMIT$|OFFSET|\?.*page", key[2])
 
 
 class Spans:
     def __init__(self, spans, limits):
-        self.spans, self.limits = spans, limits
+        given = {name.replace("-", "_"): limits[one] for name, one in list_thresholds().items()}
+        self.spans, self.limits = spans, SimpleNamespace(**given)
         self._children = by(spans, lambda span: id(span.parent))
 
     def children(self, span):
@@ -157,9 +182,63 @@ class Spans:
     def busy_until(self, span):
         return max([span.end, *(self.busy_until(s) for s in self.children(span) if is_local(s))])
 
+    def is_call(self, span):
+        below = self.children(span)
+        is_proxy = below and all(s.kind == SERVER and s.on is not span.on for s in below)
+        return span.kind == CLIENT or bool(is_proxy and span.kind != PRODUCER)
+
+    def wrapped(self, span):
+        """The call that a wrapper stands for, else the span itself."""
+        below = self.children(span)
+        if span.kind != INTERNAL or is_served(span) or len(below) != 1 or not is_local(below[0]):
+            return span
+        call = self.wrapped(below[0])
+        is_tight = abs(length(span) - length(below[0])) <= max(length(span) // 10, 2 * MS)
+        return call if is_tight and self.is_call(call) else span
+
+    def wrapper(self, span):
+        is_wrapped = span.parent and self.wrapped(span.parent) is self.wrapped(span)
+        return self.wrapper(span.parent) if is_wrapped else span
+
+    def is_scheduled(self, server):
+        call = server.parent
+        asks = method(call) or get(call, "rpc.method") or failed(call)
+        return (
+            call.kind == CLIENT
+            and call.on is server.on
+            and server.start > call.end + MS
+            and not asks
+        )
+
     def only_servers(self):
         return [
             span
             for span in self.of_kind(SERVER)
-            if span.parent and span.parent.kind == CLIENT and len(self.children(span.parent)) == 1
+            if (call := span.parent)
+            and self.is_call(call)
+            and (call.kind == CLIENT or method(call) or get(call, "rpc.method"))
+            and len(self.children(call)) == 1
+            and not self.is_scheduled(span)
         ]
+
+    def calls(self):
+        """Each call once, however many nested spans describe it."""
+        every = [span for span in self.spans if self.is_call(span) and is_local(span)]
+
+        def outer(span):
+            up = span.parent
+            while is_local(up) and not self.is_call(up):
+                up = up.parent
+            return up if is_local(up) and span.start <= up.end else None
+
+        def is_counted(span):
+            rank = call_key(span)[0]
+            ranks = [call_key(inner)[0] for inner in every if outer(inner) is span]
+            return sum(map(bool, ranks)) <= 4 and not (rank <= NAME < max(ranks, default=0))
+
+        def is_step(span, rank):
+            up = outer(span)
+            covers = up and is_counted(up) and (call_key(up)[0] >= rank or rank == NAME)
+            return covers or (up and is_step(up, rank))
+
+        return [s for s in every if is_counted(s) and not is_step(s, call_key(s)[0])]

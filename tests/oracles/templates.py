@@ -9,6 +9,8 @@ _LETTER = "0-9A-Za-z\x80-\U0010ffff"
 _UUID = rf"[0-9a-fA-F]{{8}}(?:-[0-9a-fA-F]{{4}}){{3}}-[0-9a-fA-F]{{12}}(?![{_LETTER}])"
 _WORD = rf"(?P<uuid>{_UUID})|[{_LETTER}]+"
 _QUOTED = r"(?P<quoted>'(?:\\.?|''|[^'\\])*+'?)"
+_ESCAPE = r"(?P<escape>(?<=E) *'\\')"
+_VERSION = r"(?P<version>/v?[0-9]{1,2}\.[0-9](?=/|\Z))"
 _VALUE = r'(?P<value>[=:] *"(?:\\.?|""|[^"\\])*+"?)'
 _URL = re.compile(r"(?:[^:/?]*://(?P<host>[^/?#]*))?(?P<path>[^?#]*)(?P<query>[^#]*)", re.DOTALL)
 
@@ -16,11 +18,15 @@ _URL = re.compile(r"(?:[^:/?]*://(?P<host>[^/?#]*))?(?P<path>[^?#]*)(?P<query>[^
 def _masked(text, style):
     def replace(found):
         word, kind = found[0], found.lastgroup
+        if kind == "version":
+            return word
+        if kind == "escape":
+            return word[:-3] + MASK
         if kind == "value":
             sign, gap, quoted = re.fullmatch("(.)( *)(.*)", word, re.DOTALL).groups()
             colons.extend(sign * (sign == ":"))
             is_name = len(colons) == 1 if sign == ":" else text[found.end() :].startswith(".")
-            kept = re.sub("[0-9]", "", quoted) if style == "shape" else quoted
+            kept = re.sub("[0-9]", "", quoted) if style.endswith("shape") else quoted
             return sign + gap + (kept if is_name else MASK)
         digits = len(re.findall("[0-9]", word))
         if kind or re.fullmatch("[0-9a-fA-F]{16,}", word):
@@ -32,7 +38,11 @@ def _masked(text, style):
         return re.sub("[0-9]", "", word) if style.endswith("shape") else word
 
     colons = []
-    pattern = f"{_QUOTED}|{_VALUE}|{_WORD}" if style in {"statement", "shape"} else _WORD
+    pattern = {
+        **dict.fromkeys(("statement", "shape"), f"{_ESCAPE}|{_QUOTED}|{_VALUE}|{_WORD}"),
+        "released_shape": f"{_QUOTED}|{_VALUE}|{_WORD}",
+        "url": f"{_VERSION}|{_WORD}",
+    }.get(style, _WORD)
     return re.sub(pattern, replace, text, flags=re.DOTALL)
 
 
@@ -44,4 +54,6 @@ def template(text, style):
     if style == "path":
         return path
     keys = re.sub("=[^&]*", "", query)
-    return (host or "").rpartition("@")[2] + _masked(path + keys, style)
+    return (host or "").rpartition("@")[2] + "".join(
+        _masked(part, style) for part in (path, *re.split("(?=&)", keys))
+    )

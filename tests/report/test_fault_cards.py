@@ -112,6 +112,16 @@ def test_an_error_is_drawn_from_its_root():
     assert [bar.failed for line in sketch.lines for bar in line.bars] == [False] * 4 + [True]
 
 
+def test_a_picture_names_calls_by_their_labels():
+    asked = [{"key": "db.statement", "value": {"stringValue": "SELECT a FROM t WHERE id = 7"}}]
+    calls = (span(n, "web", (n, n + 1), 1, kind=3, attributes=asked) for n in range(2, 12))
+    spans = [span(1, "web", (0, 20), kind=2), *calls]
+    for call in spans[1:]:
+        call["scopeSpans"][0]["spans"][0]["name"] = "SELECT"
+    (card,) = describe({"resourceSpans": spans}, only="pattern").document.cards
+    assert read(card.sketches[0]) == ["op1", "SELECT a FROM t WHERE id = ?"]
+
+
 def test_a_missing_parent_is_drawn_above_its_children():
     (card,) = show(*(span(n, "web", (n + 0.1, 20), 255) for n in range(1, 8))).document.cards
     assert read(card.sketches[0])[::5] == [f"missing parent {255:016x}", "… 3 more spans"]

@@ -63,6 +63,7 @@ def test_json_says_exactly_the_interface() -> None:
         "check": "causality",
         "severity": "warning",
         "message": "cart · GetCart starts 21 µs before its parent frontend · cart.GetCart",
+        "identity": "2e776bddfa39dbcc",
         "trace_id": samples.CHECKOUT,
         "span_ids": ["22f067aa0ba902b7", "11f067aa0ba902b7"],
         "spans": [

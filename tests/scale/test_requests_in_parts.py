@@ -11,15 +11,14 @@ import pytest
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, PRODUCER, SERVER, Machine, host
 from tests.support.parts import InProcessEngine, in_parts
 from tests.support.paths import ROOT
-from tests.support.request_worlds import LOW, RequestWorld, Script, asks
+from tests.support.request_worlds import LOW, RequestWorld, Script, asks, thresholds
 
 from spanproof import Recording
 from spanproof.recording.steps import collect, together
-from spanproof.recording.stretches import Members, survey_groups
+from spanproof.rules.stretches import Members, survey_groups
 from spanproof.table.grouping import rows_where
 from spanproof.table.hashes import hash_columns
 from spanproof.topics.registry import CHECKS
-from spanproof.vocabulary.thresholds import Thresholds
 
 pytestmark = pytest.mark.kernels
 
@@ -41,23 +40,25 @@ def judge_lawfully(source, n_parts, limits):
     whole = judge(Recording(source, names=False), limits)
     parts = in_parts(source, n_parts)
     positions = sorted(parts.run(collect(list_positions, add)))
+
+    def in_rows(finding):
+        rows, series = map(positions.index, finding.rows), map(in_rows, finding.series)
+        return replace(finding, rows=tuple(rows), series=tuple(series))
+
     for name, judgement in judge(parts, limits).items():
-        findings = tuple(
-            replace(one, rows=tuple(map(positions.index, one.rows))) for one in judgement.findings
-        )
-        assert replace(judgement, findings=findings) == whole[name]
+        assert replace(judgement, findings=tuple(map(in_rows, judgement.findings))) == whole[name]
     return whole
 
 
-def evidence_of(world, check, **thresholds):
-    findings = judge_lawfully(world.table, 3, Thresholds(**thresholds))[check].findings
+def evidence_of(world, check, **values):
+    findings = judge_lawfully(world.table, 3, thresholds(**values))[check].findings
     return [finding.evidence for finding in findings]
 
 
 @pytest.mark.parametrize("seed", range(12))
 @pytest.mark.thorough(every=4)
 def test_parts_give_the_judgements_of_the_whole(seed):
-    limits = replace(LOW, stretch_spans=(100_000, 14, 5)[seed % 3])
+    limits = thresholds(LOW, stretch_spans=(100_000, 14, 5)[seed % 3])
     judge_lawfully(RequestWorld(seed).table, (2, 3, 5, 1)[seed % 4], limits)
 
 
@@ -76,7 +77,7 @@ def test_traces_that_differ_only_in_their_trace_id_tie_as_in_the_whole(seed):
 @pytest.mark.compiled
 def test_the_shop_in_short_stretches():
     judge_lawfully(
-        ROOT / "examples/shop/recorded/healthy.jsonl.gz", 3, replace(LOW, stretch_spans=9)
+        ROOT / "examples/shop/recorded/healthy.jsonl.gz", 3, thresholds(LOW, stretch_spans=9)
     )
 
 
@@ -112,6 +113,7 @@ def test_the_callers_of_idle_spans_are_the_queue():
     )
     for span in callers:
         span.kind = INTERNAL
+        world.add(WEB, "log", INTERNAL, 0, 0, span)  # or it would only be a wrapper
     assert [one["operation"] for one in evidence_of(world, "pattern")] == ["job"]
 
 
@@ -158,7 +160,7 @@ def test_bursts_and_wrong_times_leave_stretches_of_equal_size():
     for start in (-(10**11), *range(2000), *range(10**7, 2 * 10**7, 10**4)):
         span = world.add(WEB, "tick", INTERNAL, start, 1)
         span.id = span.trace[8:]  # as in Zipkin's roots
-    recording = Recording(world.table).with_thresholds(Thresholds(stretch_spans=500))
+    recording = Recording(world.table).with_thresholds(thresholds(stretch_spans=500))
     stretches = recording.run(survey_groups(every_span, lambda groups, *_: groups.sizes > 0))
     _, sizes = np.unique(stretches.select(every_span(recording.requests))[1], return_counts=True)
     assert sizes.size == 7
@@ -184,7 +186,7 @@ def test_the_driver_collects_no_names_or_messages(monkeypatch):
     collected = []
     for n in (50, 500):
         engine = InProcessEngine()
-        found = judge(in_parts(busy_world(n).table, 2, engine=engine), Thresholds())
+        found = judge(in_parts(busy_world(n).table, 2, engine=engine), thresholds())
         assert [one.evidence["roots"] for one in found["propagation"].findings] == [n, n]
         assert [one.evidence["names"] for one in found["convention"].findings] == [n]
         collected.append(sum(size for _stage, size in engine.collected))
@@ -198,6 +200,6 @@ def test_a_group_that_does_not_fit_leaves_the_other_findings():
     parts = in_parts(world.table, 5, engine=engine)
     assert parts.inputs
     engine.task_bytes = 20_000
-    found = judge(parts, Thresholds(stretch_spans=10**5))["pattern"]
+    found = judge(parts, thresholds(stretch_spans=10**5))["pattern"]
     assert found.counts == {"pattern.gap": 1}
     assert found.lacking.startswith("the search for queues was skipped: ")

@@ -21,9 +21,15 @@ from tests.support.field_worlds import (
 )
 
 import spanproof
-from spanproof.vocabulary.thresholds import Thresholds
+from spanproof.vocabulary.thresholds import DEFAULT_THRESHOLDS, Thresholds
 
-LOW = Thresholds(
+
+def thresholds(base=DEFAULT_THRESHOLDS, **values):
+    """Those of `base`, and these, with `_` for `-` in their names."""
+    return Thresholds({**base.given, **{k.replace("_", "-"): v for k, v in values.items()}})
+
+
+LOW = thresholds(
     lost_requests=2, lost_chance=0.05, leaked_chain=3,
     n_plus_one_calls=3, n_plus_one_ms=12, n_plus_one_many=5, n_plus_one_pause_ms=3,
     retry_nested=4, retry_tight=3, retry_pause_ms=2, abandoned_ms=4, gap_ms=10, gap_share=0.2,
@@ -40,6 +46,7 @@ SPELLINGS = {
     "url.path": "http.target",
     "http.response.status_code": "http.status_code",
     "db.query.text": "db.statement",
+    "server.address": "net.peer.name",
 }
 
 

@@ -17,8 +17,11 @@ FOLDER = ROOT / "examples/shop"
 RECORDED = Path(os.environ.get("SHOP_TEST_RECORDED", FOLDER / "recorded"))
 OF_REQUESTS = {  # fault: (the finding's code, what its message says)
     "n-plus-one": ("pattern.n_plus_one", r"^60 queries .*GET /reviews .*SELECT stars FROM reviews"),
-    "lost-context": ("propagation.lost", r"GET /products/.* in web · GET / "),
-    "retry-storm": ("pattern.retry_storm", r"^12 attempts .*web · POST .*checkout · GET /cart/"),
+    "lost-context": ("propagation.lost", r"GET catalogue /products/.* in web · GET / "),
+    "retry-storm": (
+        "pattern.retry_storm",
+        r"^12 attempts .*web · POST .*checkout · GET cart /cart/",
+    ),
     "abandoned": ("pattern.abandoned_work", r"^web .*checkout · POST /order/.*work was done"),
     "small-pool": ("pattern.queue", r"catalogue · ask supplier .*2 at a time"),
 }

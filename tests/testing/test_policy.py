@@ -8,6 +8,7 @@ import pytest
 
 from spanproof import Severity
 from spanproof.testing.policy import Policies
+from spanproof.topics.requests.n_plus_one import MANY
 
 
 def choose(root, *markers, fail_on=None):
@@ -26,7 +27,7 @@ def choose(root, *markers, fail_on=None):
 def test_the_defaults_suit_tests(tmp_path):
     policy = choose(tmp_path)
     assert (policy.plan.fail_on, policy.fails_on_n_plus_one) == (Severity.WARNING, True)
-    assert policy.plan.thresholds.n_plus_one_many == 5
+    assert policy.plan.thresholds[MANY] == 5
     assert policy.plan.known.codes == {"convention.unknown_service"}
     assert not choose(tmp_path, {"only": "convention.unknown_service"}).plan.known.codes
     (tmp_path / "spanproof.toml").write_text('[check]\nfail-on = "warning"\n')
@@ -45,7 +46,7 @@ def test_the_closest_choice_wins(tmp_path, file, prefix):
     )
     policy = choose(root)
     assert (policy.plan.fail_on, policy.fails_on_n_plus_one) == (Severity.ERROR, False)
-    assert policy.plan.thresholds.n_plus_one_many == 12
+    assert policy.plan.thresholds[MANY] == 12
     assert "pattern.gap" in policy.plan.known.codes
     assert choose(root, fail_on="note").plan.fail_on is Severity.NOTE
     markers = {}, {"fail_on": Severity.WARNING}, {"fail_on": "error"}

@@ -33,7 +33,7 @@ def write_package(folder: Path) -> None:
     """The first step, with the example of docs/rules.md and the page of another code."""
     judge, _name, rest = (ROOT / "examples/rules/queries.py").read_text().partition("TOO_MANY = ")
     code = rest.partition("QUERIES = ")[0]
-    page = (folder.parent / "patterns/pages/pattern.gap.md").read_text("utf-8")
+    page = (folder.parents[1] / "requests/pages/pattern.gap.md").read_text("utf-8")
     page = page.replace("`pattern`", "`queries`")
     (folder / "pages").mkdir(parents=True)
     for name, text in {

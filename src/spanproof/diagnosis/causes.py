@@ -171,7 +171,7 @@ def _resets(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[J
     """The counters of a callee fall when it stops or restarts."""
     if not {_ORIGIN, _RESET} <= places.keys():
         return
-    from spanproof.topics.status.reasons import alike
+    from spanproof.calls.reasons import alike
 
     resets: dict[str, list[int]] = {}
     for at in places[_RESET]:
@@ -191,7 +191,7 @@ def _then(reset: dict[str, Any], failing_ns: int) -> bool:
 
 def _went_away(origin: Finding, resets: list[dict[str, Any]]) -> Finding:
     """The finding of failing calls, with what the callee's counters did."""
-    from spanproof.topics.status.reasons import alike
+    from spanproof.calls.reasons import alike
 
     callee, since_ns = origin.evidence["callee"], origin.evidence["first_unix_ns"]
     key, name = next(one for one in resets[0]["source"].items() if alike(one[1]) == alike(callee))

@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 from functools import cached_property
-from typing import Any, Final
+from typing import Any
 
 from spanproof.arrays import Int32
+from spanproof.calls.attributes import CallAttributes
 from spanproof.findings.spans import SourceLine, SpanLine
 from spanproof.order.names import Names
 from spanproof.table import Table
 from spanproof.table.facts import has_start
 from spanproof.table.schema import TIME_MAX
-from spanproof.table.views import code_of
-from spanproof.vocabulary.concurrency import CODE_LINE, CODE_PATH, STACK
+from spanproof.vocabulary.concurrency import STACK
 from spanproof.vocabulary.otlp import SpanKind
-
-_SOURCE_KEYS: Final = ((CODE_PATH, CODE_LINE), ("code.filepath", "code.lineno"))  # and older names
 
 
 class SpanLines:
@@ -40,17 +38,11 @@ class SpanLines:
 
     def source(self, row: int) -> SourceLine | None:
         """The file and line that its attributes name."""
-        for paths, lines in self._sources:
-            if isinstance(path := paths[row], str) and path:
-                line = str(lines[row])
-                return SourceLine(path, int(line) if line.isdecimal() and len(line) < 10 else 0)
-        return None
+        return self._attributes.read_source(row)
 
     @cached_property
-    def _sources(self) -> list[tuple[list[Any], list[Any]]]:
-        read, keys = self._table.attribute, self._table.codes("span_attributes", "key")[1]
-        present = (pair for pair in _SOURCE_KEYS if code_of(keys, pair[0]) >= 0)
-        return [(read("spans", path), read("spans", line)) for path, line in present]
+    def _attributes(self) -> CallAttributes:
+        return CallAttributes(self._table)
 
     def extent(self, rows: Int32) -> tuple[int, int]:
         """(when the first of the spans starts, how long it is to the last end or start), in ns."""

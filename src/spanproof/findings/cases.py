@@ -60,6 +60,11 @@ class Cases:
     def of(columns: CaseColumns) -> Cases:
         return Cases(columns.span.size, (columns,))
 
+    @property
+    def uncounted(self) -> Cases:
+        """The same spans, as no cases of their own."""
+        return Cases(0, tuple(each._replace(is_counted=False) for each in self.columns))
+
     def count_times(self) -> Histogram:
         listed = (count_times(each.time_ns) for each in self.columns if each.is_counted)
         return add_histograms([self.unlisted, *listed])

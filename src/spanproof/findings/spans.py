@@ -24,6 +24,9 @@ class SourceLine(NamedTuple):
     path: str
     line: int
 
+    def __str__(self) -> str:
+        return f"{self.path}:{self.line}" if self.line else self.path
+
 
 class NamedSpan(NamedTuple):
     """A span that a finding refers to. `stack` is innermost first, as far as it was recorded."""

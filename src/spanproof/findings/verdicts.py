@@ -13,7 +13,7 @@ from enum import Enum, IntEnum
 from typing import Any, Final, NamedTuple, cast
 
 from spanproof.findings.cases import Cases
-from spanproof.findings.spans import NamedSpan
+from spanproof.findings.spans import NamedSpan, SourceLine
 
 FINDINGS_MAX: Final = 100  # listed of one code, unless all are asked for
 ROWS_MAX: Final = 40  # spans that a finding about a group of requests names
@@ -75,6 +75,9 @@ class Finding:
     - `explains`: if this finding is the cause of others, their number by code.
     - `explained_by`: the code of the finding that is the cause of this one, if any.
     - `subject`: identifies the problem in a later run, if its spans are only examples.
+    - `identity`: internal; the same, where it tells more problems apart than `subject` does.
+    - `source`: internal; the line to fix, if that is not the first one that its spans name.
+    - `series`: internal; if it joins several statements or routes, a finding for each.
     - `rank`: internal; orders the findings of a check when those of several parts are merged.
     - `cases`: internal; all cases, if `rows` is only an example.
     - `cause`: internal; the index of its cause among a report's findings, if two checks showed it.
@@ -90,6 +93,9 @@ class Finding:
     explains: dict[str, int] = field(default_factory=dict)
     explained_by: str = ""
     subject: str = ""
+    identity: str = field(default="", repr=False)
+    source: SourceLine | None = field(default=None, repr=False)
+    series: tuple[Finding, ...] = field(default=(), repr=False)
     rank: tuple[Any, ...] = field(default=(), compare=False, repr=False)
     cases: Cases | None = field(default=None, compare=False, repr=False)
     cause: int | None = field(default=None, compare=False, repr=False)

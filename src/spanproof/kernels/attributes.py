@@ -1,6 +1,6 @@
 """Keys among the attributes of one owner: those that stand twice, and those that are wanted.
 
-Oracle: tests/recording/test_rules.py, tests/table/test_calls.py.
+Oracle: tests/recording/test_rules.py, tests/calls/test_attributes.py.
 """
 
 from numpy import uint64

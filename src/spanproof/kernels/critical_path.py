@@ -1,7 +1,7 @@
 """Critical paths of many traces at once, backwards from an end; what they add up to.
 
 Calls form a forest: `indptr` (int32[n+1]) and `child` (int32[m]) name the spans that each
-span may have waited for. Rule: topics/speed/critical/paths.py. Every walk has an explicit
+span may have waited for. Rule: calls/paths.py. Every walk has an explicit
 stack. Oracle: tests/oracles/critical_path.py, the definition, recursive.
 """
 

@@ -9,10 +9,11 @@ Oracle: tests/oracles/templates.py, in regular expressions.
 from spanproof.kernels._jit import i4, i8, inline, kernel, out, ro, u1
 from spanproof.kernels._steps import byte
 
-NAME, STATEMENT, SHAPE, URL, PATH, URL_SHAPE = 0, 1, 2, 3, 4, 5
+RELEASED_SHAPE, NAME, STATEMENT, SHAPE, URL, PATH, URL_SHAPE = -1, 0, 1, 2, 3, 4, 5
 MASK = 0x1A
 _QUOTE, _BACKSLASH, _SLASH, _COLON, _QUERY, _FRAGMENT = 39, 92, 47, 58, 63, 35
 _AT, _AND, _EQUALS, _HYPHEN, _DOUBLE_QUOTE, _SPACE, _DOT = 64, 38, 61, 45, 34, 32, 46
+_V, _E = 118, 69
 
 
 @inline
@@ -74,17 +75,42 @@ def after_quote(data, at, end):
 
 
 @inline
+def is_escape(data, at, end, sign):
+    """Whether the quoted text at `at` is the backslash of SQL's `LIKE … ESCAPE '\\'`."""
+    if at + 2 >= end or sign != _E:
+        return False
+    return byte(data, at + 1) == _BACKSLASH and byte(data, at + 2) == _QUOTE
+
+
+@inline
+def is_version(data, at, end):
+    """Whether the part of a path that begins behind the slash at `at` is like `2.0` or `v10.1`."""
+    at += 2 if at + 1 < end and byte(data, at + 1) == _V else 1
+    stop = find(data, at, min(end, at + 6), _SLASH, _SLASH, _SLASH)
+    dot = find(data, at, stop, _DOT, _DOT, _DOT)
+    if not (1 <= dot - at <= 2 and stop - dot == 2):
+        return False
+    return (
+        is_digit(byte(data, at)) and is_digit(byte(data, dot - 1)) and is_digit(byte(data, dot + 1))
+    )
+
+
+@inline
 def mask(data, at, end, style, written, n):
     """Append data[at:end] with its words masked; returns the new length."""
     sign, has_command = 0, False  # the last byte that is no space; whether JSON had its first value
     while at < end:
-        c, quotes = byte(data, at), style in (STATEMENT, SHAPE)
-        if c == _QUOTE and quotes:
+        c, quotes = byte(data, at), style in (STATEMENT, SHAPE, RELEASED_SHAPE)
+        if c == _QUOTE and quotes and style != RELEASED_SHAPE and is_escape(data, at, end, sign):
+            stop, masked = at + 3, True
+        elif c == _QUOTE and quotes:
             stop, masked = after_quote(data, at, end), True
         elif c == _DOUBLE_QUOTE and quotes and sign in (_EQUALS, _COLON):
             stop = after_quote(data, at, end)
             masked = has_command if sign == _COLON else stop == end or byte(data, stop) != _DOT
             has_command = has_command or sign == _COLON
+        elif c == _SLASH and style == URL and is_version(data, at, end):
+            stop, masked = find(data, at + 1, end, _SLASH, _SLASH, _SLASH), False
         elif not in_word(c):
             stop, masked = at + 1, False
         elif is_uuid(data, at, end):
@@ -103,7 +129,7 @@ def mask(data, at, end, style, written, n):
             n += 1
         else:
             for k in range(at, stop):
-                if style not in (SHAPE, URL_SHAPE) or not is_digit(byte(data, k)):
+                if style not in (SHAPE, RELEASED_SHAPE, URL_SHAPE) or not is_digit(byte(data, k)):
                     written[n] = byte(data, k)
                     n += 1
         sign = sign if c == _SPACE else byte(data, stop - 1)
@@ -155,8 +181,9 @@ def templates(data, offsets, chosen, style, written, ends):
     style    NAME: ids and numbers of 4 or more digits become MASK. STATEMENT: quoted text, ids,
              numbers and words with 3 or more digits do. SHAPE: quoted text, ids and numbers do, and
              other words lose their digits. URL: host, path and the query's keys; in the last two,
-             words as in STATEMENT. URL_SHAPE: there, other words also lose their digits. PATH: a
-             URL's path as it is
+             words as in STATEMENT, but for versions such as /2.0/. URL_SHAPE: there, versions are
+             masked too, and other words lose their digits. PATH: a URL's path as it is.
+             RELEASED_SHAPE: as SHAPE, but a backslash escapes a quote after ESCAPE too
     written  uint8[t]    written  as long as the chosen texts together
     ends     int32[m]    written  where each template ends
     Returns the bytes written. O(bytes).

@@ -1,4 +1,4 @@
-"""The labels of spans (table/labels.py), with ids and routes inferred from all parts.
+"""The labels of spans (calls/labels.py), with ids and routes inferred from all parts.
 
 It takes one round for the names, one for each place with rare words and one more if a field has
 many different texts, and one for the distinct calls.
@@ -11,6 +11,10 @@ from functools import partial
 from operator import or_
 from typing import TYPE_CHECKING, Final
 
+from spanproof.calls import labels
+from spanproof.calls.label_words import Call, write_labels
+from spanproof.calls.labels import CallColumns, DistinctCalls, Labels
+from spanproof.calls.rare_words import Crowds, Words, condense_words, find_crowds
 from spanproof.errors import LimitError
 from spanproof.recording.derived import Derived
 from spanproof.recording.steps import (
@@ -23,10 +27,6 @@ from spanproof.recording.steps import (
     scatter,
     together,
 )
-from spanproof.table import labels
-from spanproof.table.label_words import Call, write_labels
-from spanproof.table.labels import CallColumns, DistinctCalls, Labels
-from spanproof.table.rare_words import Crowds, Words, condense_words, find_crowds
 from spanproof.table.texts import Texts
 
 if TYPE_CHECKING:
@@ -73,7 +73,7 @@ def find_rare_words(words: Callable[[Recording], Words]) -> Steps[tuple[Crowds, 
 
 
 def _read_columns(part: Recording) -> CallColumns:
-    return labels.read_columns(part.identity, part.call_attributes)
+    return labels.read_columns(part.requests)
 
 
 def _survey(columns: Derived[CallColumns], part: Recording) -> Sent:

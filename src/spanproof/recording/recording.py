@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeVar, Unpack
 import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
+from spanproof.calls.attributes import CallAttributes
 from spanproof.errors import ExtractError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How, Options
 from spanproof.formats.readers import Reading, Unsettled
@@ -29,7 +30,6 @@ from spanproof.recording.rules import Touched
 from spanproof.recording.settings import settings
 from spanproof.recording.steps import Answers, Step, Steps, answer_whole, execute
 from spanproof.table import Table
-from spanproof.table.calls import CallAttributes
 from spanproof.table.identity import Identity, identify
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
@@ -39,16 +39,16 @@ from spanproof.vocabulary.thresholds import DEFAULT_THRESHOLDS, Thresholds
 from spanproof.vocabulary.windows import Edges
 
 if TYPE_CHECKING:
+    from spanproof.calls.labels import Labels
+    from spanproof.calls.requests import Requests
     from spanproof.execution import Execution
     from spanproof.execution.records import Records
     from spanproof.formats.journals.lines import Lines
     from spanproof.formats.readers import Reading
     from spanproof.history.recorded import Mapping, Recorded
     from spanproof.journal import Journal
-    from spanproof.order.requests import Requests
     from spanproof.order.runs import Runs
     from spanproof.recording.spans import Span, SpanColumns
-    from spanproof.table.labels import Labels
 
 T = TypeVar("T")
 _NAMES: Final = (
@@ -376,7 +376,7 @@ class Recording:
     @cached_property
     def requests(self) -> Requests:
         """Internal: the spans as requests of processes."""
-        from spanproof.order.requests import Requests
+        from spanproof.calls.requests import Requests
 
         return Requests(self.identity, self.call_attributes)
 

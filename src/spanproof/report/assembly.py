@@ -87,10 +87,12 @@ def _name(
         explains=finding.explains,
         explained_by=finding.explained_by,
         subject=finding.subject,
+        identity=finding.identity,
+        series=tuple(_name(spans, registry, one, with_input=with_input) for one in finding.series),
         trace_ids=tuple(span.trace_id for span in own),
         n_cases=finding.cases.n if finding.cases else 1,
         cause=finding.cause,
-        source=next((span.source for span in own if span.source), None),
+        source=finding.source or next((span.source for span in own if span.source), None),
         input=path,
         own_code=registry.about(finding.code) if registry.is_own(finding.code) else None,
     )
@@ -109,6 +111,7 @@ def _leave_out_known(
     findings, explained = fold_causes(judgements, plan.registry)
     left = Counter({code: n for each in judgements for code, n in each.counts.items()})
     gone, why_gone, looked_at = set(), {}, plan.known.one_by_one
+    partly_known: dict[tuple[object, ...], Finding] = {}
     for code in plan.known.codes & left.keys():
         left_out["ignored"][code], left[code], why_gone[code] = left[code], 0, "ignored"
     for finding in (f for f in findings if f.code in looked_at and not f.explained_by):
@@ -119,6 +122,9 @@ def _leave_out_known(
             left_out[why][finding.code] += 1
             left[finding.code] -= 1
             why_gone[finding.code] = why
+        elif (known := [*map(plan.known.knows, named.series)]) and any(known):
+            new = (one for one, is_known in zip(finding.series, known, strict=True) if not is_known)
+            partly_known[_key(finding)] = _keep_series(finding, tuple(new))
     for code, by in explained.items():
         for cause, n in by.items():
             if not left[cause] and left[code] >= n:
@@ -127,7 +133,11 @@ def _leave_out_known(
     gone |= {_key(f) for f in findings if f.explained_by and not left[f.explained_by]}
 
     def keep_rest(judgement: Judgement) -> Judgement:
-        kept = (f for f in judgement.findings if left[f.code] and _key(f) not in gone)
+        kept = (
+            partly_known.get(_key(f), f)
+            for f in judgement.findings
+            if left[f.code] and _key(f) not in gone
+        )
         settled = {
             plan.registry.about(code).undecided for code in judgement.counts if not left[code]
         }
@@ -142,9 +152,16 @@ def _leave_out_known(
     return list(map(keep_rest, judgements))
 
 
+def _keep_series(finding: Finding, new: tuple[Finding, ...]) -> Finding:
+    more = f" (and {len(new) - 1:,} more)" if len(new) > 1 else ""
+    detail = f"Only a part is not in the baseline: {new[0].message}{more}"
+    return replace(finding, details=(detail, *finding.details), series=new)
+
+
 def _key(finding: Finding) -> tuple[object, ...]:
     """What distinguishes a finding from others, before and after its cause is marked.
 
     Marking copies a finding; the copy has the same evidence object.
     """
-    return finding.code, finding.subject, finding.rows if finding.subject else id(finding.evidence)
+    rows = finding.rows if finding.subject else id(finding.evidence)
+    return finding.code, finding.subject, finding.identity, rows

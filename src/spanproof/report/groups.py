@@ -70,7 +70,7 @@ def alike(group: Group) -> list[tuple[NamedFinding, int]]:
     """Its findings by the services and operations that they concern: the first, and how many."""
     found: dict[str, list[NamedFinding]] = {}
     for finding in group.findings:
-        found.setdefault(subject(finding), []).append(finding)
+        found.setdefault(finding.identity or subject(finding), []).append(finding)
     return [(findings[0], len(findings)) for findings in found.values()]
 
 

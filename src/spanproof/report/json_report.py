@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.drawing.json_text import written
 from spanproof.findings.spans import SpanLine
+from spanproof.report.known import identify
 from spanproof.report.model import SCHEMA, CheckResult, NamedFinding, Report
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
@@ -80,11 +81,14 @@ def _finding(told: NamedFinding) -> dict[str, Any]:
         "check": told.check,
         "severity": told.severity.label,
         "message": told.message,
+        "identity": identify(told),
         "trace_id": told.trace_id,
         "span_ids": [span.span_id for span in told.spans],
         "spans": [_span(span) for span in told.spans],
         "evidence": dict(told.evidence),
         **_some(
+            location=told.source and told.source._asdict(),
+            series=[_finding(one) for one in told.series],
             details=list(told.details),
             help=told.advice,
             explains=told.explains,

@@ -204,7 +204,10 @@ def _restrict(judgement: Judgement, plan: Plan) -> Judgement:
 
 def _name_spans(judgements: list[Judgement], registry: Registry) -> Steps[list[Judgement]]:
     """Each with the spans that its findings refer to."""
-    wanted = [{row for finding in each.findings for row in finding.rows} for each in judgements]
+    wanted = [
+        {row for finding in each.findings for one in (finding, *finding.series) for row in one.rows}
+        for each in judgements
+    ]
     positions = np.array(sorted(set().union(*wanted)), np.int64)
     if not positions.size:
         return judgements

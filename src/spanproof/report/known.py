@@ -1,7 +1,8 @@
 """Findings that were settled once: ignored by code and service, or known from a baseline.
 
 A fault is known by its code and by the names of what it concerns, never by ids or times: the
-same fault in a later build has the same fingerprint.
+same fault in a later build has the same fingerprint. Its identity is the same again, but tells more
+faults apart. Fingerprints were released first, so they stay as they are for what has stored them.
 """
 
 from __future__ import annotations
@@ -65,10 +66,18 @@ def _each(value: Any) -> list[Any]:
 
 def fingerprint(told: NamedFinding) -> str:
     """The same for the same fault in another run."""
+    return _hash(told.code, subject(told))
+
+
+def identify(finding: NamedFinding) -> str:
+    """The same for the same fault in another run, and different for one with another fix."""
+    return _hash(finding.code, finding.identity or subject(finding))
+
+
+def _hash(code: str, names: str) -> str:
     import hashlib  # with OpenSSL: 4 ms and 4 MB that a report as text does without
 
-    text = f"{told.code}\0{subject(told)}".encode("utf-8", "surrogatepass")
-    return hashlib.sha256(text).hexdigest()[:16]
+    return hashlib.sha256(f"{code}\0{names}".encode("utf-8", "surrogatepass")).hexdigest()[:16]
 
 
 def services(told: NamedFinding) -> list[str]:
@@ -81,12 +90,17 @@ def services(told: NamedFinding) -> list[str]:
 
 
 class Known(NamedTuple):
-    """`codes` are ignored everywhere, `of` (code → services) there; `baseline`: fingerprint →
-    code."""
+    """`codes` are ignored everywhere, and `of` (code → services) there.
+
+    `baseline` has the code of each known fingerprint. Its entries are compared by their
+    `identities`; those that a release wrote have none, and their fingerprints are `released`.
+    """
 
     codes: frozenset[str]
     of: dict[str, set[str]]
     baseline: dict[str, str]
+    identities: frozenset[str] = frozenset()
+    released: frozenset[str] = frozenset()
 
     @property
     def one_by_one(self) -> set[str]:
@@ -102,8 +116,14 @@ class Known(NamedTuple):
             return ignored.issuperset(told.clues["services"])
         return not ignored.isdisjoint(services(told))
 
-    def knows(self, told: NamedFinding) -> bool:
-        return bool(self.baseline) and fingerprint(told) in self.baseline
+    def knows(self, finding: NamedFinding) -> bool:
+        """A finding is new if any of its series is."""
+        series = finding.series or (finding,)
+        return bool(self.baseline) and all(self.has(identify(s), fingerprint(s)) for s in series)
+
+    def has(self, identity: str, released: str) -> bool:
+        """Whether the baseline has this identity, or only a fingerprint, which is this one."""
+        return identity in self.identities or released in self.released
 
 
 def known(
@@ -124,14 +144,25 @@ def known(
                 of.setdefault(code, set()).add(service.strip())
             else:
                 everywhere.add(code)
-    return Known(frozenset(everywhere), of, {} if baseline is None else _read(Path(baseline)))
+    entries = [] if baseline is None else _read(Path(baseline))
+    return Known(
+        frozenset(everywhere),
+        of,
+        {released: code for code, released, _identity in entries},
+        frozenset(identity for _code, _released, identity in entries),
+        frozenset(released for _code, released, identity in entries if not identity),
+    )
 
 
-def _read(path: Path) -> dict[str, str]:
+def _read(path: Path) -> list[tuple[str, str, str]]:
+    """(code, fingerprint, identity or "") of each entry."""
     content = read_json(str(path), _WRITE)
     with suppress(TypeError, KeyError):
         if content["schema"] == SCHEMA:
-            return {str(one["fingerprint"]): str(one["code"]) for one in content["findings"]}
+            return [
+                (str(one["code"]), str(one["fingerprint"]), str(one.get("identity", "")))
+                for one in content["findings"]
+            ]
     raise UsageError(f"{path}: not a spanproof baseline", _WRITE)
 
 
@@ -152,6 +183,12 @@ def baseline_of(findings: Iterable[NamedFinding]) -> tuple[str, int]:
     """(the file's text, how many faults it has). Sorted, so that it changes only with them."""
     from spanproof.drawing.json_text import written
 
-    entries = sorted({(told.code, subject(told), fingerprint(told)) for told in findings})
-    listed = [dict(zip(("code", "subject", "fingerprint"), one, strict=True)) for one in entries]
-    return written({"schema": SCHEMA, "findings": listed}), len(listed)
+    findings = list(findings)
+    entries = {
+        (one.code, subject(one), fingerprint(one), one.identity or subject(one), identify(one))
+        for finding in findings
+        for one in finding.series or (finding,)
+    }
+    fields = "code", "subject", "fingerprint", "names", "identity"
+    listed = [dict(zip(fields, one, strict=True)) for one in sorted(entries)]
+    return written({"schema": SCHEMA, "findings": listed}), len(set(map(identify, findings)))

@@ -98,7 +98,7 @@ def _write_item(finding: NamedFinding, n_alike: int, root: Path | None) -> str:
 
 def _write_places(finding: NamedFinding, root: Path | None) -> Iterator[str]:
     if source := find_source(finding, root) or finding.source:
-        yield "at " + code_span(source.path + (f":{source.line}" if source.line else ""), _TEXT_MAX)
+        yield "at " + code_span(str(source), _TEXT_MAX)
     for span in finding.spans[:1]:
         names = (
             " · ".join(filter(None, (span.service, span.name))),

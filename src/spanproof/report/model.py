@@ -49,6 +49,8 @@ class NamedFinding:
     explains: dict[str, int] = field(default_factory=dict)  # code → findings that it accounts for
     explained_by: str = ""  # the code of its cause
     subject: str = ""  # what it concerns, where its spans are mere examples
+    identity: str = field(default="", repr=False)  # as in `Finding`
+    series: tuple[NamedFinding, ...] = field(default=(), repr=False)  # likewise
     trace_ids: tuple[str, ...] = field(default=(), compare=False, repr=False)  # of each span
     n_cases: int = field(default=1, compare=False, repr=False)  # that it stands for
     cause: int | None = field(default=None, compare=False, repr=False)  # as in `Finding`

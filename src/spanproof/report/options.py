@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from dataclasses import fields
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -141,18 +140,20 @@ def _thresholds(table: Any) -> Thresholds:
         raise UsageError(
             f"{table!r} is not a table", "write [check.thresholds], then name = number"
         )
-    rows = {row.name.replace("_", "-"): row for row in fields(Thresholds)}
+    from spanproof.topics.requests.judge import list_thresholds
+
+    rows = list_thresholds()
     for name, value in table.items():
         if name not in rows:
             hint = suggestion(name, rows, f"choose from {', '.join(rows)}")
             raise UsageError(f"unknown threshold {name!r}", hint)
-        (least, most), whole = rows[name].metadata["range"], type(rows[name].default) is int
+        least, most, whole = rows[name].least, rows[name].most, type(rows[name].default) is int
         if type(value) not in ((int,) if whole else (int, float)) or not least <= value <= most:
             raise UsageError(
                 f"{name} cannot be {value!r}",
                 f"write a {'whole number' if whole else 'number'} from {least} to {most:,}",
             )
-    return Thresholds(**{rows[name].name: value for name, value in table.items()})
+    return Thresholds(table)
 
 
 _KEYS: Final[dict[str, Callable[[Any], Any]]] = {

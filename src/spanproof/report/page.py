@@ -7,6 +7,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
+from spanproof.calls.paths import Segment
+from spanproof.calls.waits import waits_of
 from spanproof.drawing.spacetime.diagram import Path, SpaceTimes
 from spanproof.drawing.spacetime.model import SpaceTime
 from spanproof.drawing.waterfall.bars import Drawer
@@ -14,8 +16,6 @@ from spanproof.drawing.waterfall.model import Drawing
 from spanproof.findings import Finding
 from spanproof.table.views import values
 from spanproof.topics.speed.critical import Calls, calls_of, critical_rows
-from spanproof.topics.speed.critical.paths import Segment
-from spanproof.topics.speed.critical.waits import waits_of
 from spanproof.vocabulary.otlp import StatusCode
 
 BARS_MAX: Final = 3000  # in one report

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Unpack
 
+from spanproof.calls.waits import waits_of
 from spanproof.diagnosis.causes import fold_causes
 from spanproof.drawing.spacetime.diagram import SPANS_MAX, SpaceTimes
 from spanproof.drawing.spacetime.picture import Picture
@@ -24,7 +25,6 @@ from spanproof.report.page import along
 from spanproof.rules.check import Check
 from spanproof.topics.registry import add_checks
 from spanproof.topics.speed.critical import Until, calls_of, critical_rows
-from spanproof.topics.speed.critical.waits import waits_of
 
 
 def draw(

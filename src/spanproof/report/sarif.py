@@ -1,8 +1,9 @@
 """The report as SARIF 2.1.0, for code scanning and editors.
 
-One run; a rule for every code; a result for every finding that the report holds, up to the
-25,000 of a run and the 10 MB of gzip that GitHub takes. A result names the spans as logical
-locations. Its file is the source that they name, if a root is given, or else the trace file.
+One run; a rule for every code; a result for every finding that the report holds, or for each of
+its series, up to the 25,000 of a run and the 10 MB of gzip that GitHub takes. A result names the
+spans as logical locations. Its file is the source that they name, if a root is given, or else the
+trace file.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from spanproof.findings import Severity, Verdict
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SpanLine
 from spanproof.report.groups import groups
-from spanproof.report.known import fingerprint
+from spanproof.report.known import fingerprint, identify
 from spanproof.report.model import NamedFinding, Report
 from spanproof.report.pages import page
 from spanproof.report.source_lines import find_source
@@ -35,7 +36,7 @@ _LEVEL: Final = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.
 
 def render(report: Report, *, source_root: Path | None = None) -> str:
     """The report as SARIF text, causes first. It says how many findings did not fit."""
-    n_results = min(len(report.findings), RESULTS_MAX)
+    n_results = min(len(_list_results(report)), RESULTS_MAX)
     while True:
         text = written(content(report, n_results, source_root))
         data = text.encode(errors="replace")
@@ -50,9 +51,10 @@ def content(
     report: Report, n_results: int = RESULTS_MAX, source_root: Path | None = None
 ) -> dict[str, Any]:
     """The SARIF log as plain data."""
-    results = report.findings[:n_results]
+    every = _list_results(report)
+    results = every[:n_results]
     found = groups(report)
-    n_left_out = sum(group.n for group in found) - len(results)
+    n_left_out = sum(group.n for group in found) - len(report.findings) + len(every) - len(results)
     asked = {row.check.partition(".")[0] for row in report.checks} | {
         told.check for told in results
     }
@@ -94,6 +96,17 @@ def content(
         "version": "2.1.0",
         "runs": [run],
     }
+
+
+def _list_results(report: Report) -> list[NamedFinding]:
+    """Series with one fingerprint are one alert for GitHub, so the first stands for them."""
+    results: list[NamedFinding] = []
+    for finding in report.findings:
+        series: dict[str, NamedFinding] = {}
+        for one in finding.series:
+            series.setdefault(fingerprint(one), one)
+        results += series.values() or [finding]
+    return results
 
 
 def uri(path: str) -> str:
@@ -141,6 +154,7 @@ def _result(told: NamedFinding, report: Report, rule: int, root: Path | None) ->
         ],
         "partialFingerprints": {
             "spanproof/v1": _fingerprint(told),
+            "spanproof/identity/v1": identify(told),
             "primaryLocationLineHash": f"{fingerprint(told)}:1",
         },
         "properties": {

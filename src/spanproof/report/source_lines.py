@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import re
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
@@ -23,3 +25,11 @@ def find_source(finding: NamedFinding, root: Path | None) -> SourceLine | None:
     except (OSError, ValueError):
         return None
     return finding.source._replace(path=relative.as_posix()) if is_own else None
+
+
+def describe_location(finding: NamedFinding, sentences: Iterable[str]) -> str:
+    """`file:line`, or "" if there is none, or if one of these sentences names it already."""
+    if finding.source is None:
+        return ""
+    named = re.compile(re.escape(re.split(r"[/\\]", str(finding.source))[-1]) + r"(?!\d)")
+    return "" if any(map(named.search, sentences)) else str(finding.source)

@@ -31,6 +31,7 @@ from spanproof.report.groups import (
 from spanproof.report.model import CheckResult, NamedFinding, Report
 from spanproof.report.pages import write_explain_command
 from spanproof.report.results import counted
+from spanproof.report.source_lines import describe_location
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
     from rich.console import Console
@@ -40,6 +41,7 @@ if TYPE_CHECKING:  # a report is rendered without NumPy
 _SPANS_MAX: Final = 8  # named per finding; a cycle may have thousands
 _TRACES_MAX: Final = 4  # likewise
 _MESSAGE_MAX: Final = 1000
+_SERIES_MAX: Final = 5  # lines of details of a finding that joins several series
 _KINDS_MAX: Final = 3  # findings in a paragraph, beside the one that heads it
 
 
@@ -138,9 +140,15 @@ def _paragraph(group: Group, *, verbose: bool) -> Iterator[Line]:
         like = f" (and {n - 1:,} like it)" if n > 1 and exact else ""
         if nth or not led:
             yield Line(2, "also: " * led + printable(told.message, _MESSAGE_MAX) + like)
-        if not nth:
+        if nth:
+            yield from _locate(told, 4, [told.message])
+        else:
             indent = 2 if led else 4
             details = told.details or _meaning(group, told)
+            if told.series and len(details) > _SERIES_MAX:
+                n_more = len(details) - _SERIES_MAX + 1
+                details = (*details[: _SERIES_MAX - 1], f"… and {n_more:,} more: --all lists them")
+            yield from _locate(told, indent, [told.message, *details])
             yield from (Line(indent, printable(one, _MESSAGE_MAX)) for one in details)
             if verbose or group.severity > Severity.NOTE or not group.about.cause:  # else harmless
                 yield from _where(told, indent, like * led, spans=verbose)
@@ -149,6 +157,11 @@ def _paragraph(group: Group, *, verbose: bool) -> Iterator[Line]:
     if verbose and group.about.why:
         yield Line(2, group.about.why)
     yield from _help(group)
+
+
+def _locate(finding: NamedFinding, indent: int, sentences: list[str]) -> Iterator[Line]:
+    if location := describe_location(finding, sentences):
+        yield Line(indent, "at ", (printable(location, _MESSAGE_MAX), "bold"))
 
 
 def _meaning(group: Group, told: NamedFinding) -> tuple[str, ...]:
@@ -167,6 +180,7 @@ def _listing(group: Group) -> Iterator[Line]:
     )
     for told in group.findings:
         yield Line(2, ("- ", SEVERITY_STYLE[group.severity]), printable(told.message, _MESSAGE_MAX))
+        yield from _locate(told, 4, [told.message, *told.details])
         yield from (Line(4, printable(one, _MESSAGE_MAX)) for one in told.details)
         yield from _where(told, 4, "", spans=True)
     if group.n_left_out:

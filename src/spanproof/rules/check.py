@@ -94,10 +94,13 @@ class Check:
         """Internal: its answer, with how many parts of the input were not read.
 
         A package's judge may have `analyse(limit)` in place of `judge`, and work in steps itself.
+        One that serves several checks has `analyse_rules(name, codes, limit)`.
         """
         module = None if self.find else import_module(f"{self.package}.judge")
-        if module and hasattr(module, "analyse"):
-            answer: Judgement = yield from module.analyse(limit)
+        if module and hasattr(module, "analyse_rules"):
+            answer: Judgement = yield from module.analyse_rules(self.name, self.codes, limit)
+        elif module and hasattr(module, "analyse"):
+            answer = yield from module.analyse(limit)
         else:
             from spanproof.rules.running import analyse
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from spanproof.calls.services import SERVICES
 from spanproof.order.clocks import CLOCK_NAMES
 from spanproof.order.devices import SERVING
 from spanproof.order.resolution import ROUND_STARTS, ROUND_TIMES
@@ -14,6 +15,7 @@ SURVEYS: Final[tuple[Survey[Any], ...]] = (
     ROUND_STARTS,
     ROUND_TIMES,
     SERVING,
+    SERVICES,
     CLOCK_NAMES,
     HAS_OPERATIONS,
 )

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
 def format_line(finding: StoredFinding) -> str:
     line = f"{finding.severity} {finding.code}: {printable(finding.message, 400)}"
+    line += f" at {printable(finding.location, 400)}" if finding.location else ""
     trace = next((example.trace_id for example in finding.examples if example.trace_id), None)
     return f"{line} (trace {trace})" if trace else line
 

@@ -85,6 +85,11 @@ class Groups:
         return np.arange(self.rows.size, dtype=np.int32) - self.bounds[self.number]
 
     @property
+    def places(self) -> Groups:
+        """The same groups, with each place as its row."""
+        return Groups(np.arange(self.rows.size, dtype=np.int32), self.bounds)
+
+    @property
     def first(self) -> Int32:
         return self.rows[self.bounds[:-1]]
 
@@ -136,10 +141,16 @@ class Groups:
     def max(self, values: Numbers) -> Numbers:
         return np.maximum.reduceat(values, self.bounds[:-1]) if len(self) else values[:0]
 
+    def find_leaders(self, values: Numbers) -> Int32:
+        """By place: the row with the greatest value so far in its group; the last of equal ones."""
+        order = np.lexsort((values, self.number))
+        rank = np.empty(order.size, np.int64)
+        rank[order] = np.arange(order.size)
+        return self.rows[order[np.maximum.accumulate(rank)]]
+
     def median(self, values: Int64, *, skip: int = 0) -> Float64:
         """Of values by place, without the `skip` least of each group."""
-        places = Groups(np.arange(values.size, dtype=np.int32), self.bounds)
-        ordered = values[places.sort(values, values, values).rows]
+        ordered = values[self.places.sort(values, values, values).rows]
         middle = self.bounds[:-1].astype(np.int64) + skip + self.bounds[1:] - 1
         return ordered[middle // 2] / 2 + ordered[(middle + 1) // 2] / 2
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from enum import IntEnum
 from typing import Final, NamedTuple
 
@@ -15,11 +15,14 @@ from spanproof.table.interning import Interner
 
 MASK: Final = "\x1a"
 """Stands in a template where an id or a literal was."""
+_FEW: Final = 1000  # texts that are faster decoded one by one than through Arrow's `take`
+_ROWS_AT_ONCE: Final = 1 << 14
 
 
 class Style(IntEnum):
     """What a template keeps; kernels/templates.py defines each."""
 
+    RELEASED_SHAPE = -1  # as fingerprints have it
     NAME = 0
     STATEMENT = 1  # to show
     SHAPE = 2  # of a statement, to compare
@@ -68,39 +71,90 @@ class Texts(NamedTuple):
         """Each text's template. O(rows + bytes of the distinct texts)."""
         from spanproof.kernels.templates import templates
 
-        used = self.used()
+        used, number = self._number_used()
         if not used.size:
             return self
         offsets, data = buffers_of(self.dictionary)
         written = np.empty(int((offsets[used + 1] - offsets[used]).sum()), np.uint8)
         ends = np.zeros(used.size + 1, np.int32)
         templates(data, offsets, used, int(style), written, ends[1:])
-        interner, codes = Interner(text=False), np.full(len(self.dictionary) + 1, -1, np.int32)
-        codes[used] = interner.codes(written, ends[:-1], np.diff(ends))
-        return Texts(codes[self.codes], interner.dictionary())
+        interner = Interner(text=False)
+        codes = np.append(interner.codes(written, ends[:-1], np.diff(ends)), np.int32(-1))
+        return Texts(codes[number], interner.dictionary())
 
     def template_at(self, row: int, style: Style) -> str:
         """The template of one row's text, or ""."""
-        code = int(self.codes[row])
-        if code < 0:
-            return ""
-        return Texts(np.zeros(1, np.int32), self.dictionary.slice(code, 1)).templates(style).at(0)
+        return self.take([row]).templates(style).at(0)
 
     def evaluate(self, function: Callable[[str], int]) -> Integers:
         """int64[n]: the function's number for each row's text; 0 where there is none."""
-        used, results = self.used(), np.zeros(len(self.dictionary) + 1, np.int64)
-        results[used] = [*map(function, views.taken(self.dictionary, used).to_pylist())]
-        return results[self.codes]
+        used, number = self._number_used()
+        return np.array([*map(function, self._decode(used)), 0], np.int64)[number]
 
     def matches(self, test: Callable[[str], object]) -> Mask:
         """bool[n]: rows with a text for which the test's result is true."""
         return np.asarray(self.evaluate(lambda text: bool(test(text))) != 0)
+
+    def only(self, chosen: Mask) -> Texts:
+        """The texts of the chosen rows; a column without any costs no memory."""
+        if self.is_absent or not (chosen & self.present).any():
+            return Texts(no_codes(chosen.size), self.dictionary)
+        return Texts(np.where(chosen, self.codes, np.int32(-1)), self.dictionary)
+
+    def to_list(self) -> list[str]:
+        """A string for each row, "" for none; equal ones are one object."""
+        used, number = self._number_used()
+        strings = [*self._decode(used), ""]
+        return [strings[nth] for nth in number.tolist()]
 
     def used(self) -> Int32:
         """The codes that occur, ascending."""
         seen = np.zeros(len(self.dictionary) + 1, np.bool_)
         seen[-1 if self.is_absent else self.codes] = True
         return np.flatnonzero(seen[:-1]).astype(np.int32)
+
+    def _number_used(self) -> tuple[Int32, Int32]:
+        """(the codes that occur; by row, the place of its code among them, or −1)."""
+        if self.is_absent or self.codes.size <= 1:
+            used = self.codes[:1][self.codes[:1] >= 0]
+            return used, np.broadcast_to(np.int32(used.size - 1), self.codes.size)
+        used, number = self.used(), np.full(len(self.dictionary) + 1, -1, np.int32)
+        number[used] = np.arange(used.size)
+        return used, number[self.codes]
+
+    def _decode(self, codes: Int32) -> list[str]:
+        if codes.size > _FEW:
+            return views.taken(self.dictionary, codes).to_pylist()
+        return [self.dictionary[code].as_py() for code in codes.tolist()]
+
+
+def encode_texts(strings: Sequence[str]) -> Texts:
+    """A row for each string; "" is none."""
+    codes = {"": -1}
+    numbers = [codes.setdefault(text, len(codes) - 1) for text in strings]
+    return Texts(np.array(numbers, np.int32), views.strings(list(codes)[1:]))
+
+
+def list_distinct(columns: Sequence[Texts]) -> tuple[Int32, list[tuple[str, ...]]]:
+    """(by row, a number that is equal where all columns are; the texts of each number)."""
+    n = columns[0].codes.size
+    number = np.zeros(n, np.int32)
+    if n > 1 and (used := [column.codes for column in columns if not column.is_absent]):
+        interner = Interner(text=False)
+        for at in range(0, n, _ROWS_AT_ONCE):
+            part = np.stack([codes[at : at + _ROWS_AT_ONCE] for codes in used], axis=1)
+            sizes = np.full(len(part), part[0].nbytes, np.int32)
+            starts = np.arange(0, part.nbytes, part[0].nbytes, dtype=np.int32)
+            number[at : at + len(part)] = interner.codes(part.view(np.uint8).ravel(), starts, sizes)
+    example = np.zeros(number.max(initial=-1) + 1, np.int32)
+    example[number] = np.arange(n)
+    return number, [*zip(*(column.take(example).to_list() for column in columns), strict=True)]
+
+
+def combine_texts(write: Callable[..., str], *columns: Texts) -> Texts:
+    """For each row, `write` of its text in each column. It is called once for equal rows."""
+    number, distinct = list_distinct(columns)
+    return encode_texts([write(*texts) for texts in distinct]).take(number)
 
 
 def buffers_of(texts: pa.StringArray) -> tuple[Int32, Bytes]:

@@ -122,8 +122,9 @@ class Checking:
             n_foreign=capture.n_foreign,
             n_known=sum(report.known.values()),
             findings=[
-                [finding.severity.label, finding.code, subject(finding)]
+                [one.severity.label, one.code, one.identity or subject(one), subject(one)]
                 for finding in report.findings
+                for one in finding.series or (finding,)
                 if not finding.explained_by
             ],
         )

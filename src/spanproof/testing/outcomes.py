@@ -8,7 +8,7 @@ TEST_FAILED: Final = "the test itself failed, or was skipped"
 
 
 class Outcome(TypedDict):
-    """`findings` has the severity, code and subject of each one that no other explains."""
+    """`findings` has the severity, code, identity and subject of each unexplained series."""
 
     verdict: str  # "passed", "failed", "unknown" or "not checked"
     reason: str  # why it was not checked

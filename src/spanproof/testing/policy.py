@@ -28,6 +28,7 @@ from spanproof.report.results import add_losses
 from spanproof.report.run import follow_plan
 from spanproof.rules.loading import load_checks
 from spanproof.testing.spans import CapturedSpan
+from spanproof.topics.requests.n_plus_one import CALLS, MANY
 
 _N_PLUS_ONE: Final = "pattern.n_plus_one"
 _NAMELESS: Final = "convention.unknown_service"
@@ -112,9 +113,7 @@ class Policies:
         if _NAMELESS not in listed(arguments["only"] or self._table.get("only", ())):
             arguments["ignore"] = [*arguments["ignore"], _NAMELESS]
         plan = make_plan(self._names, limit=None, **arguments)
-        if "n-plus-one-many" not in self._table.get("thresholds", {}):
-            limits = replace(plan.thresholds, n_plus_one_many=plan.thresholds.n_plus_one_calls)
-            plan = replace(plan, thresholds=limits)
+        plan = replace(plan, thresholds=plan.thresholds.with_default(MANY, plan.thresholds[CALLS]))
         return Policy(plan, self._names, fails_on_n_plus_one)
 
 

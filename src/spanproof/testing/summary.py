@@ -89,12 +89,13 @@ class Summary:
                 code=code,
                 severity=Severity[severity.upper()],
                 subject=subject,
+                identity=identity,
                 message="",
                 trace_id="",
                 spans=(),
                 evidence={},
             )
-            for severity, code, subject in self._group_findings()
+            for severity, code, identity, subject in self._group_findings()
         )
         with written(self._target) as file:
             file.write(text.encode())
@@ -122,8 +123,8 @@ class Summary:
         else:
             yield "no test was checked; mark tests with @pytest.mark.spanproof, or add --spanproof"
         yield from self._shorten(
-            f"{severity} {code}: {printable(' '.join(subject.split()))}; in {_name_tests(tests)}"
-            for (severity, code, subject), tests in self._group_findings().items()
+            f"{severity} {code}: {printable(' '.join(identity.split()))}; in {_name_tests(tests)}"
+            for (severity, code, identity, _subject), tests in self._group_findings().items()
         )
         reasons: dict[str, list[str]] = {}
         for test, outcome in sorted(self._outcomes.items()):

@@ -10,10 +10,16 @@ from spanproof.errors import UsageError, suggestion
 from spanproof.findings import Code, Severity
 from spanproof.rules import concerns
 from spanproof.rules.check import Check
+from spanproof.topics.requests.codes import CODES as REQUEST_CODES
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary import parallel, pram, turing
 
 _BY_PROCESS: Final = "its spans are gathered, by process if need be; unknown if one does not fit"
+
+
+def _select_rules(check: str) -> dict[str, Code]:
+    return {code: row for code, row in REQUEST_CODES.items() if code.startswith(f"{check}.")}
+
 
 CHECKS: Final = {
     check.name: check
@@ -47,7 +53,8 @@ CHECKS: Final = {
         ),
         Check(
             name="status",
-            package="spanproof.topics.status",
+            package="spanproof.topics.requests",
+            codes=_select_rules("status"),
             question="Where did errors begin, and do both ends of a call report the same outcome?",
             sound="yes, for the recorded statuses; its findings are notes, which do not fail the "
             "check",
@@ -264,7 +271,8 @@ CHECKS: Final = {
         ),
         Check(
             name="propagation",
-            package="spanproof.topics.instrumentation.propagation",
+            package="spanproof.topics.requests",
+            codes=_select_rules("propagation"),
             question="Is each request one trace, and each trace one request?",
             sound="no: it infers from times, paths and message ids. Its findings are warnings, "
             "which do not fail the check",
@@ -278,7 +286,8 @@ CHECKS: Final = {
         ),
         Check(
             name="pattern",
-            package="spanproof.topics.speed.patterns",
+            package="spanproof.topics.requests",
+            codes=_select_rules("pattern"),
             question="Do requests lose time to N+1 calls, retries, abandoned work, gaps or queues?",
             sound="yes, for the recorded times; the data cannot show whether a pattern is intended",
             complete="for spans with kinds and attributes, above the thresholds",
@@ -291,7 +300,8 @@ CHECKS: Final = {
         ),
         Check(
             name="convention",
-            package="spanproof.topics.instrumentation.convention",
+            package="spanproof.topics.requests",
+            codes=_select_rules("convention"),
             question="Are services named, span names free of ids, and remote calls marked as such?",
             sound="yes, for the recorded names and kinds; its findings are notes, which do not "
             "fail the check",

@@ -9,6 +9,8 @@ from typing import Final
 
 SERVICE_NAME: Final = "service.name"
 SERVICE_INSTANCE_ID: Final = "service.instance.id"
+SERVICE_NAMESPACE: Final = "service.namespace"
+ENVIRONMENT: Final = ("deployment.environment.name", "deployment.environment")
 SDK_LANGUAGE: Final = "telemetry.sdk.language"
 LOCAL_ADDRESS: Final = "network.local.address"  # Zipkin's and Jaeger's endpoint address
 
@@ -34,18 +36,7 @@ DEVICE: Final = (
     "browser.mobile",
 )
 
-# What a failed span says of its callee and of its error, the most telling first; older names too.
-CALLEE: Final = (
-    "peer.service",
-    "server.address",
-    "net.peer.name",
-    "url.full",
-    "http.url",
-    "rpc.service",
-    "db.system.name",
-    "db.system",
-)
-CALLEE_PORT: Final = ("server.port", "net.peer.port")
+# What a failed span says of its error, the most telling first.
 ERROR_TEXT: Final = (
     "exception.message",
     "error.message",
@@ -54,12 +45,7 @@ ERROR_TEXT: Final = (
     "exception.type",
 )
 ERROR_STACK: Final = "exception.stacktrace"
-ERROR_CODE: Final = (
-    "http.response.status_code",
-    "http.status_code",
-    "rpc.grpc.status_code",
-    "error.type",
-)
+ERROR_TYPE: Final = "error.type"
 # What a metric's resource is called.
 SOURCE: Final = (
     "container.name",

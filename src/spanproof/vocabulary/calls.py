@@ -1,7 +1,7 @@
 """The attributes that describe a remote call; for each, the current name first, then older ones.
 
 Source: OpenTelemetry semantic conventions for HTTP, database, RPC, messaging and generative AI
-spans, and the deprecated attributes in their registry.
+spans, the deprecated attributes in their registry, and the migration guide for RPC.
 """
 
 from __future__ import annotations
@@ -14,17 +14,33 @@ PATH: Final = ("url.path", "http.target", "http.path")  # the second has the que
 ROUTE: Final = ("http.route",)
 URL_TEMPLATE: Final = ("url.template",)  # a client's route
 HTTP_STATUS: Final = ("http.response.status_code", "http.status_code")
-GRPC_STATUS: Final = ("rpc.grpc.status_code",)
-PEER: Final = ("server.address", "net.peer.name", "peer.service")
+RPC_STATUS: Final = ("rpc.status_code", "rpc.response.status_code", "rpc.grpc.status_code")
+PEER_SERVICE: Final = ("service.peer.name", "peer.service")
+PEER: Final = ("server.address", "net.peer.name", *PEER_SERVICE)
+PEER_PORT: Final = ("server.port", "net.peer.port")
+DB_SYSTEM: Final = ("db.system.name", "db.system")
 # What names a callee that has no spans of its own, the best first.
-CALLEE: Final = ("peer.service", "db.system.name", "db.system", "server.address", "net.peer.name")
+CALLEE: Final = (*PEER_SERVICE, *DB_SYSTEM, "server.address", "net.peer.name")
 CLIENT_ADDRESS: Final = ("client.address", "http.client_ip")
 ASGI_EVENT: Final = ("asgi.event.type",)
 STATEMENT: Final = ("db.query.text", "db.statement")
-COLLECTION: Final = ("db.collection.name", "db.sql.table", "db.mongodb.collection")
-BATCH_SIZE: Final = ("db.operation.batch.size",)
+SUMMARY: Final = ("db.query.summary", "db.stored_procedure.name")
+DB_OPERATION: Final = ("db.operation.name", "db.operation")
+COLLECTION: Final = (
+    "db.collection.name",
+    "db.sql.table",
+    "db.mongodb.collection",
+    "db.cassandra.table",
+    "db.cosmosdb.container",
+    "aws.dynamodb.table_names",  # a list
+)
+# The last two are those of the instrumentations for redis-py and go-redis.
+BATCH_SIZE: Final = ("db.operation.batch.size", "db.redis.pipeline_length", "db.redis.num_cmd")
 RPC_SERVICE: Final = ("rpc.service",)
-RPC_METHOD: Final = ("rpc.method",)
+RPC_METHOD: Final = ("rpc.method",)  # since conventions 1.39, "service/method"
+GRAPHQL_OPERATION: Final = ("graphql.operation.name",)
+SOURCE_FILE: Final = ("code.file.path", "code.filepath")
+SOURCE_LINE: Final = ("code.line.number", "code.lineno")
 DESTINATION: Final = (
     "messaging.destination.name",
     "messaging.destination",
@@ -44,8 +60,16 @@ TOOL: Final = ("gen_ai.tool.name",)
 INPUT_TOKENS: Final = ("gen_ai.usage.input_tokens", "gen_ai.usage.prompt_tokens")
 OUTPUT_TOKENS: Final = ("gen_ai.usage.output_tokens", "gen_ai.usage.completion_tokens")
 
-# Prefixes of attributes. Calls to these systems repeat by design, unless a statement shows more.
-OTHER_SYSTEMS: Final = ("db.", "gen_ai.", "llm.", "messaging.")
+# gRPC's status codes by number (grpc/grpc, doc/statuscodes.md). RPC_STATUS has either.
+GRPC_CODES: Final = (
+    "OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND",
+    "ALREADY_EXISTS", "PERMISSION_DENIED", "RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED",
+    "OUT_OF_RANGE", "UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED",
+)  # fmt: skip
+
+# Prefixes of the attributes of calls to databases, and to language models and brokers.
+DATABASES: Final = ("db.",)
+OTHER_SYSTEMS: Final = ("gen_ai.", "llm.", "messaging.")
 # Prefixes of an instrumentation scope's name and version, which some exporters put in the resource.
 SCOPE_KEYS: Final = ("otel.library.", "otel.scope.")
 # Prefixes that mark the spans of spanproof's own locks, channels, machines and protocols.

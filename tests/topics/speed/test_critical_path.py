@@ -481,7 +481,7 @@ def test_paths_across_traces_have_a_limit(monkeypatch):
     identity = identify(table_of(spans))
     paths = critical_paths(identity, until="last", across=True)
     assert paths.length_ns.tolist() == [2 * k + 1 for k in range(n)]
-    monkeypatch.setattr("spanproof.topics.speed.critical.paths.SEGMENTS_MAX", 200)
+    monkeypatch.setattr("spanproof.calls.paths.SEGMENTS_MAX", 200)
     with pytest.raises(LimitError, match="segments"):
         critical_paths(identity, until="last", across=True)
 

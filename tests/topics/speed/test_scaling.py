@@ -17,12 +17,12 @@ from tests.support.span_worlds import Span, traced
 from tests.support.steady import INTERPRETED
 
 from spanproof import check
+from spanproof.calls.trees import calls_of
 from spanproof.errors import UsageError
 from spanproof.findings import Verdict
 from spanproof.runtime import Recorder
 from spanproof.table import Table
 from spanproof.table.identity import identify
-from spanproof.topics.speed.critical.calls import calls_of
 from spanproof.topics.speed.scaling.answer import scaling
 from spanproof.topics.speed.scaling.curve import BOTTOM, LEFT, RIGHT, TOP, curve
 from spanproof.topics.speed.scaling.estimate import scaling_of

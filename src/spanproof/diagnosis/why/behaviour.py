@@ -13,6 +13,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
+from spanproof.calls.requests import subtree_maxima
 from spanproof.diagnosis.why.changes import (
     BEFORE,
     DURING,
@@ -26,7 +27,6 @@ from spanproof.diagnosis.why.marks import Deviation, Marks, Sort, find_deviation
 from spanproof.diagnosis.why.messages import Messages
 from spanproof.diagnosis.why.model import Kind
 from spanproof.findings.durations import plural
-from spanproof.order.requests import subtree_maxima
 from spanproof.table.grouping import mask_of, rows_where
 
 _ERROR_WEIGHT: Final = 1.0  # as a failed request

@@ -8,6 +8,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
+from spanproof.calls.requests import subtree_maxima
 from spanproof.diagnosis.why.changes import (
     BEFORE,
     DURING,
@@ -22,7 +23,6 @@ from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan, scan_operation
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.diagnosis.why.statistics import find_quantiles, fisher_surprise
 from spanproof.findings.durations import plural
-from spanproof.order.requests import subtree_maxima
 from spanproof.table.grouping import mask_of, rows_where
 
 _FAILING: Final = Level(0.001, prior=0.3, baseline_min=0, traces_min=3)

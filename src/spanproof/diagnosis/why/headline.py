@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from spanproof.calls.label_words import shorten
 from spanproof.diagnosis.why.model import Kind, Period, Suspect, Symptom
 from spanproof.findings.durations import moment, plural, roughly
-from spanproof.table.label_words import shorten
 
 _SLOWER_MIN: Final = 1.2
 _TAIL_SLOWER_MIN: Final = 1.5

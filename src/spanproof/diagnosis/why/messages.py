@@ -8,11 +8,12 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
+from spanproof.calls.errors import read_logged_messages
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.table.grouping import number_keys
 from spanproof.table.hashes import hash_columns, id_words
 from spanproof.table.logs import Logs
-from spanproof.table.texts import Style, Texts
+from spanproof.table.texts import Style, Texts, combine_texts
 
 _ERROR_SEVERITY: Final = 17  # OpenTelemetry's logs data model
 _ERROR_WORDS: Final = re.compile(r"err|fatal|crit|severe|panic|emerg|alert", re.IGNORECASE)
@@ -52,7 +53,9 @@ def read_messages(scene: Scene, logs: Logs, n_first: tuple[int, int] | None) -> 
     bodies = Texts(*logs.codes("bodies", "str"))
     codes = np.full(len(logs), -1, np.int32)
     codes[logs.numbers("bodies", "parent_id")] = bodies.codes
-    texts = Texts(codes, bodies.dictionary)
+    texts, exceptions = Texts(codes, bodies.dictionary), read_logged_messages(logs)
+    if exceptions.present.any():  # such a record may have no body
+        texts = combine_texts(lambda body, exception: body or exception, texts, exceptions)
     numbers: dict[str, int] = {"": 0}
     template = texts.templates(Style.NAME).evaluate(
         lambda text: numbers.setdefault(make_template(text), len(numbers))

@@ -17,14 +17,14 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Float64, Int32, Int64, Integers, Mask
+from spanproof.calls.paths import paths_without_waits
+from spanproof.calls.trees import calls_of
 from spanproof.diagnosis.why.places import Places
 from spanproof.order.recorded import followers
 from spanproof.recording import Recording
 from spanproof.table import views
 from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
 from spanproof.table.texts import Style
-from spanproof.topics.speed.critical.calls import calls_of
-from spanproof.topics.speed.critical.paths import paths_without_waits
 from spanproof.vocabulary.otlp import SpanKind
 
 _GENERIC: Final = re.compile(

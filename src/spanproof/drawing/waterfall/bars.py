@@ -12,6 +12,8 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
+from spanproof.calls.label_words import shorten
+from spanproof.calls.labels import Labels
 from spanproof.drawing.spans import SpanLines
 from spanproof.drawing.waterfall.model import Arrow, Bar, Contents, Drawing, Repeats
 from spanproof.drawing.waterfall.siblings import group_siblings, sum_up
@@ -20,8 +22,6 @@ from spanproof.findings import Code, Finding
 from spanproof.order import Order
 from spanproof.order.tree import reading_order
 from spanproof.table.identity import MISSING
-from spanproof.table.label_words import shorten
-from spanproof.table.labels import Labels
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.otlp import StatusCode
 

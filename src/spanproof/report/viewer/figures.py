@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from spanproof.calls.label_words import shorten
 from spanproof.drawing.names import service_name, span_name
 from spanproof.findings.durations import plural, roughly
-from spanproof.table.label_words import shorten
 
 
 def operation_name(operation: str) -> str:

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from spanproof.calls.label_words import shorten
 from spanproof.diagnosis.why.headline import write_share
 from spanproof.diagnosis.why.model import Diagnosis, Example, Figures, OperationRow, Period, Suspect
 from spanproof.drawing.tables import more, table
 from spanproof.findings.durations import moment, plural, roughly
 from spanproof.findings.printable import printable, shell_line
 from spanproof.formats.source import is_remote
-from spanproof.table.label_words import shorten
 
 _LINE_MAX: Final = 600
 _PATHS_MAX: Final = 3  # that a command to copy may have

@@ -14,6 +14,7 @@ from spanproof.report.known import Known
 from spanproof.report.viewer.documents.findings import Card
 from spanproof.serve.judge.case_store import Batch, CaseStore
 from spanproof.serve.judge.cases import parse_ids
+from spanproof.serve.judge.identities import Identities
 from spanproof.serve.judge.sightings import NO_EVIDENCE, Portrait, Sighting
 
 SCHEMA: Final = """
@@ -38,7 +39,8 @@ _encode: Final = msgspec.json.encode
 class CardStore:
     """Commits nothing. A card's `first_seen` and `last_seen` are arrival times."""
 
-    def __init__(self, connection: sqlite3.Connection) -> None:
+    def __init__(self, connection: sqlite3.Connection, identities: Identities) -> None:
+        self._identities = identities
         self._connection, self._execute = connection, connection.execute
         self._changed: set[str] = set()
         self._known = Known(frozenset(), {}, {})
@@ -122,7 +124,7 @@ class CardStore:
     def _is_ignored(self, fault: str, code: str, services: list[str]) -> bool:
         known = self._known
         is_named = bool(services) and known.of.get(code, set()).issuperset(services)
-        return is_named or code in known.codes or fault in known.baseline
+        return is_named or code in known.codes or self._identities.is_known(fault, known)
 
     def _update_card(self, fault: str) -> None:
         row = self._execute(

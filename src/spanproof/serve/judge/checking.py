@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -45,8 +45,13 @@ def choose_checks(options: JudgeOptions, recording: Recording, *, of_histories: 
     ]
 
 
-def run_checks(options: JudgeOptions, recording: Recording, checks: list[str]) -> Answer:
-    """Every finding that the plan neither ignores nor knows."""
+def run_checks(
+    options: JudgeOptions,
+    recording: Recording,
+    checks: list[str],
+    assign: Callable[[NamedFinding], str] = identify_fault,
+) -> Answer:
+    """Every finding that the plan neither ignores nor knows. `assign` gives its fault's id."""
     unknown = []
     if "skew" in checks and _may_be_rounded(recording.spans):
         checks = [name for name in checks if name != "skew"]
@@ -71,7 +76,7 @@ def run_checks(options: JudgeOptions, recording: Recording, checks: list[str]) -
         if one.lacking
     )
     findings = [finding for finding in report.findings if finding.code != _RETRIED]
-    return Answer(findings, unknown, group_faults(report.findings, originals, identify_fault))
+    return Answer(findings, unknown, group_faults(report.findings, originals, assign))
 
 
 def _may_be_rounded(spans: Table) -> bool:

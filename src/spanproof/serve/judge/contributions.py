@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Final
 
 import msgspec
 
 from spanproof.findings.printable import printable
-from spanproof.report.known import fingerprint, services
+from spanproof.report.known import fingerprint, identify, services
 from spanproof.report.model import NamedFinding
 from spanproof.serve.judge.findings import Description, Example
 
@@ -47,15 +47,22 @@ class Contribution(msgspec.Struct):
 
 
 def list_contributions(
-    findings: Iterable[NamedFinding], arrivals: Mapping[str, int], *, of_histories: bool = False
+    findings: Iterable[NamedFinding],
+    arrivals: Mapping[str, int],
+    assign: Callable[[NamedFinding], str],
+    *,
+    of_histories: bool = False,
 ) -> list[Contribution]:
-    """`arrivals` has those of the window's own traces by id, and its last one under ""."""
+    """`arrivals` has those of the window's own traces by id, and its last one under "".
+
+    `assign` gives the id of a finding's fault.
+    """
     found: dict[tuple[str, str], Contribution] = {}
     for finding in findings:
         is_group = _is_group(finding)
         is_digested = is_group or not finding.trace_id
         digest = _digest(finding.message, finding.evidence) if is_digested else ""
-        key = identify_fault(finding), finding.trace_id or _identify_series(finding) or digest
+        key = assign(finding), finding.trace_id or _identify_series(finding) or digest
         if key not in found:
             is_own = bool(finding.trace_id) and finding.trace_id in arrivals and not of_histories
             found[key] = Contribution(
@@ -117,4 +124,6 @@ def _describe(finding: NamedFinding) -> Description:
         printable(finding.advice or finding.about.todo, _TEXT_MAX),
         [name[:_NAME_MAX] for name in services(finding)[:_LISTED_MAX]],
         Example(finding.trace_id, span_ids) if finding.trace_id else None,
+        identify(finding),
+        printable(str(finding.source or ""), _TEXT_MAX),
     )

@@ -13,6 +13,7 @@ from typing import Final
 import msgspec
 
 from spanproof.report.known import Known
+from spanproof.serve.judge import identities
 from spanproof.serve.judge.card_store import CardStore
 from spanproof.serve.judge.contributions import Contribution
 from spanproof.serve.judge.findings import (
@@ -57,13 +58,15 @@ class Database:
         self._connection = sqlite3.connect(path)
         self._execute = self._connection.execute
         self._changed: set[str] = set()
-        self.cards = CardStore(self._connection)
+        self.identities = identities.Identities(self._connection)
+        self.cards = CardStore(self._connection, self.identities)
         try:
             version = read_version(self._connection, path)
             self._execute("PRAGMA journal_mode = WAL")
             self._execute("PRAGMA synchronous = NORMAL")  # what a power cut loses is done again
             if not version:
                 self._connection.executescript(_SCHEMA)
+            self._connection.executescript(identities.SCHEMA)
             if version < SCHEMA_VERSION:
                 add_cards(self._connection)
         except BaseException:
@@ -176,6 +179,7 @@ class Database:
             (FAULTS_MAX,),
         )
         self.cards.compact((fingerprint for (fingerprint,) in dropped), FAULTS_MAX)
+        self.identities.compact()
         return len(dropped)
 
     def _is_elsewhere(self, one: Contribution, window: int) -> bool:
@@ -247,6 +251,8 @@ class Database:
             last_seen=last_seen,
             examples=list(examples.values()),
             explained=n_explained == count,
+            identity=newest[0].identity,
+            location=newest[0].location,
         )
         values = (
             fingerprint,

@@ -29,13 +29,16 @@ class Description(msgspec.Struct, array_like=True):
     advice: str
     services: list[str]
     example: Example | None
+    identity: str = ""
+    location: str = ""
 
 
 class StoredFinding(msgspec.Struct, frozen=True):
     """One fault over time.
 
     `count` is what `check` would count. `first_seen` and `last_seen` are arrival times in ns since
-    the epoch. `explained` says that other findings account for every occurrence.
+    the epoch. `explained` says that other findings account for every occurrence. `identity` and
+    `location`, as `file:line`, are those of its latest occurrence, or "" if they were not stored.
     """
 
     fingerprint: str
@@ -49,6 +52,8 @@ class StoredFinding(msgspec.Struct, frozen=True):
     last_seen: int
     examples: list[Example]
     explained: bool
+    identity: str = ""
+    location: str = ""
 
 
 def locate_database(directory: Path) -> Path:

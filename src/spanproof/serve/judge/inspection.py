@@ -75,7 +75,8 @@ class Inspection:
         recording = self._open(entries)
         self._catalog.add(recording, window.arrival, state.position, self._find_oldest_waiting())
         checks = choose_checks(self._options, recording, of_histories=False)
-        answer = run_checks(self._options, recording, checks)
+        assign = self._database.identities.assign_fault
+        answer = run_checks(self._options, recording, checks, assign)
         has_histories = bool(choose_checks(self._options, recording, of_histories=True))
         arrivals = self._list_arrivals()
         early = {entry.key.hex(): entry.is_early for entry in entries}
@@ -90,7 +91,7 @@ class Inspection:
         sightings = list_sightings(answer.faults, findings, recording, arrivals[""])
         self._database.cards.replace(window.number, TRACES, sightings, arrivals)
         self._database.withdraw(filter(None, arrivals), window.number)
-        contributions = list_contributions(findings, arrivals)
+        contributions = list_contributions(findings, arrivals, assign)
         self._database.replace(window.number, TRACES, contributions, arrivals[""])
         starts = recording.spans.numbers("spans", "start_time_unix_nano")
         self._database.cards.extend_period(find_extent(starts))
@@ -125,7 +126,9 @@ class Inspection:
                 answer = Answer(cut.findings + earlier, cut.unknown)
                 sightings = {key: one for key, one in sightings.items() if key not in known} | newer
         arrivals = self._list_arrivals()
-        contributions = list_contributions(answer.findings, arrivals, of_histories=True)
+        contributions = list_contributions(
+            answer.findings, arrivals, identify_fault, of_histories=True
+        )
         self._database.replace(window.number, HISTORIES, contributions, arrivals[""])
         self._database.cards.replace(
             window.number, HISTORIES, sightings, arrivals, of_histories=True

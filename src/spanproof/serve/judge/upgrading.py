@@ -19,6 +19,7 @@ from spanproof.report.viewer.faults.ignoring import choose_services
 from spanproof.serve.judge import card_store, case_store
 from spanproof.serve.judge.cases import CASE
 from spanproof.serve.judge.findings import Description, StoredFinding
+from spanproof.serve.judge.identities import Identities
 from spanproof.serve.judge.sightings import NO_EVIDENCE, Portrait
 
 _BEFORE_ALL: Final = -1  # a window that is never checked again
@@ -36,7 +37,7 @@ PRAGMA user_version = 2;
 def add_cards(connection: sqlite3.Connection) -> None:
     """In one transaction."""
     connection.executescript(_SCHEMA)
-    execute, cards = connection.execute, card_store.CardStore(connection)
+    execute, cards = connection.execute, card_store.CardStore(connection, Identities(connection))
     for fault, data in execute("SELECT fingerprint, finding FROM findings").fetchall():
         finding = msgspec.json.decode(data, type=StoredFinding)
         is_group, n_unexplained = execute(

@@ -105,6 +105,7 @@ class Card(Struct, frozen=True):
     explains: list[Consequence]
     ignore: str
     n_instances: int = 0  # of which `instances` has the first
+    location: str = ""  # in the source code, as `file:line`
 
 
 class Caveat(Struct, frozen=True):

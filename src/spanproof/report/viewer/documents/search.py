@@ -21,7 +21,7 @@ class Hit(Struct, frozen=True):
     trace_id: str
     span_id: str
     service: str
-    name: str  # a bare verb has its path or statement added
+    name: str  # its label
     start_us: int | None
     duration_ns: int | None
     failed: bool

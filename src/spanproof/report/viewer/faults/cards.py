@@ -55,6 +55,7 @@ def outline_card(fault: Fault) -> Card:
         explains=[],
         ignore=write_ignore(finding, choose_services(fault.own)),
         n_instances=len(fault.own),
+        location=printable(str(finding.source or ""), MESSAGE_MAX),
     )
 
 

@@ -1,4 +1,4 @@
-"""Findings → faults: those with one fingerprint together, and with what they explain."""
+"""Findings → faults: those with one identity together, and with what they explain."""
 
 from __future__ import annotations
 
@@ -8,7 +8,8 @@ from typing import Final, NamedTuple
 
 from spanproof.findings import FINDINGS_MAX, Finding, Severity
 from spanproof.findings.cases import Cases
-from spanproof.report.known import fingerprint, services
+from spanproof.report.known import identify as identify_finding
+from spanproof.report.known import services
 from spanproof.report.model import NamedFinding
 from spanproof.report.viewer.faults.marks import rank_harm
 
@@ -95,7 +96,7 @@ class Fault:
 def group_faults(
     named: Sequence[NamedFinding],
     originals: Sequence[Finding] = (),
-    identify: Callable[[NamedFinding], str] = fingerprint,
+    identify: Callable[[NamedFinding], str] = identify_finding,
 ) -> list[Fault]:
     """Of a report's findings, in their order. One whose cause is not listed is in no fault."""
     witnesses = list(map(Witness, named, originals) if originals else map(Witness, named))

@@ -26,7 +26,10 @@ def draw_sketches(witness: Witness, recorded: RecordedSpans | None) -> list[Sket
         spans = list(map(recorded.add_status, spans, rows))
         if finding.code == "status.origin" and (path := recorded.find_path(rows[0])):
             shown = [path[0], *path[1:][1 - layout.LINES_MAX :]]
-            return [layout.draw_path(list(map(recorded.describe, shown)), len(path) - len(shown))]
+            spans = recorded.label_calls(list(map(recorded.describe, shown)), shown)
+            return [layout.draw_path(spans, len(path) - len(shown))]
+        if finding.about.symptom:
+            spans = recorded.label_calls(spans, rows[: len(spans)])
     if finding.about.symptom or finding.code == "convention.span_kind":
         gap_ns = evidence["gap_ns"] if evidence.get("where") == "inside" else 0
         roles = _name_roles(finding)[: len(spans)]

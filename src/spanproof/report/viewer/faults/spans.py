@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int64, distinct
+from spanproof.calls.label_words import shorten
+from spanproof.calls.labels import label_alone
 from spanproof.drawing.names import service_name, span_name
 from spanproof.drawing.spans import SpanLines
 from spanproof.findings.printable import printable
@@ -19,6 +22,7 @@ if TYPE_CHECKING:
     from spanproof.recording import Recording
 
 _DEPTH_MAX: Final = 10_000
+_LABEL_ROOM: Final = 40  # characters beside a small picture
 
 
 class Span(NamedTuple):
@@ -47,6 +51,7 @@ class RecordedSpans:
     """Looks spans up in a recording, which may have only some traces of the input."""
 
     def __init__(self, recording: Recording) -> None:
+        self._recording = recording
         self.identity, self.lines = recording.identity, SpanLines(recording.spans)
         self._positions = np.append(recording.positions, -1)
         self._status, self._kind, self.start_ns, self._end_ns = (
@@ -69,6 +74,18 @@ class RecordedSpans:
         if 0 < self._end_ns[row] < self.start_ns[row]:
             span = span._replace(no_end="ends before it starts")
         return span._replace(failed=bool(self._status[row] == StatusCode.ERROR))
+
+    def label_calls(self, spans: list[Span], rows: list[int]) -> list[Span]:
+        """Each CLIENT span gets its label in place of its name, which may be just `SELECT`."""
+        calls = [row for row in rows if row >= 0 and self._kind[row] == SpanKind.CLIENT]
+        if not calls:
+            return spans
+        found = label_alone(self._recording.requests, np.array(calls))
+        labels = {row: shorten(label, _LABEL_ROOM) for row, label in zip(calls, found, strict=True)}
+        return [
+            span._replace(line=replace(span.line, name=labels.get(row, span.line.name)))
+            for span, row in zip(spans, rows, strict=True)
+        ]
 
     def describe(self, row: int) -> Span:
         return self.add_status(Span(self.lines(row), self.lines.trace_id(row)), row)

@@ -9,6 +9,8 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.calls.paths import critical_paths
+from spanproof.calls.waits import waits_of
 from spanproof.drawing.names import service_name
 from spanproof.drawing.spacetime.places import Columns
 from spanproof.drawing.waterfall.siblings import number_shapes
@@ -30,8 +32,6 @@ from spanproof.table.logs import Logs
 from spanproof.table.resources import same_resource
 from spanproof.table.schema import TIME_MAX
 from spanproof.topics.speed.critical import calls_of
-from spanproof.topics.speed.critical.paths import critical_paths
-from spanproof.topics.speed.critical.waits import waits_of
 from spanproof.vocabulary.otlp import SpanKind
 
 NO_ID: Final = "(no id)"

@@ -1,4 +1,4 @@
-"""Which spans have an operation as their label (table/labels.py).
+"""Which spans have an operation as their label (calls/labels.py).
 
 Ids, routes and the service behind an address are inferred from many traces, and a search holds
 other traces than the view that showed the label. So a span matches if any label that other traces
@@ -15,15 +15,16 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Integers, Mask
+from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.label_words import Call, is_bare_method, write_labels
+from spanproof.calls.labels import find_distinct_calls, read_columns
 from spanproof.findings.printable import printable
 from spanproof.recording import Recording
-from spanproof.table import views
-from spanproof.table.calls import CallAttributes
-from spanproof.table.label_words import Call, is_bare_method, write_labels
-from spanproof.table.labels import find_distinct_calls, read_columns
+from spanproof.serve.api.matching import Shown
+from spanproof.table.texts import combine_texts
 from spanproof.vocabulary.otlp import SpanKind
 
-_LETTER: Final = r'[^/ :?&=,"()]'  # as in table/rare_words.py
+_LETTER: Final = r'[^/ :?&=,"()]'  # as in calls/rare_words.py
 _PLACEHOLDER: Final = re.compile(
     rf"((?<=/)[{{<:*\[][^/ ]*|(?<!{_LETTER})(?:\{{id\}}|\?(?!,? \?))(?!{_LETTER}))"
 )
@@ -89,8 +90,8 @@ def find_callers(calls: CallAttributes) -> Mask:
 def match_labels(operation: str, recording: Recording, rows: Integers) -> Mask:
     """For these rows of the recording. O(spans + bytes of their distinct calls)."""
     pattern, labels = Pattern(operation), recording.labels
-    fields = read_columns(recording.identity, labels.attributes).fields
-    number, calls = find_distinct_calls({name: texts.take(rows) for name, texts in fields.items()})
+    fields = read_columns(recording.requests, rows).fields
+    number, calls = find_distinct_calls(fields)
     codes = np.zeros(len(calls), np.int32)
     codes[number] = labels.code[rows]
     callee = operation.partition(" /")[0].rpartition(" ")[2]
@@ -117,20 +118,25 @@ def _list_labels(call: Call, label: str, callee: str) -> Iterator[str]:
             yield f"{alone} @ {call.peer}"
 
 
-def read_details(calls: CallAttributes, rows: Integers) -> np.ndarray:
-    """For these spans, the argument of `write_title`."""
-    texts = calls.statement.otherwise(calls.route).otherwise(calls.path).otherwise(calls.url)
-    details, codes = np.full(rows.size, "", object), texts.codes[rows]
-    used, number = np.unique(codes[codes >= 0], return_inverse=True)
-    details[codes >= 0] = np.array(views.taken(texts.dictionary, used).to_pylist(), object)[number]
-    return details
+def match_targets(operation: Shown, calls: CallAttributes, rows: Integers) -> Mask:
+    """For these spans: whether it is their bare verb with the path or statement as recorded."""
+    target = calls.statement.otherwise(calls.route).otherwise(calls.path).otherwise(calls.url)
+    return combine_texts(_add_target, calls.name.take(rows), target.take(rows)).matches(
+        operation.matches
+    )
 
 
-def write_title(name: str, detail: str) -> str:
-    """A span's name; a bare verb gets its path or statement."""
-    if detail and is_bare_method(name) and (url := _URL.match(detail)):
-        detail = url[1] or "/"
-    elif not (detail and name.isalpha()):
+def _add_target(name: str, target: str) -> str:
+    if target and is_bare_method(name) and (url := _URL.match(target)):
+        target = url[1] or "/"
+    elif not (target and name.isalpha()):
         return name
-    words = detail.split()
-    return " ".join(words if detail.upper().split()[:1] == [name.upper()] else [name, *words])
+    words = target.split()
+    return " ".join(words if target.upper().split()[:1] == [name.upper()] else [name, *words])
+
+
+def find_incomplete(calls: CallAttributes) -> Mask:
+    """The spans whose label may depend on other spans: callers, and servers without a route."""
+    return np.asarray(
+        find_callers(calls) | (calls.name.matches(is_bare_method) & ~calls.route.present)
+    )

@@ -5,12 +5,14 @@ The outline decides on times, traces and roots, so only the spans that it leaves
 
 from __future__ import annotations
 
-from functools import cache
 from typing import Final
 
 import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
+from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.labels import label_alone
+from spanproof.calls.requests import Requests
 from spanproof.formats.otlp.outline import Outline, select_items
 from spanproof.recording import Recording
 from spanproof.serve.api.matching import (
@@ -32,9 +34,9 @@ from spanproof.serve.views.search.batches import (
     read_ids,
 )
 from spanproof.serve.views.search.traces import TraceFetcher
-from spanproof.table import Table, views
-from spanproof.table.calls import CallAttributes
-from spanproof.table.hashes import hash_columns, id_words
+from spanproof.table import Table
+from spanproof.table.hashes import hash_columns, id_words, match_keys
+from spanproof.table.identity import identify
 from spanproof.vocabulary.attributes import LOGFIRE_PENDING, LOGFIRE_SPAN_TYPE, SERVICE_NAME
 
 NO_SERVICE: Final = "(no service)"
@@ -44,8 +46,8 @@ MATCH: Final = np.dtype(
         ("trace_id", "V16"),
         ("span_id", "V8"),
         ("service", object),
-        ("name", object),
-        ("detail", object),
+        ("label", object),
+        ("needs_trace", np.bool_),  # for its label
         ("start_ns", np.int64),
         ("duration_ns", np.int64),
         ("failed", np.bool_),
@@ -103,11 +105,24 @@ def find_matches(
     matches["trace_id"] = trace_ids[at].view("V16")
     matches["span_id"] = _read_span_ids(table, is_pending)[at]
     matches["service"] = np.array(services, object)[service[at]]
-    matches["name"] = views.listed(views.taken(table.spans["name"], at))
-    matches["detail"] = search_labels.read_details(calls, at)
+    matches["label"] = label_alone(Requests(identify(table), calls), at, keep_names=True)
+    matches["needs_trace"] = search_labels.find_incomplete(calls)[at]
     matches["start_ns"], matches["duration_ns"] = starts[rows[at]], durations[at]
     matches["failed"], matches["is_root"] = calls.failed[at], outline.is_root[rows[at]]
     return matches
+
+
+def complete_labels(matches: np.ndarray, fetcher: TraceFetcher) -> None:
+    """Label those matches again that need their whole trace for it."""
+    if not (places := np.flatnonzero(matches["needs_trace"])).size:
+        return
+    trace_ids, span_ids = (matches[name][places] for name in ("trace_id", "span_id"))
+    recording = fetcher.fetch(trace_ids.view("S16"))
+    wanted = hash_columns(*trace_ids.view(np.int64).reshape(-1, 2).T, span_ids.view(np.int64))
+    at, rows = match_keys(
+        wanted, _hash_spans(recording.spans, read_ids(recording.spans, "span_id"))
+    )
+    matches["label"][places[at]] = label_alone(recording.requests, rows, keep_names=True)
 
 
 def _find_pending(table: Table, is_instant_child: Mask) -> Mask:
@@ -146,22 +161,18 @@ def _match_tag(calls: CallAttributes, key: str, value: str | None) -> Mask:
 def _match_operation(
     search: Search, calls: CallAttributes, chosen: Mask, is_pending: Mask, fetcher: TraceFetcher
 ) -> Mask:
-    """Those of the chosen spans that have it as their name, title or label."""
+    """Those of the chosen spans that have it as their name, target or label."""
     table, operation = calls.table, Shown("") if search.operation == NO_NAME else search.operation
     found = np.zeros_like(chosen)
     chosen = chosen & search_labels.find_candidates(operation, calls)
     if not search.is_by_label:
         found = chosen & match_text(table, "spans", "name", operation)
         rows = np.flatnonzero(chosen & ~found)
-        names = views.listed(views.taken(table.spans["name"], rows))
-        titles = map(
-            cache(search_labels.write_title), names, search_labels.read_details(calls, rows)
-        )
-        found[rows] = [*map(operation.matches, titles)]
+        found[rows] = search_labels.match_targets(operation, calls, rows)
     rows = np.flatnonzero(chosen & ~found)
     if not rows.size:
         return found
-    if search_labels.find_callers(calls)[rows].any():
+    if search_labels.find_incomplete(calls)[rows].any():
         recording = fetcher.fetch(read_ids(table, "trace_id")[rows])
     else:
         recording = Recording(table, names=False)

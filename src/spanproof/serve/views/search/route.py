@@ -31,11 +31,11 @@ from spanproof.serve.views.search.batches import (
     measure_spans,
     read_traces,
 )
-from spanproof.serve.views.search.labels import write_title
 from spanproof.serve.views.search.matches import (
     MATCH,
     NO_NAME,
     NO_SERVICE,
+    complete_labels,
     find_matches,
     list_search_bytes,
 )
@@ -156,18 +156,19 @@ class SearchRoute:
         except UsageError as error:
             findings = {}
             notes.append(f"findings are not marked: {printable(error.message)}")
+        complete_labels(matches, TraceFetcher(self._reader))
         return [
             Hit(
                 trace_id=trace.hex(),
                 span_id=span.hex(),
                 service=printable(service) or NO_SERVICE,
-                name=printable(write_title(name, detail)) or NO_NAME,
+                name=printable(label) or NO_NAME,
                 start_us=None if start == UNKNOWN else start // 1000,
                 duration_ns=None if duration == UNKNOWN else duration,
                 failed=failed,
                 findings=findings.get(trace.hex(), []),
             )
-            for trace, span, service, name, detail, start, duration, failed, _ in matches.tolist()
+            for trace, span, service, label, _, start, duration, failed, _ in matches.tolist()
         ]
 
     def _describe_losses(self, since: int) -> Iterator[str]:

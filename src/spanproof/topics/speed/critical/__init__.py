@@ -5,9 +5,9 @@ Decides which calls a span waited for, as far as kinds and times tell; that is a
 wording and pictures.
 """
 
+from spanproof.calls.paths import Paths, Until, critical_paths, critical_rows
+from spanproof.calls.trees import Calls, calls_of
 from spanproof.topics.speed.critical.activities import ActivityGraph
-from spanproof.topics.speed.critical.calls import Calls, calls_of
-from spanproof.topics.speed.critical.paths import Paths, Until, critical_paths, critical_rows
 from spanproof.topics.speed.critical.totals import Totals, totals_of
 from spanproof.topics.speed.critical.work_span import WorkSpan, work_span
 

@@ -14,6 +14,7 @@ from functools import partial
 import numpy as np
 
 from spanproof.arrays import Int64
+from spanproof.calls.trees import EXCLUSIONS
 from spanproof.errors import LimitError, UsageError
 from spanproof.order.vouched import NOTHING
 from spanproof.recording import Recording
@@ -22,7 +23,6 @@ from spanproof.recording.labelling import analyse_labels
 from spanproof.recording.selection import find_trace
 from spanproof.recording.steps import Steps, collect, gather, keep_first, together
 from spanproof.topics.speed.critical import totals
-from spanproof.topics.speed.critical.calls import EXCLUSIONS
 from spanproof.topics.speed.critical.contexts import Operation
 from spanproof.topics.speed.critical.counts import Counts, digest_paths
 from spanproof.topics.speed.critical.digest import Digest, Grouping, Question, digest_part

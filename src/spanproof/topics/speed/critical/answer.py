@@ -6,13 +6,13 @@ from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Unpack
 
+from spanproof.calls.paths import Until, validate_ending
 from spanproof.errors import UsageError
 from spanproof.recording import Recording, Source
 from spanproof.scale.opening import run_opened
 from spanproof.scale.options import ScalingOptions, split_options
 from spanproof.topics.speed.critical.analysis import analyse_paths
 from spanproof.topics.speed.critical.digest import Question
-from spanproof.topics.speed.critical.paths import Until, validate_ending
 from spanproof.topics.speed.critical.report import CriticalPathReport
 from spanproof.topics.speed.critical.what_if import parse_change
 

@@ -10,13 +10,15 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Mask, Nanoseconds
+from spanproof.calls.gen_ai import GenAi
+from spanproof.calls.labels import Labels
+from spanproof.calls.paths import Paths, Until, paths_without_waits
+from spanproof.calls.trees import calls_of
+from spanproof.calls.waits import REASONS, Waits
 from spanproof.order.names import Names
 from spanproof.recording import Recording
 from spanproof.recording.derived import Derived
 from spanproof.recording.steps import Sent
-from spanproof.table.gen_ai import GenAi
-from spanproof.table.labels import Labels
-from spanproof.topics.speed.critical.calls import calls_of
 from spanproof.topics.speed.critical.contexts import Contexts, Operation, merge_contexts
 from spanproof.topics.speed.critical.counts import Counts
 from spanproof.topics.speed.critical.operations import (
@@ -27,7 +29,6 @@ from spanproof.topics.speed.critical.operations import (
     hash_operations,
     merge_by_key,
 )
-from spanproof.topics.speed.critical.paths import Paths, Until, paths_without_waits
 from spanproof.topics.speed.critical.quantiles import send_amounts
 from spanproof.topics.speed.critical.report import (
     Name,
@@ -39,7 +40,6 @@ from spanproof.topics.speed.critical.report import (
     WhatIf,
 )
 from spanproof.topics.speed.critical.totals import Totals, sums_of, totals_of
-from spanproof.topics.speed.critical.waits import REASONS, Waits
 from spanproof.topics.speed.critical.what_if import Change, estimate_gains
 from spanproof.topics.speed.critical.work_span import WorkSpan, work_span
 

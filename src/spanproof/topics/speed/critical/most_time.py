@@ -11,13 +11,13 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int64
+from spanproof.calls.paths import paths_without_waits
+from spanproof.calls.trees import calls_of
 from spanproof.errors import LimitError
 from spanproof.findings.durations import duration, plural
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, gather, keep_first
 from spanproof.table.hashes import hash_columns, id_words
-from spanproof.topics.speed.critical.calls import calls_of
-from spanproof.topics.speed.critical.paths import paths_without_waits
 from spanproof.topics.speed.critical.text import name, share
 from spanproof.topics.speed.critical.totals import totals_of
 

@@ -11,14 +11,15 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from spanproof.calls.labels import Labels
+from spanproof.calls.paths import paths_without_waits
+from spanproof.calls.trees import Calls, calls_of
 from spanproof.errors import LimitError
 from spanproof.recording import Recording
 from spanproof.recording.derived import Derived
 from spanproof.recording.labelling import analyse_labels
 from spanproof.recording.steps import Sent, Steps, together
-from spanproof.table.labels import Labels
 from spanproof.table.schema import TIME_MAX
-from spanproof.topics.speed.critical.calls import Calls, calls_of
 from spanproof.topics.speed.critical.contexts import Contexts, Operation, merge_contexts
 from spanproof.topics.speed.critical.counts import Counts, digest_paths
 from spanproof.topics.speed.critical.flame import Frame, lay_out
@@ -29,7 +30,6 @@ from spanproof.topics.speed.critical.operations import (
     hash_operations,
     merge_by_key,
 )
-from spanproof.topics.speed.critical.paths import paths_without_waits
 from spanproof.topics.speed.critical.quantiles import find_quantiles, send_amounts
 from spanproof.topics.speed.critical.report import Frames, Name
 from spanproof.topics.speed.critical.totals import Totals, totals_of

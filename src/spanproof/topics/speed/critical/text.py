@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
+from spanproof.calls.label_words import shorten
 from spanproof.drawing.tables import more, table
 from spanproof.errors import LimitError
 from spanproof.findings.durations import duration, moment, plural, unread
 from spanproof.findings.printable import label, printable
-from spanproof.table.label_words import shorten
 from spanproof.topics.speed.critical.contexts import CONTEXTS_MAX
 
 if TYPE_CHECKING:  # `check` names the slowest operation without the report

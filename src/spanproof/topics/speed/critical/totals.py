@@ -14,15 +14,15 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers
+from spanproof.calls.labels import Labels
+from spanproof.calls.paths import Paths
 from spanproof.table.identity import Identity
-from spanproof.table.labels import Labels
 from spanproof.topics.speed.critical.contexts import (
     Contexts,
     ContextTotal,
     Operation,
     number_contexts,
 )
-from spanproof.topics.speed.critical.paths import Paths
 from spanproof.vocabulary.attributes import SERVICE_NAME
 
 QUANTILES: Final = (0.5, 0.9, 0.99)

@@ -23,15 +23,15 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.labels import Labels
+from spanproof.calls.trees import Calls
 from spanproof.recording import Recording
 from spanproof.recording.derived import Derived
 from spanproof.recording.steps import Sent, Steps, collect, scatter
-from spanproof.table.calls import CallAttributes
 from spanproof.table.grouping import mask_of, number_keys
 from spanproof.table.hashes import hash_texts
 from spanproof.table.identity import MISSING, Identity
-from spanproof.table.labels import Labels
-from spanproof.topics.speed.critical.calls import Calls
 from spanproof.topics.speed.critical.contexts import Operation
 from spanproof.topics.speed.critical.operations import OPERATIONS_MAX, merge_by_key
 from spanproof.topics.speed.critical.quantiles import find_quantiles, send_amounts

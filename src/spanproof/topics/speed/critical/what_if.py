@@ -10,12 +10,12 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Mask, Nanoseconds
+from spanproof.calls.label_words import shorten
+from spanproof.calls.labels import Labels
 from spanproof.errors import UsageError, suggestion
 from spanproof.recording import Recording
 from spanproof.recording.derived import Derived
 from spanproof.recording.steps import Steps, collect
-from spanproof.table.label_words import shorten
-from spanproof.table.labels import Labels
 from spanproof.topics.speed.critical.contexts import Operation
 from spanproof.topics.speed.critical.operations import OPERATIONS_MAX
 from spanproof.topics.speed.critical.report import WhatIf

@@ -29,9 +29,9 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Mask, Nanoseconds
+from spanproof.calls.trees import Calls, calls_of
 from spanproof.errors import UsageError
 from spanproof.table.identity import Identity
-from spanproof.topics.speed.critical.calls import Calls, calls_of
 
 WHOLE: Final = 1_000_000
 UNREACHED: Final = -1

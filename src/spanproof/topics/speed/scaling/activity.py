@@ -14,7 +14,7 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Float64, Int32, Mask, Nanoseconds
-from spanproof.topics.speed.critical.calls import Calls
+from spanproof.calls.trees import Calls
 
 
 def owners(above: Int32, heads: Mask) -> Int32:

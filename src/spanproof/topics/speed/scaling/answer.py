@@ -7,10 +7,10 @@ from typing import Final, Unpack
 
 import numpy as np
 
+from spanproof.calls.trees import calls_of
 from spanproof.errors import UsageError
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.selection import alone
-from spanproof.topics.speed.critical.calls import calls_of
 from spanproof.topics.speed.scaling.estimate import Scaling, scaling_of
 from spanproof.topics.speed.scaling.report import FittedSeries, Foretold, ScalingReport
 from spanproof.topics.speed.scaling.runs import Run, Runs, Series, runs_of

@@ -14,9 +14,9 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Numbers
+from spanproof.calls.trees import Calls
 from spanproof.errors import UsageError, suggestion
 from spanproof.table.table import Table
-from spanproof.topics.speed.critical.calls import Calls
 from spanproof.topics.speed.scaling.activity import Activity, activity, outermost
 from spanproof.vocabulary import parallel as names
 from spanproof.vocabulary.attributes import SERVICE_NAME, THREAD_ID

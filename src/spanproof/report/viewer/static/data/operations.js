@@ -23,7 +23,7 @@ const DETAILS = [
   "http.url",
 ];
 const ROUTES = ["http.route", "url.template"];
-const PEERS = ["server.address", "net.peer.name", "peer.service"];
+const PEERS = ["server.address", "net.peer.name", "service.peer.name", "peer.service"];
 
 /**
  * @param {string} operation
@@ -34,7 +34,7 @@ export function compileOperation(operation, isByLabel) {
   // In a route that a service declares, a word without a digit is no id.
   const [fits, fitsRoute] = ["", "(?=[^/ ]*[0-9])"].map((one) => compilePattern(operation, one));
   return (trace, span) => {
-    if (!isByLabel && [span.name, writeTitle(trace, span)].includes(operation)) return true;
+    if (!isByLabel && [span.name, addTarget(trace, span)].includes(operation)) return true;
     const label = span.label.replaceAll("\n", "\\n");
     const routes = [span, ...span.children].map((one) => readFirst(trace, one, ROUTES));
     const labels = [
@@ -49,11 +49,11 @@ export function compileOperation(operation, isByLabel) {
 }
 
 /**
- * A span's name; a bare verb gets its path or statement.
+ * A span's name; a bare verb gets its path or statement, as recorded.
  * @param {Trace} trace
  * @param {Span} span
  */
-export function writeTitle(trace, span) {
+function addTarget(trace, span) {
   const { name } = span;
   let detail = readFirst(trace, span, DETAILS);
   if (detail && METHOD.test(name))

@@ -2,7 +2,7 @@
 
 import { parseDuration } from "../kit/format.js";
 import { findExtent } from "../kit/lists.js";
-import { compileOperation, writeTitle } from "./operations.js";
+import { compileOperation } from "./operations.js";
 import { hasTags } from "./tags.js";
 
 /** @import { Span, Trace } from "../trace/model.js" */
@@ -22,7 +22,7 @@ export function findHits(traces, query, hidden) {
       trace_id: trace.head.id,
       span_id: span.id,
       service: span.service,
-      name: writeTitle(trace, span),
+      name: span.label,
       start_us: span.startUs,
       duration_ns: trace.head.is_logical ? null : span.duration,
       failed: span.failed,

@@ -124,6 +124,7 @@ function drawCard(card, isLive) {
     "",
     h("div", "", drawChip(card.severity, card.severity), " ", h("code", "soft", card.code)),
     h("h2", "", roundDurations(card.message)),
+    card.location && h("p", "location", "at ", h("code", "", card.location)),
     card.details.map((detail) => h("p", "", roundDurations(detail))),
     card.advice && h("p", "", h("b", "", "help: "), card.advice),
     h("div", "cases", timeline && drawTimeline(timeline), count),

@@ -1,0 +1,212 @@
+"""What the attributes of spans say of remote calls, as columns: method, URL, statement, status.
+
+The old and the new spelling of the semantic conventions give the same columns.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from spanproof.arrays import Int64, Integers, Mask
+from spanproof.findings.spans import SourceLine
+from spanproof.table.attribute_columns import AttributeColumns
+from spanproof.table.table import Table
+from spanproof.table.texts import Style, Texts, combine_texts
+from spanproof.vocabulary import calls as names
+from spanproof.vocabulary.otlp import StatusCode
+
+SERVER_ERROR: Final = 500
+WEBSOCKET: Final = 101
+_GRPC_NUMBERS: Final = {name: str(number) for number, name in enumerate(names.GRPC_CODES)}
+_LINE_MAX: Final = 10**9 - 1
+
+
+class MessageNames(NamedTuple):
+    """A message is known by its id, or by its partition and offset."""
+
+    id: Texts
+    partition: Texts
+    offset: Texts
+
+
+class CallAttributes(AttributeColumns):
+    """Columns by row of `table.spans`."""
+
+    def __init__(self, table: Table) -> None:
+        super().__init__(table, "span")
+        self.table = table
+
+    @cached_property
+    def name(self) -> Texts:
+        return Texts(*self.table.codes("spans", "name"))
+
+    @property
+    def peer(self) -> Texts:
+        """The host that a client called, else the name of that service."""
+        return self.texts(names.PEER)
+
+    @property
+    def peer_service(self) -> Texts:
+        return self.texts(names.PEER_SERVICE)
+
+    @cached_property
+    def failed(self) -> Mask:
+        """bool[n]: status ERROR, or an HTTP status of 500 or more."""
+        marked = self.table.numbers("spans", "status_code") == StatusCode.ERROR
+        return np.asarray(marked | (self.http_status >= SERVER_ERROR))
+
+    @cached_property
+    def own(self) -> Mask:
+        """bool[n]: spans of spanproof's runtime and machines, which have checks of their own."""
+        return self.has_prefix(names.OWN_SPANS)
+
+    # -- HTTP
+
+    @property
+    def method(self) -> Texts:
+        return self.texts(names.METHOD)
+
+    @property
+    def url(self) -> Texts:
+        return self.texts(names.URL)
+
+    @property
+    def path(self) -> Texts:
+        """As a server records it; it may include the query."""
+        return self.texts(names.PATH)
+
+    @property
+    def route(self) -> Texts:
+        return self.texts(names.ROUTE)
+
+    @property
+    def url_template(self) -> Texts:
+        """The route that a client declares."""
+        return self.texts(names.URL_TEMPLATE)
+
+    @property
+    def client_address(self) -> Texts:
+        return self.texts(names.CLIENT_ADDRESS)
+
+    @property
+    def graphql_operation(self) -> Texts:
+        return self.texts(names.GRAPHQL_OPERATION)
+
+    @cached_property
+    def is_asgi_event(self) -> Mask:
+        return self.has(names.ASGI_EVENT)
+
+    @cached_property
+    def sends_status(self) -> Mask:
+        """bool[n]: the spans in which ASGI sends a response's status."""
+        event = self.texts((*names.ASGI_EVENT, "type"))  # the second until 2024
+        return event.matches("http.response.start".__eq__)
+
+    @cached_property
+    def http_status(self) -> npt.NDArray[np.int16]:
+        """int16[n]: from 100 to 599, or 0."""
+        numbers = self.counts(names.HTTP_STATUS)
+        return np.where((numbers >= 100) & (numbers < 600), numbers, 0).astype(np.int16)
+
+    def read_urls(self, rows: Integers) -> Texts:
+        """For these rows: the whole URL, else the path."""
+        return self.url.take(rows).otherwise(self.path.take(rows))
+
+    def read_paths(self, rows: Integers) -> Texts:
+        """For these rows: the path without a host or a query, in a dictionary of its own."""
+        return self.path.take(rows).otherwise(self.url.take(rows)).templates(Style.PATH)
+
+    def are_gets(self, rows: Integers) -> Mask:
+        return self.method.take(rows).matches(lambda method: method.upper() == "GET")
+
+    # -- RPC
+
+    @property
+    def rpc_service(self) -> Texts:
+        return self._rpc[0]
+
+    @property
+    def rpc_method(self) -> Texts:
+        """Without its service."""
+        return self._rpc[1]
+
+    def read_rpc_statuses(self, rows: Integers) -> Texts:
+        """For these rows: the status as text; gRPC's as its number, also where it has its name."""
+        statuses = self.identifiers(names.RPC_STATUS, rows)
+        return combine_texts(lambda status: _GRPC_NUMBERS.get(status.upper()) or status, statuses)
+
+    @cached_property
+    def _rpc(self) -> tuple[Texts, Texts]:
+        service, method = self.texts(names.RPC_SERVICE), self.texts(names.RPC_METHOD)
+        if not method.matches(lambda text: "/" in text).any():
+            return service, method
+        return (
+            combine_texts(lambda *both: _split_rpc(*both)[0], service, method),
+            combine_texts(lambda *both: _split_rpc(*both)[1], service, method),
+        )
+
+    # -- databases, brokers and models
+
+    @property
+    def statement(self) -> Texts:
+        return self.texts(names.STATEMENT)
+
+    @property
+    def summary(self) -> Texts:
+        """The summary of a query, or its stored procedure."""
+        return self.texts(names.SUMMARY)
+
+    @property
+    def db_operation(self) -> Texts:
+        return self.texts(names.DB_OPERATION)
+
+    @cached_property
+    def collection(self) -> Texts:
+        return self.texts_or_lists(names.COLLECTION)
+
+    @cached_property
+    def is_database(self) -> Mask:
+        return self.has_prefix(names.DATABASES)
+
+    @cached_property
+    def is_batch(self) -> Mask:
+        return self.has(names.BATCH_SIZE) & (self.counts(names.BATCH_SIZE) != 1)
+
+    @cached_property
+    def is_broker_or_model(self) -> Mask:
+        return self.has_prefix(names.OTHER_SYSTEMS)
+
+    @property
+    def destination(self) -> Texts:
+        """The queue or topic of a message."""
+        return self.texts(names.DESTINATION)
+
+    def read_message_names(self, rows: Integers) -> MessageNames:
+        keys = names.MESSAGE_ID, names.PARTITION, names.OFFSET
+        return MessageNames(*(self.identifiers(each, rows) for each in keys))
+
+    # -- source code
+
+    @property
+    def source_file(self) -> Texts:
+        return self.texts(names.SOURCE_FILE)
+
+    @cached_property
+    def source_line(self) -> Int64:
+        """int64[n]: 0 where it is not known."""
+        lines = self.counts(names.SOURCE_LINE)
+        return np.where(lines > _LINE_MAX, 0, lines.clip(0))
+
+    def read_source(self, row: int) -> SourceLine | None:
+        path = self.source_file.at(row)
+        return SourceLine(path, int(self.source_line[row])) if path else None
+
+
+def _split_rpc(service: str, method: str) -> tuple[str, str]:
+    """(service, method). The method may begin with its service."""
+    prefix, _, name = method.lstrip("/").rpartition("/")
+    return (prefix, name) if prefix and name and service in ("", prefix) else (service, method)

@@ -1,0 +1,54 @@
+"""Whether the time of a span is lost: its request waited for it, and it did not merely idle."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from spanproof.arrays import Int32, Mask
+from spanproof.calls.requests import Requests, subtree_maxima
+from spanproof.table.grouping import mask_of, rows_where
+
+if TYPE_CHECKING:  # critical paths are loaded only where a pattern is found
+    from spanproof.calls.trees import Calls
+
+
+def are_on_critical_path(requests: Requests, rows: Int32) -> Mask:
+    """For these rows: whether the end of their request waited for them.
+
+    The path stays within the request, since spans of other processes have other clocks.
+    """
+    if not rows.size:
+        return np.zeros(0, np.bool_)
+    from spanproof.calls.paths import paths_below
+
+    calls = requests.remember(_find_local_calls)
+    entry, parent = requests.entry, calls.parent
+    is_asked = mask_of(entry[rows], entry.size)
+    charged = paths_below(calls, rows_where(is_asked)).on_path
+    if charged[rows].all():
+        return charged[rows]
+    spans = rows_where(is_asked[entry])  # of these requests, which are few as a rule
+    place = np.full(entry.size + 1, -1, np.int32)
+    place[spans] = np.arange(spans.size)
+    return np.asarray(subtree_maxima(place[parent[spans]], charged[spans])[place[rows]] > 0)
+
+
+def are_idle(requests: Requests, rows: Int32) -> Mask:
+    """For these rows: whether they only wait for a client, a message or a stream."""
+    return requests.remember(_find_idle)[rows] if rows.size else np.zeros(0, np.bool_)
+
+
+def _find_local_calls(requests: Requests) -> Calls:
+    from spanproof.calls.trees import calls_of
+
+    calls = calls_of(requests.identity)
+    return replace(calls, parent=np.where(requests.local_parent >= 0, calls.parent, -1))
+
+
+def _find_idle(requests: Requests) -> Mask:
+    from spanproof.calls.waits import waits_of
+
+    return np.asarray(waits_of(requests.remember(_find_local_calls)).reason >= 0)

@@ -1,0 +1,189 @@
+"""The key of a span: what stays equal when the same code runs again with other arguments.
+
+A call's key is its peer, without port and user, and the first of these that it has:
+
+1. the shape of its statement;
+2. the summary of its query, its stored procedure, or its operation and collection;
+3. the RPC method;
+4. the HTTP method, the callee's route or the path without ids, and the keys of the query;
+5. its name without ids.
+
+Any other span has its name. A key depends only on its own trace, so all parts agree on it.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import IntEnum
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.calls.requests import SCHEDULES, Requests
+from spanproof.calls.routes import find_routes
+from spanproof.calls.statements import is_sql, mask_statement
+from spanproof.table.grouping import number_keys
+from spanproof.table.hashes import hash_columns
+from spanproof.table.texts import MASK, Style, Texts, encode_texts, list_distinct
+
+_METHODS: Final = "GET|POST|PUT|PATCH|DELETE|HEAD|OPTIONS"
+_SAYS_NOTHING: Final = (  # of what is asked for
+    rf"\b(?:{_METHODS})\b|(?i:^(?:https?\W+)?(?:{_METHODS})(?: /|$)|^sql\.(?:conn|stmt|rows|tx)"
+    r"|\b(?:connect|(?:get)?connection|acquire)\b)"
+)
+_PREPARES: Final = r"^(?:sql\.conn\.prepare$|prepare )"  # otelsql, otelpgx
+_PAGE: Final = r"(?i)^[^?]*\?.*(?:page(?!_?id)|offset|cursor|after|skip|start_?(?:at|index))"
+_PARAMETER: Final = r"(?<=/)[{<:*\[][^/]*"
+_USER_AND_PORT: Final = r"^.*@|(?<!:):\d+$"
+_PROBE: Final = (
+    r"(?i)/(?:health_?(?:check)?|ready|readiness|live|liveness|metrics|ping)z?/?(?:$|\?)"
+    r"|/(?:health|actuator)/|^grpc\.health\."
+)
+
+
+class Basis(IntEnum):
+    """What a key is made of. A greater one says more about what a call asks for."""
+
+    NONE = 0  # a name that different calls share, such as `GET` or `connect`
+    NAME = 1
+    URL = 2
+    RPC = 3
+    BROKER_OR_MODEL = 4  # its name
+    OPERATION = 5
+    STATEMENT = 6
+
+
+class Keys(NamedTuple):
+    """Of some spans, by their place among those. `text` does not include the peer."""
+
+    basis: Integers
+    text: Texts
+    peer: Texts
+    number: Int32  # equal for equal keys
+
+    @property
+    def are_pages(self) -> Mask:
+        """Calls to a URL whose query names a page."""
+        return self.text.only(self.basis == Basis.URL).matches(lambda url: re.search(_PAGE, url))
+
+    def take(self, places: Integers) -> Keys:
+        text, peer = self.text.take(places), self.peer.take(places)
+        return Keys(self.basis[places], text, peer, self.number[places])
+
+    def spell(self, place: int) -> str:
+        return f"{self.text.at(place)} {self.peer.at(place)}".strip()
+
+
+class _Fields(NamedTuple):
+    """What a key is made from; "" where a span lacks it."""
+
+    name: str
+    system: str
+    statement: str
+    summary: str
+    operation: str
+    collection: str
+    rpc_service: str
+    rpc_method: str
+    method: str
+    url: str
+    route: str
+    peer: str
+
+
+def find_keys(requests: Requests, rows: Integers) -> Keys:
+    """O(rows + bytes of the distinct statements and URLs). A wrapper has the key of its call."""
+    attributes, rows = requests.attributes, requests.wrapped[rows]
+    is_call, answer = requests.is_call[rows], requests.answer[rows]
+    system = np.select([attributes.is_database[rows], attributes.is_broker_or_model[rows]], [1, 2])
+    route = requests.remember(find_routes).take(answer).only(answer >= 0)
+    columns = (
+        encode_texts(["", "database", "other"]).take(system),
+        attributes.statement.take(rows).templates(Style.SHAPE),
+        *(texts.take(rows) for texts in (attributes.summary, attributes.db_operation)),
+        attributes.collection.take(rows).templates(Style.NAME),
+        *(texts.take(rows) for texts in (attributes.rpc_service, attributes.rpc_method)),
+        attributes.method.take(rows),
+        attributes.read_urls(rows).templates(Style.URL_SHAPE),
+        attributes.url_template.take(rows).otherwise(route),
+        attributes.peer_service.take(rows).otherwise(attributes.peer.take(rows)),
+    )
+    name = requests.masked_name.take(rows)
+    number, distinct = list_distinct([name, *(texts.only(is_call) for texts in columns)])
+    written = [_write_key(_Fields(*fields)) for fields in distinct]
+    basis = np.array([key[0] for key in written], np.int8)
+    text, peer = (
+        encode_texts([key[1] for key in written]),
+        encode_texts([key[2] for key in written]),
+    )
+    alike = number_keys(basis, text.codes, peer.codes)
+    return Keys(basis[number], text.take(number), peer.take(number), alike[number])
+
+
+def _write_key(call: _Fields) -> tuple[Basis, str, str]:
+    host, slash, path = call.url.partition("/")
+    peer = re.sub(_USER_AND_PORT, "", call.peer or host)
+    shape, collection = mask_statement(call.statement), call.collection.replace(MASK, "{id}")
+    if shape and re.search(_PREPARES, call.name):  # the span that runs the statement has it too
+        return Basis.NONE, call.name, peer
+    if shape.isalpha() and collection:  # PyMongo's statement is just the command
+        return Basis.OPERATION, f"{shape} {collection}", peer
+    if shape:
+        is_named = not collection or is_sql(shape) or collection in shape
+        return Basis.STATEMENT, shape if is_named else f"{collection}: {shape}", peer
+    if call.summary or (call.operation and collection):
+        return Basis.OPERATION, call.summary or f"{call.operation} {collection}", peer
+    name = call.name.replace(MASK, "{id}")
+    if call.system == "other" or SCHEDULES.match(name):
+        return Basis.BROKER_OR_MODEL, name, peer
+    if call.rpc_method:  # whose service names the callee better than an address does
+        return Basis.RPC, f"{call.rpc_service}/{call.rpc_method}".lstrip("/"), ""
+    path, mark, query = (slash + path).partition("?")
+    if call.method and call.url and (not call.system or MASK in path):  # a document's id
+        route, n_parameters = re.subn(_PARAMETER, MASK, call.route)
+        if n_parameters and route.count("/") == path.count("/"):
+            path = re.sub(r"\d", "", route)  # as in a URL's shape
+        text = f"{call.method} {path}{mark}{'&'.join(sorted(set(query.split('&'))))}"
+        return Basis.URL, text.replace(MASK, "{id}"), peer
+    is_vague = call.system or call.method or re.search(_SAYS_NOTHING, name)
+    return (Basis.NONE, name, peer) if is_vague else (Basis.NAME, name, "")
+
+
+def number_targets(requests: Requests, rows: Int32) -> Int32:
+    """A number for each row's method and whole URL, else endpoint, else statement, or −1."""
+    attributes = requests.attributes
+    url, endpoint = attributes.url.codes[rows], number_endpoints(requests, rows)
+    choices = [url >= 0, endpoint >= 0]
+    value = np.select(choices, [url, endpoint], attributes.statement.codes[rows])
+    number = number_keys(np.select(choices, [1, 2]), attributes.method.codes[rows], value)
+    return np.where(value >= 0, number, np.int32(-1))
+
+
+def number_endpoints(requests: Requests, rows: Int32) -> Int32:
+    """A number for each row's HTTP method and path, else its RPC method; −1 without either."""
+    http, method, path, service, rpc = _read_endpoints(requests, rows)
+    first, second = np.where(http, (method.codes, path.codes), (service.codes, rpc.codes))
+    return np.where(second >= 0, number_keys(http.view(np.int8), first, second), np.int32(-1))
+
+
+def hash_endpoints(requests: Requests, rows: Int32) -> Int64:
+    """The same as a hash that all parts agree on, for rows that have an endpoint."""
+    http, *texts = _read_endpoints(requests, rows)
+    method, path, service, rpc = map(requests.hashes.of_texts, texts)
+    return hash_columns(http.view(np.int8), *np.where(http, (method, path), (service, rpc)))
+
+
+def _read_endpoints(requests: Requests, rows: Int32) -> tuple[Mask, Texts, Texts, Texts, Texts]:
+    """(whether it has both of the next two, HTTP method, path, RPC service, RPC method)."""
+    attributes = requests.attributes
+    method, path = attributes.method.take(rows), attributes.read_paths(rows)
+    rpc = attributes.rpc_service.take(rows), attributes.rpc_method.take(rows)
+    return method.present & path.present, method, path, *rpc
+
+
+def are_probes(requests: Requests, rows: Int32) -> Mask:
+    """Health checks: one scheduler sends them to several services at the same moment."""
+    attributes, search = requests.attributes, re.compile(_PROBE).search
+    path = attributes.path.take(rows).otherwise(attributes.url.take(rows)).templates(Style.URL)
+    return path.matches(search) | attributes.rpc_service.take(rows).matches(search)

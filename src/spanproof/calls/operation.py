@@ -1,0 +1,104 @@
+"""One span as a finding names it."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import Any, Final
+
+import numpy as np
+
+from spanproof.calls import released
+from spanproof.calls.keys import find_keys
+from spanproof.calls.requests import Requests
+from spanproof.calls.routes import find_routes, name_requests
+from spanproof.calls.statements import mask_statement, summarise_statement
+from spanproof.findings.spans import SourceLine
+from spanproof.order.names import Names
+from spanproof.table.texts import MASK, Style
+from spanproof.vocabulary.attributes import SDK_LANGUAGE
+
+SENTENCE_ROOM: Final = 130  # characters of a statement in a finding
+_ANCESTORS_MAX: Final = 50  # in which a source line is looked for
+
+
+class Operation:
+    """Each property is computed when it is asked for. A wrapper is named as its call."""
+
+    def __init__(self, requests: Requests, row: int | np.integer) -> None:
+        self._requests, self.row = requests, int(row)
+        self._rows = requests.wrapped[self.row : self.row + 1]
+
+    @property
+    def service(self) -> str:
+        return self._requests.service.at(self.row)
+
+    @cached_property
+    def label(self) -> str:
+        """What the span does, for people: its label on the page, made to fit a sentence."""
+        from spanproof.calls.label_words import shorten
+        from spanproof.calls.labels import label_alone
+
+        statement = self._requests.attributes.statement.template_at(self._rows[0], Style.STATEMENT)
+        if statement and not self._requests.is_served[self.row]:
+            return summarise_statement(mask_statement(statement), SENTENCE_ROOM)
+        return shorten(label_alone(self._requests, self._rows)[0])
+
+    @property
+    def title(self) -> str:
+        """ "service · label"."""
+        return " · ".join(filter(None, (self.service, self.label))) or "a span"
+
+    @cached_property
+    def key(self) -> str:
+        """What the span does, for comparison; for an entry with a route, that route."""
+        requests = self._requests
+        if requests.is_served[self.row] and requests.remember(find_routes).codes[self.row] >= 0:
+            return self.request
+        if requests.is_call[self._rows[0]] and not requests.is_served[self.row]:
+            return find_keys(requests, self._rows).spell(0)
+        return self.name
+
+    @property
+    def name(self) -> str:
+        """Its name without ids."""
+        return self._requests.masked_name.at(self._rows[0]).replace(MASK, "{id}")
+
+    @cached_property
+    def request(self) -> str:
+        """The name of its request: usually the method and the route."""
+        return name_requests(self._requests, self._rows).at(0)
+
+    @property
+    def source(self) -> SourceLine | None:
+        """Its own file and line, or else those of the nearest span above it in its request."""
+        attributes, row = self._requests.attributes, int(self._rows[0])
+        for _ in range(_ANCESTORS_MAX):
+            if (source := attributes.read_source(row)) or (row := self._above(row)) < 0:
+                return source
+        return None
+
+    @property
+    def trace_id(self) -> str:
+        return self._requests.remember(_index_names).id_of(self.row, "trace_id")
+
+    @property
+    def language(self) -> str:
+        """That of the span's SDK, or ""."""
+        resource = self._requests.identity.resource[self.row]
+        return str(self._requests.remember(_list_languages)[resource] or "").lower()
+
+    @property
+    def released(self) -> released.SpanName:
+        """Its service and name as they stand in fingerprints."""
+        return released.name_span(self._requests, self.row)
+
+    def _above(self, row: int) -> int:
+        return int(self._requests.local_parent[row])
+
+
+def _index_names(requests: Requests) -> Names:
+    return Names(requests.identity.table)
+
+
+def _list_languages(requests: Requests) -> list[Any]:
+    return requests.identity.table.attribute("resources", SDK_LANGUAGE)

@@ -1,0 +1,329 @@
+"""Requests and calls, whatever the habits of the instrumentation.
+
+    SERVER GET                  the *entry* of a request
+    ├ INTERNAL GET /books       a second layer: same path, begun before the first ended
+    │ └ INTERNAL findAuthor     a *wrapper*: it stands for its only child
+    │   └ CLIENT SELECT         a *call*
+    └ INTERNAL GET /shelves     a leaked request, which is an entry of its own
+
+An entry is a SERVER or CONSUMER span, a leaked request, or a span without a parent in its process.
+A *request* is an entry with what lies below it down to the next entries. A CLIENT span belongs to
+its parent's request whatever its resource: some tracers file it under the service that it calls. A
+*process* is all spans with equal resources. Spans without a start or an end take no part.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Hashable
+from functools import cached_property
+from typing import Any, Final, TypeVar
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.hashes import SpanHashes
+from spanproof.calls.services import name_services
+from spanproof.calls.timeline import Timeline
+from spanproof.table.facts import has_end, parent_cycles
+from spanproof.table.grouping import mask_of, rows_where
+from spanproof.table.hashes import id_words
+from spanproof.table.identity import NO_PARENT, Identity
+from spanproof.table.resources import same_resource
+from spanproof.table.texts import Style, Texts
+from spanproof.vocabulary.calls import SCOPE_KEYS
+from spanproof.vocabulary.otlp import SpanKind
+from spanproof.vocabulary.thresholds import MS
+
+T = TypeVar("T")
+_DURATION_MAX_NS: Final = 2**55  # over a year: a wrong time, which products must not overflow on
+_LAYERS_MAX: Final = 4  # passes that look for second layers
+_WRAPPER_NS: Final = 2 * MS  # by which a wrapper may outlast its call; or by a tenth
+# The CLIENT spans of Temporal's SDKs, which await no answer.
+SCHEDULES: Final = re.compile(r"(?:Start|Signal)(?:Child)?(?:Workflow|Activity)\w*:")
+
+
+def find_tops(parent: Int32) -> tuple[Int32, Int32]:
+    """(the root of each row's tree, its depth) of a parent function without cycles. O(n)."""
+    from spanproof.kernels.requests import climb
+
+    top, depth = np.full(parent.size, -1, np.int32), np.empty(parent.size, np.int32)
+    climb(parent, top, depth)
+    return top, depth
+
+
+def subtree_maxima(parent: Int32, values: Integers | Mask) -> Int64:
+    """For each row the greatest value at or below it. O(n)."""
+    from spanproof.kernels.requests import raise_maxima
+
+    maxima = values.astype(np.int64)
+    raise_maxima(parent, np.zeros(parent.size, np.int32), maxima)
+    return maxima
+
+
+class Requests(Timeline):
+    """The spans of a table as requests. Arrays are by row, and made when first asked for.
+
+    timed   bool[n]   has a start and an end
+    parent  int32[n]  the parent's row; −1 if there is none, it is on a cycle, or either is untimed
+    """
+
+    def __init__(self, identity: Identity, attributes: CallAttributes) -> None:
+        self.identity, self.attributes, table = identity, attributes, identity.table
+        super().__init__(
+            table.numbers("spans", "start_time_unix_nano"),
+            table.numbers("spans", "end_time_unix_nano"),
+            id_words(table, "spans", "span_id")[:, 0],
+        )
+        self.kind = table.numbers("spans", "kind")
+        self.timed = has_end(table) & (self.duration >= 0) & (self.duration < _DURATION_MAX_NS)
+        parent = identity.parent
+        usable = self.timed & (parent >= 0) & (parent_cycles(parent)[0] < 0)
+        if not self.timed.all():
+            usable &= self.timed[parent.clip(0)]
+        self.parent = np.where(usable, parent, np.int32(-1))
+        self._kinds: dict[SpanKind, Mask] = {}
+        self._remembered: dict[tuple[object, ...], Any] = {}
+
+    def remember(self, compute: Callable[..., T], *arguments: Hashable) -> T:
+        """`compute(self, *arguments)`, once for all the steps that run on a whole recording."""
+        if (key := (compute, *arguments)) not in self._remembered:
+            self._remembered[key] = compute(self, *arguments)
+        result: T = self._remembered[key]
+        return result
+
+    def of_kind(self, kind: SpanKind) -> Mask:
+        """The timed spans of a kind; those without one count as INTERNAL, as OTLP allows."""
+        if kind not in self._kinds:
+            chosen = self.kind <= int(kind) if kind is SpanKind.INTERNAL else self.kind == int(kind)
+            self._kinds[kind] = chosen & self.timed
+        return self._kinds[kind]
+
+    def under(self, parents: Mask) -> Mask:
+        """The spans whose parent is one of these."""
+        if not parents.any():
+            return np.zeros(len(self), np.bool_)
+        return np.append(parents, False).take(self.parent)
+
+    @cached_property
+    def ordinary(self) -> Mask:
+        """Timed spans, but for those of spanproof's runtime and machines."""
+        return self.timed & ~self.attributes.own
+
+    @cached_property
+    def roots(self) -> Mask:
+        """Timed spans with neither a parent id nor a link."""
+        linking = mask_of(self.identity.table.numbers("links", "parent_id"), len(self))
+        return (self.identity.parent == NO_PARENT) & ~linking & self.timed
+
+    @cached_property
+    def n_children(self) -> Int32:
+        """Untimed ones too."""
+        parent = self.identity.parent
+        return np.bincount(parent + 2, minlength=parent.size + 2)[2:].astype(np.int32)
+
+    @cached_property
+    def service(self) -> Texts:
+        return name_services(self.identity)
+
+    @cached_property
+    def process(self) -> Int32:
+        return same_resource(self.identity.table, ignoring=SCOPE_KEYS)[self.identity.resource]
+
+    @cached_property
+    def masked_name(self) -> Texts:
+        """The name without its ids."""
+        return self.attributes.name.templates(Style.NAME)
+
+    @cached_property
+    def positions(self) -> Int64:
+        """What identifies a span across the parts of an input."""
+        return self.identity.table.positions
+
+    @cached_property
+    def hashes(self) -> SpanHashes:
+        return SpanHashes(self.identity, self.service, self.process)
+
+    def coverage(self) -> dict[str, int]:
+        """What a check of requests saw, and what it could not use."""
+        return {
+            "spans": len(self),
+            "calls": int(np.count_nonzero(self.of_kind(SpanKind.CLIENT))),
+            "without_kind": int(np.count_nonzero(self.kind == 0)),
+            "without_times": int(np.count_nonzero(~self.timed & ~self.attributes.own)),
+        }
+
+    # -- requests
+
+    @property
+    def local_parent(self) -> Int32:
+        """The parent within the request; −1 for entries."""
+        return self._entries[0]
+
+    @property
+    def entry(self) -> Int32:
+        return self._entries[1]
+
+    @cached_property
+    def is_served(self) -> Mask:
+        """The spans that answer a client: SERVER spans, and leaked requests."""
+        handlers = self._handlers
+        leaked = mask_of(handlers[self.local_parent[handlers] < 0], len(self))
+        return self.of_kind(SpanKind.SERVER) | leaked
+
+    @cached_property
+    def busy_until(self) -> Int64:
+        """The last end at or below the span, within its request."""
+        return subtree_maxima(self.local_parent, self.end)
+
+    @cached_property
+    def _handlers(self) -> Int32:
+        """INTERNAL spans that describe an incoming HTTP request.
+
+        ASGI instrumentation makes a request INTERNAL when a span is current.
+        """
+        attributes = self.attributes
+        rows = rows_where(attributes.method.present & (self.kind == SpanKind.INTERNAL))
+        rows = rows[self.ordinary[rows]]
+        if not rows.size:
+            return rows
+        # A client that has the wrong kind may have a path as well, beside its URL.
+        serves = ~attributes.url.take(rows).present | attributes.client_address.take(rows).present
+        local = self.parent[self.process[self.parent] == self.process]
+        serves |= mask_of(local, len(self) + 1)[rows]
+        has_route, has_path = (
+            texts.codes[rows] >= 0 for texts in (attributes.route, attributes.path)
+        )
+        return rows[has_route | (has_path & serves)]
+
+    @cached_property
+    def _entries(self) -> tuple[Int32, Int32]:
+        parent, is_server = self.parent, self.of_kind(SpanKind.SERVER)
+        in_process = self.process.take(parent) == self.process
+        incoming = is_server | mask_of(self._handlers, len(self))
+        local = in_process & ~(incoming | self.of_kind(SpanKind.CONSUMER))
+        local_parent = np.where(local | self.of_kind(SpanKind.CLIENT), parent, np.int32(-1))
+        entry = find_tops(local_parent)[0]
+        nested = rows_where(incoming & in_process & (parent >= 0))
+        nested = nested[(is_server | self.of_kind(SpanKind.INTERNAL))[parent[nested]]]
+        for _ in range(_LAYERS_MAX):
+            above = entry[parent[nested]]
+            layers = incoming[above] & self._are_same_requests(above, nested)
+            if not layers.any():
+                break
+            local_parent[nested[layers]] = parent[nested[layers]]
+            entry, nested = find_tops(local_parent)[0], nested[~layers]
+        return local_parent, entry
+
+    def _are_same_requests(self, outer: Int32, inner: Int32) -> Mask:
+        """Whether each inner span starts within the outer one, and names no other path or route."""
+        attributes, both = self.attributes, np.concatenate([outer, inner])
+        method, declared, route = (
+            texts.codes[both].reshape(2, -1)
+            for texts in (attributes.method, attributes.path, attributes.route)
+        )
+        path = attributes.read_paths(both).codes.reshape(2, -1)
+        same = (path[0] == path[1]) & (path[0] >= 0)
+        same |= (declared.min(axis=0) < 0) & ((route[0] == route[1]) | (route.min(axis=0) < 0))
+        return np.asarray(same & (method.min(axis=0) >= 0) & (self.start[inner] < self.end[outer]))
+
+    # -- calls
+
+    @cached_property
+    def is_call(self) -> Mask:
+        """CLIENT spans, and spans whose only children are SERVER spans of another process.
+
+        Some proxies, such as Caddy, have no CLIENT span.
+        """
+        servers = rows_where(self.of_kind(SpanKind.SERVER) & (self.parent >= 0))
+        callers = self.parent[servers]
+        callers = callers[self.process[callers] != self.process[servers]]
+        callers, n_servers = np.unique(callers, return_counts=True)
+        proxies = callers[n_servers == self.n_children[callers]]
+        proxies = proxies[self.kind[proxies] != SpanKind.PRODUCER]
+        return self.of_kind(SpanKind.CLIENT) | mask_of(proxies, len(self))
+
+    @property
+    def wrapped(self) -> Int32:
+        """For a wrapper, the call that it stands for; for any other span, its own row."""
+        return self._wrappers[0]
+
+    @property
+    def wrapper(self) -> Int32:
+        """For a call, its outermost wrapper; for a span without one, its own row."""
+        return self._wrappers[1]
+
+    @cached_property
+    def is_wrapper(self) -> Mask:
+        return np.asarray(self.wrapped != np.arange(len(self), dtype=np.int32))
+
+    @cached_property
+    def _wrappers(self) -> tuple[Int32, Int32]:
+        plain = self.of_kind(SpanKind.INTERNAL) & self.ordinary & ~self.is_served
+        rows = rows_where(self.under(plain & (self.n_children == 1)) & (self.local_parent >= 0))
+        length = self.duration[self.parent[rows]]
+        rows = rows[abs(length - self.duration[rows]) <= np.maximum(length // 10, _WRAPPER_NS)]
+        # Only these rows and their parents can be wrappers, so the search is among them alone.
+        above, order = self.parent[rows], np.argsort(self.parent[rows])
+        at = np.searchsorted(above[order], rows).clip(max=max(rows.size - 1, 0))
+        below = np.where(above[order[at]] == rows, order[at], -1).astype(np.int32)
+        calls = rows[find_tops(below)[0]]
+        chosen, is_top = self.is_call[calls], ~mask_of(below, rows.size + 1)[:-1]
+        wrapped, wrapper = (np.arange(len(self), dtype=np.int32) for _ in range(2))
+        wrapped[above[chosen]] = calls[chosen]
+        wrapper[calls[chosen & is_top]] = above[chosen & is_top]
+        return wrapped, wrapper
+
+    @cached_property
+    def answer(self) -> Int32:
+        """The child that answered the span, if exactly one did; else −1. Times do not matter."""
+        parent, service = self.identity.parent, self.service.codes
+        answers = (self.kind == SpanKind.SERVER) | (self.kind == SpanKind.UNSPECIFIED)
+        rows = rows_where(answers & (parent >= 0))
+        rows = rows[(self.kind[rows] == SpanKind.SERVER) | (service[rows] != service[parent[rows]])]
+        answer = np.full(len(self), -1, np.int32)
+        answer[parent[rows]] = rows
+        answer[parent[rows[answer[parent[rows]] != rows]]] = -1
+        return answer
+
+    @cached_property
+    def only_servers(self) -> Int32:
+        """The rows of SERVER spans that are the only child of a call, which waits for them."""
+        attributes, rows = self.attributes, rows_where(self.of_kind(SpanKind.SERVER))
+        rows = rows[(self.parent[rows] >= 0) & (self.scheduler[rows] < 0)]
+        callers = self.parent[rows]
+        # A build that starts a server is no proxy.
+        asks = (attributes.method.codes[callers] >= 0) | (attributes.rpc_method.codes[callers] >= 0)
+        asks |= self.of_kind(SpanKind.CLIENT)[callers]
+        return rows[asks & self.is_call[callers] & (self.n_children[callers] == 1)]
+
+    # -- queued work
+
+    @cached_property
+    def scheduler(self) -> Int32:
+        """For queued work, the span that scheduled it and did not wait for it; else −1.
+
+        A CONSUMER is scheduled by its one PRODUCER, a parent or a link within this table. A SERVER
+        span is scheduled by a CLIENT span that is known to, or that had ended in the same process
+        and has no method.
+        """
+        attributes, scheduler = self.attributes, np.full(len(self), -1, np.int32)
+        rows = rows_where(self.of_kind(SpanKind.CONSUMER))
+        work = np.append(rows, self.identity.table.numbers("links", "parent_id"))
+        cause = np.append(self.parent[rows], self.identity.target)
+        work, cause = work[cause >= 0], cause[cause >= 0]
+        chosen = self.of_kind(SpanKind.CONSUMER)[work] & self.of_kind(SpanKind.PRODUCER)[cause]
+        work, cause = work[chosen], cause[chosen]
+        scheduler[work] = cause
+        scheduler[work[scheduler[work] != cause]] = -1
+        rows = rows_where(self.of_kind(SpanKind.SERVER) & (self.parent >= 0))
+        rows = rows[(self.of_kind(SpanKind.CLIENT) & ~attributes.failed)[self.parent[rows]]]
+        calls = self.parent[rows]
+        later = (self.process[calls] == self.process[rows]) & (
+            self.start[rows] > self.end[calls] + MS
+        )
+        later &= (attributes.method.codes[calls] < 0) & (attributes.rpc_method.codes[calls] < 0)
+        chosen = later | attributes.name.take(calls).matches(SCHEDULES.match)
+        scheduler[rows[chosen]] = calls[chosen]
+        return scheduler

@@ -1,0 +1,253 @@
+"""Tallies: for each group of like cases, counts and the worst one. They add up over parts.
+
+A rule finds its cases as columns and returns a tally; its findings are worded from the tally alone.
+Groups are keyed by names. Worst cases are chosen by size, span id and position, never by a clock or
+a dictionary code, so the sum of any parts' tallies is exactly the tally of the whole.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import reduce
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Int32, Integers, Mask, Numbers
+from spanproof.calls.keys import find_keys
+from spanproof.calls.operation import Operation
+from spanproof.calls.requests import Requests
+from spanproof.calls.routes import name_requests
+from spanproof.findings import ROWS_MAX, Code, Finding
+from spanproof.findings.cases import CaseColumns, Cases, add_cases
+from spanproof.findings.spans import SourceLine
+from spanproof.table.grouping import Groups, number_keys
+
+_ADDRESS: Final = re.compile(r"\b\d{1,3}(?:\.\d{1,3}){3}\b|(?<=:)\d{4,5}\b")  # differs between runs
+_IPV6: Final = r"(?<!\S)\[?(?:[\da-f]{0,4}:){2,7}[\da-f]{0,4}\]?(?!\S)"
+_ROUTES_MAX: Final = 5  # in a sentence
+_HALF: Final = 2**22
+
+
+class Example(NamedTuple):
+    """One case: the names of its group, its spans, and plain facts for sentences and evidence.
+
+    `key` and `route` make the identity of its finding. `subject` makes the fingerprint, in a rule
+    that was released with other names (calls/released.py). `source` is the line to fix. A rule
+    gives its spans as rows. In a tally they are positions.
+    """
+
+    key: tuple[str, ...]
+    rows: Sequence[int] | Int32
+    facts: dict[str, Any]
+    subject: tuple[str, ...] = ()
+    route: str = ""
+    source: SourceLine | None = None
+
+    @property
+    def name(self) -> tuple[str, ...]:
+        """That of its group in a tally."""
+        return *self.key, self.route
+
+
+class Total(NamedTuple):
+    """A group of cases.
+
+    `rank` orders worst cases, and ends with the position of the span where the fix
+    belongs. `language` is that of this span's SDK. `cases` are what a page counts and marks.
+    `partners` are keys of other groups that belong to the same finding.
+    """
+
+    n_cases: int
+    n_spans: int
+    cost_ns: int
+    rank: tuple[int, ...]
+    worst: Example
+    language: str
+    cases: Cases
+    partners: frozenset[str] = frozenset()
+
+    def plus(self, other: Total) -> Total:
+        worse = max(self, other, key=lambda total: (total.rank, total.worst.rows))
+        return worse._replace(
+            n_cases=self.n_cases + other.n_cases,
+            n_spans=self.n_spans + other.n_spans,
+            cost_ns=self.cost_ns + other.cost_ns,
+            cases=add_cases((self.cases, other.cases)),
+            partners=self.partners | other.partners,
+        )
+
+    def finding(
+        self,
+        codes: Mapping[str, Code],
+        code: str,
+        message: str,
+        evidence: dict[str, Any],
+        **more: Any,
+    ) -> Finding:
+        """With the worst case's spans and facts; known in later runs by its group's names."""
+        cost = {"cost_ns": self.cost_ns} if self.cost_ns else {}
+        worst = self.worst
+        return Finding.of(
+            codes,
+            code,
+            message,
+            tuple(dict.fromkeys(worst.rows)),
+            worst.facts | evidence | cost,
+            subject=join_names(worst.subject or worst.key),
+            identity=re.sub(_IPV6, "#", join_names(worst.name)),
+            source=worst.source,
+            cases=self.cases,
+            **more,
+        )
+
+
+Tally = dict[tuple[str, ...], Total]
+
+
+def join_names(names: Iterable[str]) -> str:
+    """As one text, without addresses."""
+    return _ADDRESS.sub("#", " ".join(names)).strip()
+
+
+def join_routes(found: Tally, describe: Callable[[Total], Finding]) -> Iterator[Finding]:
+    """A finding for each key. If several routes have it, each is one of its series."""
+    by_key: dict[tuple[str, ...], list[Total]] = {}
+    for total in found.values():
+        by_key.setdefault(total.worst.key, []).append(total)
+    for totals in by_key.values():
+        finding = describe(reduce(Total.plus, totals))
+        if len(totals) > 1:
+            totals.sort(key=lambda total: total.rank, reverse=True)
+            routes = [total.worst.route for total in totals[:_ROUTES_MAX]]
+            routes += [f"{len(totals) - _ROUTES_MAX:,} more"] * (len(totals) > _ROUTES_MAX)
+            detail = f"It occurs in {len(totals):,} routes: {', '.join(routes)}."
+            series = tuple(map(describe, totals))
+            finding = replace(finding, details=(*finding.details, detail), series=series)
+        yield finding
+
+
+def number_operations(requests: Requests, rows: Int32) -> Int32:
+    """A key for `tally`: equal only for spans with the same service, key and route."""
+    route = name_requests(requests, rows).codes
+    return number_keys(requests.service.codes[rows], find_keys(requests, rows).number, route)
+
+
+def describe_call(caller: Operation, server: Operation, facts: dict[str, Any]) -> Example:
+    """A case that is known by the calling service and the operation that it called."""
+    key = caller.service, server.service, server.key
+    subject = caller.released.service, *server.released
+    return Example(key, [caller.row, server.row], facts, subject, server.request)
+
+
+def tally(
+    requests: Requests,
+    spans: Integers,
+    keys: Sequence[Integers],
+    describe: Callable[[int], Example],
+    *,
+    marked: tuple[Integers, Integers] | None = None,
+    sizes: Sequence[Numbers] = (),
+    n_spans: Numbers | None = None,
+    cost_ns: Numbers | None = None,
+) -> Tally:
+    """Of cases, each with a span where the fix belongs and a value in every other column.
+
+    `keys` group them; the worst has the greatest `sizes`, and only it is described, by its place.
+    `marked` has each case's span at fault and a second span, if not just that of `spans`.
+    """
+    if not spans.size:
+        return {}
+
+    def locate(case: int) -> tuple[Example, str]:
+        example = describe(case)
+        positions = requests.positions[np.asarray(example.rows[:ROWS_MAX], np.intp)]
+        return example._replace(rows=tuple(positions.tolist())), Operation(
+            requests, spans[case]
+        ).language
+
+    groups = Groups.by(np.arange(spans.size), *keys)
+    ranks = [*sizes, requests.tiebreak[spans], requests.positions[spans]]
+    columns = list_cases(requests, *marked or (spans,))
+    return sum_cases(
+        groups,
+        ranks,
+        locate,
+        lambda members: Cases.of(columns.take(members)),
+        n_spans=n_spans,
+        cost_ns=cost_ns,
+    )
+
+
+def list_cases(requests: Requests, spans: Integers, others: Integers | None = None) -> CaseColumns:
+    """Of the rows of the spans at fault, and of a second span of each case."""
+    own = requests.positions[spans]
+    return CaseColumns(
+        requests.start[spans], own, own if others is None else requests.positions[others]
+    )
+
+
+def sum_cases(
+    groups: Groups,
+    ranks: Sequence[Numbers],
+    describe: Callable[[int], tuple[Example, str]],
+    gather: Callable[[Int32], Cases],
+    *,
+    n_cases: Numbers | None = None,
+    n_spans: Numbers | None = None,
+    cost_ns: Numbers | None = None,
+) -> Tally:
+    """Of grouped cases, each of which may stand for `n_cases`. `describe` also gives a language.
+
+    `gather` is given the members of a group.
+    """
+    if not len(groups):
+        return {}
+    cases = groups.sizes.tolist() if n_cases is None else _sum_exactly(groups, n_cases)
+    spans = cases if n_spans is None else _sum_exactly(groups, n_spans)
+    costs = [0] * len(groups) if cost_ns is None else _sum_exactly(groups, cost_ns)
+    totals = (
+        Total(
+            cases[k],
+            spans[k],
+            costs[k],
+            tuple(int(r[case]) for r in ranks),
+            *describe(case),
+            gather(groups.members(k)),
+        )
+        for k, case in enumerate(find_worst(groups, ranks).tolist())
+    )
+    return add_tallies({total.worst.name: total} for total in totals)
+
+
+def find_worst(groups: Groups, ranks: Sequence[Numbers | Mask]) -> Int32:
+    """For each group, the row with the greatest ranks, which are by row; of equal ones the last."""
+    leading = np.ones(groups.rows.size, np.bool_)
+    for rank in ranks:
+        values = np.where(leading, rank[groups.rows].astype(np.int64), np.iinfo(np.int64).min)
+        leading &= values == groups.max(values)[groups.number]
+    return groups.max(np.where(leading, groups.rows, -1)).astype(np.int32)
+
+
+def _sum_exactly(groups: Groups, values: Numbers) -> list[int]:
+    """Of values by row; in two halves, since a rounded sum would depend on the parts."""
+    high, low = (groups.sum(half).tolist() for half in np.divmod(values[groups.rows], _HALF))
+    return [int(upper) * _HALF + int(lower) for upper, lower in zip(high, low, strict=True)]
+
+
+def merge_tallies(first: Tally, second: Tally) -> Tally:
+    """`add_tallies` as the merge of a step."""
+    return add_tallies((first, second))
+
+
+def add_tallies(tallies: Iterable[Tally]) -> Tally:
+    """Those of parts as that of the whole; the costliest group first, then the largest."""
+    whole: Tally = {}
+    for part in tallies:
+        for key, total in part.items():
+            whole[key] = whole[key].plus(total) if key in whole else total
+    return dict(
+        sorted(whole.items(), key=lambda item: (-item[1].cost_ns, -item[1].n_spans, item[0]))
+    )

@@ -1,1 +1,0 @@
-"""Checks that each request is one trace, and each trace one request."""

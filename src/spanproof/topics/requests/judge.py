@@ -1,0 +1,69 @@
+"""Runs the rules of the checks `pattern`, `propagation`, `convention` and `status`.
+
+Their findings are notes and warnings, never a verdict. Only a context that is lost between two
+services compares two clocks; every other rule holds for any offsets.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from importlib import import_module
+from typing import Any
+
+from spanproof.calls.services import SERVICES, Service, StableNames
+from spanproof.findings import Finding, Judgement
+from spanproof.findings.verdicts import total
+from spanproof.recording import Recording
+from spanproof.recording.steps import Steps, collect, together
+from spanproof.rules.searches import Rule, apply_rule
+from spanproof.rules.stretches import STRETCH_SPANS
+from spanproof.topics.requests.codes import CODES
+from spanproof.vocabulary.thresholds import Threshold, Thresholds
+
+_Overview = tuple[dict[str, int], Thresholds, frozenset[Service]]
+
+
+def load_rule(code: str) -> Rule:
+    rule: Rule = import_module(f"spanproof.topics.requests.{code.partition('.')[2]}").RULE
+    return rule
+
+
+def list_thresholds() -> dict[str, Threshold[Any]]:
+    """Those of all rules, by name."""
+    every = (*(one for code in CODES for one in load_rule(code).thresholds), STRETCH_SPANS)
+    return {threshold.name: threshold for threshold in every}
+
+
+def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[Judgement]:
+    """Warnings first, then by cost; at most `limit` findings of a code."""
+    covered, limits, services = yield from collect(_look_over, _merge_overviews)
+    if check == "status":  # it needs neither kinds nor times
+        covered = {"spans": covered["spans"]}
+    elif check == "convention":  # one trace shows names and kinds as well as many do
+        covered.pop("selected_traces", None)
+    results = yield from together(apply_rule(load_rule(code), limits) for code in codes)
+    names = StableNames(services)
+    findings = (_rename(finding, names) for result in results for finding in result.findings)
+    return Judgement.of(
+        check,
+        sorted(findings, key=lambda one: (-one.severity, -one.evidence.get("cost_ns", 0))),
+        limit,
+        covered=total([covered, *(result.covered for result in results)]),
+        lacking="; ".join(result.lacking for result in results if result.lacking),
+    )
+
+
+def _rename(finding: Finding, names: StableNames) -> Finding:
+    series = tuple(_rename(one, names) for one in finding.series)
+    identity = finding.identity and names.rewrite(finding.identity)
+    return replace(finding, identity=identity, series=series)
+
+
+def _look_over(part: Recording) -> _Overview:
+    covered = part.requests.coverage() | ({"selected_traces": 1} if part.trace else {})
+    return covered, part.thresholds, SERVICES.of(part.identity)
+
+
+def _merge_overviews(first: _Overview, second: _Overview) -> _Overview:
+    return total((first[0], second[0])), first[1], first[2] | second[2]

@@ -1,0 +1,158 @@
+"""Leaked context: work gets a parent that has nothing to do with it, left over in its process.
+
+    SERVER GET /books        ━━━━━
+    └ INTERNAL GET /shelves          ━━━━━        a later request on the same connection
+      └ INTERNAL GET /loans                ━━━━━
+
+The model makes each such request one of its own. This rule reports the leak.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int32
+from spanproof.calls.operation import Operation
+from spanproof.calls.requests import Requests, find_tops
+from spanproof.findings import ROWS_MAX, Finding
+from spanproof.recording import Recording
+from spanproof.rules.searches import Rule
+from spanproof.rules.tallies import Example, Tally, Total, tally
+from spanproof.table.grouping import Groups, rows_where
+from spanproof.topics.requests.codes import CODES
+from spanproof.vocabulary.otlp import SpanKind
+from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
+
+REQUESTS: Final = Threshold("leaked-requests", 2, "requests whose parent had already ended", 1)
+DELAY: Final = Threshold("leaked-after-ms", 1.0, "time since that parent ended")
+CHAIN: Final = Threshold(
+    "leaked-chain", 10, "spans in a chain, each the child of the previous one", 2
+)
+
+# By `telemetry.sdk.language`; "" is any other.
+_RESTORE: Final = {
+    "": "restore the previous context when the span ends, also after an exception",
+    "python": "pair each context.attach() with context.detach() in a finally block, and start "
+    "servers and long-lived tasks outside any span",
+    "java": "close each Scope: try (Scope scope = span.makeCurrent()) { … }",
+    "nodejs": "start servers outside any span: context.with(ROOT_CONTEXT, () => …)",
+    "go": "do not keep a span's ctx in BaseContext, ConnContext or a long-lived struct",
+    "dotnet": "dispose each Activity, and start servers with Activity.Current = null",
+}
+_NEW_TRACE: Final = {
+    "": "start each run as a new trace, with a link to the one before",
+    "python": "start each run as a new trace: start_as_current_span(name, context=Context())",
+    "java": "start each run as a new trace: spanBuilder(name).setNoParent()",
+    "nodejs": "start each run as a new trace: startActiveSpan(name, { root: true }, …)",
+    "go": "start each run as a new trace: tracer.Start(ctx, name, trace.WithNewRoot())",
+}
+
+
+def _find_adopted(requests: Requests) -> Int32:
+    """HTTP and RPC requests with an INTERNAL or SERVER parent in their own process."""
+    attributes, is_server = requests.attributes, requests.of_kind(SpanKind.SERVER)
+    rows = rows_where(requests.is_served & requests.ordinary & (requests.parent >= 0))
+    parent = requests.parent[rows]
+    chosen = (is_server | requests.of_kind(SpanKind.INTERNAL))[parent] & requests.ordinary[parent]
+    chosen &= requests.process[rows] == requests.process[parent]
+    return rows[
+        chosen & (attributes.method.take(rows).present | attributes.rpc_method.take(rows).present)
+    ]
+
+
+def tally_ended(part: Recording) -> Tally:
+    """By service: requests that start after their parent has ended."""
+    requests, limits = part.requests, part.thresholds
+    adopted = requests.remember(_find_adopted)
+    parent = requests.parent[adopted]
+    delay = requests.start[adopted] - requests.end[parent]
+    chosen = (delay > limits[DELAY] * MS) & (requests.duration[parent] > 0)
+    rows = adopted[chosen]
+    return _tally_children(requests, Groups.by(rows, requests.parent[rows]))
+
+
+def tally_clients(part: Recording) -> Tally:
+    """By service: requests under one parent that come from different addresses."""
+    requests = part.requests
+    adopted = requests.remember(_find_adopted)
+    if not adopted.size:
+        return {}
+    siblings = Groups.by(adopted, requests.parent[adopted])
+    addresses = requests.attributes.client_address.codes[siblings.rows]
+    return _tally_children(requests, siblings.keep(siblings.count_distinct(addresses) >= 2))
+
+
+def tally_chains(part: Recording) -> Tally:
+    """By service: spans of one name, each the child of the last and starting after its end."""
+    requests, limits = part.requests, part.thresholds
+    name, parent = requests.attributes.name.codes, requests.parent
+    rows = rows_where((parent >= 0) & (name[parent] == name) & requests.ordinary)
+    rows = rows[requests.start[rows] >= requests.end[parent[rows]]]
+    rows = rows[requests.process[rows] == requests.process[parent[rows]]]
+    rows = rows[requests.start[rows] > requests.start[parent[rows]]]  # else times are too coarse
+    if rows.size + 1 < limits[CHAIN]:
+        return {}
+    link = np.full(len(requests), -1, np.int32)
+    link[rows] = parent[rows]
+    top, depth = find_tops(link)
+    chains = Groups.by(rows, top[rows])
+    chains = requests.by_start(chains.keep(chains.max(depth[chains.rows]) >= limits[CHAIN] - 1))
+    return _tally_groups(requests, chains, top[chains.first], chains.sizes + 1)
+
+
+def _tally_children(requests: Requests, siblings: Groups) -> Tally:
+    siblings = requests.by_start(siblings)
+    return _tally_groups(requests, siblings, requests.parent[siblings.first], siblings.sizes)
+
+
+def _tally_groups(requests: Requests, groups: Groups, heads: Int32, sizes: Int32) -> Tally:
+    def describe(case: int) -> Example:
+        head = Operation(requests, heads[case])
+        facts = {
+            "service": head.service,
+            "parent": head.label,
+            "in_one_trace": int(sizes[case]),
+        }
+        rows = [head.row, *groups.members(case)[:ROWS_MAX]]
+        return Example((head.service,), rows, facts, head.released[:1])
+
+    keys = (requests.service.codes[heads],)
+    return tally(
+        requests, heads, keys, describe, marked=(groups.first, heads), sizes=(sizes,), n_spans=sizes
+    )
+
+
+def list_leaks(tallies: Mapping[str, Tally], limits: Thresholds) -> Iterable[Finding]:
+    """For each service, the first kind of leak that fits."""
+    leaks: dict[tuple[str, ...], Finding] = {}
+    for how, found in tallies.items():
+        for service, total in found.items():
+            if service not in leaks and (how != "ended" or total.n_spans >= limits[REQUESTS]):
+                leaks[service] = _describe(how, total)
+    return leaks.values()
+
+
+def _describe(how: str, total: Total) -> Finding:
+    facts, n = total.worst.facts, total.n_spans
+    parent = " · ".join(filter(None, (facts["service"], facts["parent"])))
+    if total.n_cases > 1 and how != "chain":
+        parent = f"a span like {parent}"
+    message = {
+        "ended": f"{n:,} requests join the trace of {parent}, which had ended before they began",
+        "clients": f"{n:,} requests of different clients join the trace of {parent}",
+        "chain": f"{n:,} runs of {parent} are each the child of the last, all in one trace",
+    }[how]
+    by_language = _NEW_TRACE if how == "chain" else _RESTORE
+    advice = by_language.get(total.language, by_language[""])
+    evidence = {"how": how, "spans": n}
+    return total.finding(CODES, "propagation.leaked", message, evidence, advice=advice)
+
+
+RULE: Final = Rule(
+    {"ended": tally_ended, "clients": tally_clients, "chain": tally_chains},
+    list_leaks,
+    (REQUESTS, DELAY, CHAIN),
+)

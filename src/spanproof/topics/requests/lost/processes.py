@@ -1,0 +1,208 @@
+"""Context lost within a process: calls without a parent that belong to its requests.
+
+A timer's calls are roots by right, and some start inside a request by chance. So roots count only
+if chance does not explain how many do; enclosures.py decides that. Each stretch of a process that
+is cut is tested as a process of its own, and counts as one more try for chance.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.calls.attributes import WEBSOCKET
+from spanproof.calls.keys import (
+    are_probes,
+)
+from spanproof.calls.operation import Operation
+from spanproof.calls.requests import Requests
+from spanproof.findings import ROWS_MAX
+from spanproof.findings.cases import CaseColumns, Cases
+from spanproof.recording import Recording
+from spanproof.recording.steps import Columns, Sent, Steps, reduce_groups, scatter
+from spanproof.rules.cases import (
+    Description,
+    Facts,
+    describe_cases,
+    group_rows,
+    identify_spans,
+    number_rows,
+    sort_rows,
+    stack_rows,
+    take_rows,
+    tally_rows,
+)
+from spanproof.rules.stretches import Members, Stretches, survey_groups
+from spanproof.rules.tallies import Tally, merge_tallies
+from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
+from spanproof.table.hashes import hash_columns
+from spanproof.table.texts import Style
+from spanproof.topics.requests.lost.enclosures import (
+    REQUESTS,
+    Handlers,
+    Processes,
+    find_enclosed,
+)
+from spanproof.vocabulary.otlp import SpanKind
+from spanproof.vocabulary.thresholds import Thresholds
+
+_LIFETIME: Final = 0  # the roles of rows; this one spans all spans of a stretch in one part
+_ROOT: Final = 1
+_HANDLER: Final = 2
+
+
+def search_processes() -> Steps[tuple[Tally, dict[str, int]]]:
+    """Calls, or tasks with calls, that lack a parent and start inside requests of their process."""
+    stretches = yield from survey_groups(_find_members, _have_roots_and_handlers)
+    if not stretches.wanted:
+        return {}, {}
+    rows, _ = yield from scatter(partial(_send_spans, stretches))
+    found = yield from reduce_groups(rows, partial(_tally_lost, stretches.limits), merge_tallies)
+    return (yield from describe_cases(found, _describe_root, (0, _describe_request))), {}
+
+
+def _find_roles(requests: Requests) -> tuple[Mask, Mask]:
+    """By row: (the roots that make calls, the spans that serve)."""
+    outgoing = requests.of_kind(SpanKind.CLIENT) | requests.of_kind(SpanKind.PRODUCER)
+    calling = mask_of(requests.entry[outgoing], len(requests)) & requests.of_kind(SpanKind.INTERNAL)
+    serves = requests.of_kind(SpanKind.SERVER) | requests.of_kind(SpanKind.CONSUMER)
+    return (outgoing | calling) & requests.roots & requests.ordinary, serves
+
+
+def _hash_processes(requests: Requests, rows: Int32) -> Columns:
+    return {"group": hash_columns(requests.hashes.of_processes(rows))}
+
+
+def _find_members(requests: Requests) -> Members:
+    is_root, serves = requests.remember(_find_roles)
+    rows = rows_where(is_root | serves)
+    number = number_keys(requests.process[rows], is_root[rows].view(np.int8))
+    return Members.of(
+        rows,
+        number,
+        requests.start,
+        lambda some: _hash_processes(requests, some) | {"is_root": is_root[some]},
+    )
+
+
+def _have_roots_and_handlers(processes: Groups, classes: Columns, limits: Thresholds) -> Mask:
+    n, is_root = classes["n"][processes.rows], classes["is_root"][processes.rows]
+    fewer = np.minimum(processes.sum(n * is_root), processes.sum(n * ~is_root))
+    return np.asarray(fewer >= limits[REQUESTS])
+
+
+def _send_spans(stretches: Stretches, part: Recording) -> Sent:
+    requests, timed = part.requests, rows_where(part.requests.timed)
+    number = number_keys(requests.process[timed])
+    every = Members.of(timed, number, requests.start, partial(_hash_processes, requests))
+    members, stretch = stretches.select(every)
+    rows, (is_root, serves) = members.rows, requests.remember(_find_roles)
+    roots, handlers = rows_where(is_root[rows]), rows_where(serves[rows])
+    handlers = handlers[_handle_requests(requests, rows[handlers], is_root)]
+
+    def narrow(places: Int32, role: int) -> Columns:
+        own = rows[places]
+        return identify_spans(requests, own) | {
+            "role": np.full(own.size, role, np.int8),
+            "stretch": stretch[places],
+            "start": requests.start[own],
+            "end": requests.end[own],
+            "name": requests.hashes.of_texts(requests.masked_name.take(requests.wrapped[own])),
+        }
+
+    of_roots = narrow(roots, _ROOT)
+    of_roots |= {
+        "group": hash_columns(requests.hashes.of_services(rows[roots]), of_roots["name"]),
+        "target": _hash_targets(requests, requests.wrapped[rows[roots]]),
+        "n_stretches": stretches.count_in(members.classes["group"])[members.number[roots]],
+    }
+    alike = group_rows(stretch)
+    lifetimes = narrow(alike.first, _LIFETIME) | {
+        "start": -alike.max(-requests.start[rows[alike.rows]]),
+        "end": alike.max(requests.end[rows[alike.rows]]),
+    }
+    columns = stack_rows(of_roots, narrow(handlers, _HANDLER), lifetimes)
+    return Sent(columns["stretch"], columns)
+
+
+def _handle_requests(requests: Requests, rows: Int32, is_root: Mask) -> Mask:
+    """For these spans that serve: whether a root may have lost their context."""
+    # A load generator's calls also start inside the requests that it sends to its own process.
+    process, sender = requests.process, requests.entry[requests.parent[rows]]
+    chosen = (requests.parent[rows] < 0) | ~is_root[sender] | (process[sender] != process[rows])
+    # A timer may tick in step with health checks, or only while a WebSocket is open.
+    chosen &= ~are_probes(requests, rows) & (requests.attributes.http_status[rows] != WEBSOCKET)
+    return np.asarray(chosen)
+
+
+def _hash_targets(requests: Requests, roots: Int32) -> Int64:
+    url = requests.attributes.url.take(roots).templates(Style.URL)
+    statement = requests.attributes.statement.take(roots).templates(Style.SHAPE)
+    return hash_columns(requests.hashes.of_texts(url), requests.hashes.of_texts(statement))
+
+
+def _tally_lost(limits: Thresholds, rows: Columns) -> Tally:
+    if not ((rows["role"] == _ROOT).any() and (rows["role"] == _HANDLER).any()):
+        return {}
+    rows = sort_rows(rows)
+    spans = Processes(rows["start"], rows["end"], rows["id"], number_rows(rows["stretch"]))
+    holder = _find_holders(spans, rows, limits)
+    roots = rows_where(holder >= 0)
+    in_request = spans.by_start(Groups.numbered(roots, holder[roots], len(spans)))
+
+    def describe(case: int) -> tuple[Int64, Facts]:
+        request = int(holder[roots[case]])
+        return rows["position"][[request, *in_request.members(request)[: ROWS_MAX - 1]]], {}
+
+    cases = take_rows(rows, roots)
+    columns = CaseColumns(cases["start"], cases["position"], rows["position"][holder[roots]])
+    return tally_rows(
+        cases,
+        describe,
+        lambda members: Cases.of(columns.take(members)),
+        sizes=(spans.duration[roots],),
+    )
+
+
+def _find_holders(spans: Processes, rows: Columns, limits: Thresholds) -> Int32:
+    """By row: the request whose context a root has lost, or −1."""
+    left, serving = rows_where(rows["role"] == _ROOT), rows_where(rows["role"] == _HANDLER)
+    name = number_rows(spans.process, rows["name"])
+    named = Groups.by(serving, name[serving])
+    by_name = Handlers(spans, _order_by_id(spans, named.keep(named.sizes >= limits[REQUESTS])))
+    every = Handlers(spans, Groups.by(serving, spans.process[serving]))
+    holder = np.full(len(spans), -1, np.int32)
+    # Other calls may share the name `GET`, and several routes may share a thread pool.
+    for by_target, handlers in ((False, by_name), (True, by_name), (False, every)):
+        label = number_rows(name[left], rows["target"][left] * by_target)
+        alike = group_rows(name[left])
+        n_tries = rows["n_stretches"][left].astype(np.int64)
+        n_tries[alike.rows] *= alike.count_distinct(label[alike.rows])[alike.number]
+        lost, around = find_enclosed(left, label, n_tries, handlers, every, limits)
+        holder[lost] = around
+        if (left := left[holder[left] < 0]).size < limits[REQUESTS]:
+            break
+    return holder
+
+
+def _order_by_id(spans: Processes, groups: Groups) -> Groups:
+    """So that the choice between equally likely groups does not depend on how they are numbered."""
+    order = np.lexsort((groups.first, groups.max(spans.tiebreak[groups.rows])))
+    return Groups.numbered(groups.rows, np.argsort(order)[groups.number], len(groups))
+
+
+def _describe_root(_requests: Requests, root: Operation, _facts: Facts) -> Description:
+    facts = {
+        "service": root.service,
+        "operation": root.label,
+        "new_trace_id": root.trace_id,
+        "how": "process",
+    }
+    return Description(facts, (root.service, root.name), root.released)
+
+
+def _describe_request(_requests: Requests, request: Operation, _facts: Facts) -> Description:
+    return Description({"request": request.label})

@@ -1,0 +1,398 @@
+"""N+1: a request makes one query or call for each item of a list.
+
+    GET /books   ━━━━━━━━━━━━━━━━━━━━━━━━
+      books      ━━
+      author        ━   ━   ━   ━   ━       a *series*: the calls of one key in one request
+      cover           ━   ━   ━   ━   ━     series that take turns are one *loop*
+
+A loop is one finding, with all routes that run it. Each series keeps its own identity.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cache
+from typing import Any, Final
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.calls import released, statements
+from spanproof.calls.costs import are_on_critical_path
+from spanproof.calls.keys import Basis, Keys
+from spanproof.calls.operation import SENTENCE_ROOM, Operation
+from spanproof.calls.outgoing import LONG_POLL_NS, group_calls
+from spanproof.calls.requests import Requests
+from spanproof.calls.routes import name_requests
+from spanproof.calls.timeline import Timeline
+from spanproof.findings import ROWS_MAX, Finding
+from spanproof.findings.cases import add_cases
+from spanproof.findings.durations import plural, roughly
+from spanproof.recording import Recording
+from spanproof.rules.searches import Rule
+from spanproof.rules.tallies import Example, Tally, Total, tally
+from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
+from spanproof.topics.requests.codes import CODES
+from spanproof.topics.requests.wording import advise, describe_cost, name_place
+from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
+
+# 5 calls in 50 ms are the defaults of Sentry's detector (its documentation, "N+1 Queries").
+CALLS: Final = Threshold(
+    "n-plus-one-calls", 5, "sequential calls that differ only in their arguments", 2
+)
+TIME: Final = Threshold("n-plus-one-ms", 50.0, "total duration of those calls")
+SHARE: Final = Threshold(
+    "n-plus-one-share", 0.2, "share of the request that those calls take", most=1
+)
+MANY: Final = Threshold(
+    "n-plus-one-many", 10, "calls that are reported even if they are fast; unless it is set, it "
+    "rises with n-plus-one-calls, up to 30", 2,
+)  # fmt: skip
+AT_ONCE: Final = Threshold(
+    "n-plus-one-at-once",
+    30,
+    "queries of any kind that are reported even if they run at once",
+    2,
+)
+PAUSE: Final = Threshold(
+    "n-plus-one-pause-ms", 10.0, "time between HTTP calls that suggests polling"
+)
+POLL: Final = Threshold(
+    "n-plus-one-poll-ms", 100.0, "time between other calls that suggests polling"
+)
+
+_MANY_MAX: Final = 30
+_SOURCES_MAX: Final = 4  # lines that a series names
+_COMPARED_MAX: Final = 20  # different statements of a series
+_BULK: Final = (  # a word at the start or the end of an operation
+    r"(?i:^(?:batch|bulk|scan)|getMore|(?:insert|update|delete)Many|^Transact\w+Items$"
+    r"|^(?:M[GS]ET|msearch|scroll|pipelined?|UploadPart)$)|(?<!^Get)(?:Batch|Bulk|Scan)$"
+)
+_EAGER_LOADING: Final = {
+    "python": "select_related (Django), selectinload (SQLAlchemy)",
+    "java": "JOIN FETCH, @EntityGraph or @BatchSize (JPA, Hibernate)",
+    "dotnet": "Include (Entity Framework Core)",
+    "nodejs": "include (Prisma, Sequelize), or a DataLoader",
+    "ruby": "includes or preload (Active Record)",
+    "php": "with (Eloquent), or a fetch join (Doctrine)",
+    "go": "Preload (GORM)",
+    "erlang": "preload (Ecto)",
+}
+
+
+def tally_series(part: Recording) -> Tally:
+    """By service, key and route. A case is a request; its cost, the calls' critical time."""
+    requests, limits = part.requests, part.thresholds
+    limits = limits.with_default(MANY, min(max(limits[CALLS], MANY.default), _MANY_MAX))
+    least = min(limits[CALLS], limits[MANY], limits[AT_ONCE])
+    series, keys = group_calls(requests, least)
+    for test in (_are_long, _are_per_item, _are_unpaused):
+        chosen = test(requests, series, keys, limits) if len(series) else np.zeros(0, np.bool_)
+        series, keys = series.keep(chosen), keys.take(rows_where(chosen))
+    if not len(series):
+        return {}
+    entries = requests.entry[series.first]
+    cost = series.sum(requests.duration[series.rows] * are_on_critical_path(requests, series.rows))
+
+    def describe(case: int) -> Example:
+        calls, basis = series.members(case), Basis(keys.basis[case])
+        request = Operation(requests, entries[case])
+        call, *others = _choose_calls(requests, calls)
+        facts = {
+            "service": request.service,
+            "operation": request.request,
+            "call": _name_call(call, basis, keys.text.at(case)),
+            "shape": basis.name.lower(),
+            "calls": int(calls.size),
+            "worst_cost_ns": int(cost[case]),
+            "request_ns": int(requests.duration[request.row]),
+        }
+        if n_distinct := _count_distinct_reads(requests, calls, basis):
+            facts["distinct_calls"] = n_distinct
+        if own := requests.attributes.read_source(call.row):
+            facts["source"] = str(own)
+        if others:
+            facts["other_sources"] = [str(one.source) for one in others]
+        entry = released.find_entry(requests, int(calls[0]))
+        subject = *released.name_span(requests, entry), *released.name_call(requests, int(calls[0]))
+        rows = [entry if requests.entry[entry] == request.row else request.row, *calls[:ROWS_MAX]]
+        key = request.service, keys.spell(case)
+        return Example(key, rows, facts, subject, request.request, call.source)
+
+    route = name_requests(requests, entries)
+    number = number_keys(requests.service.codes[entries], keys.number, route.codes)
+    found = tally(
+        requests,
+        entries,
+        (number,),
+        describe,
+        marked=(series.first, entries),
+        sizes=(series.sizes, cost),
+        n_spans=series.sizes,
+        cost_ns=cost,
+    )
+    partners: dict[tuple[str, ...], set[str]] = defaultdict(set)
+    for one, other in _pair_series(requests, series, number):
+        name = requests.service.at(entries[one]), keys.spell(one), route.at(one)
+        partners[name].add(keys.spell(other))
+    return {name: own._replace(partners=frozenset(partners[name])) for name, own in found.items()}
+
+
+def _are_long(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
+    own_start, _ = requests.cover(series)
+    covered = series.sum(requests.end[series.rows] - own_start)
+    share = limits[SHARE] * requests.duration[requests.entry[series.first]]
+    slow = covered >= np.maximum(limits[TIME] * MS, share)
+    in_turn = _count_in_turn(requests, series)
+    chosen = (in_turn >= limits[MANY]) | (slow & (in_turn >= limits[CALLS]))
+    # Some queries at once may go to as many shards. Those for one item each do not.
+    queries = ~chosen & (keys.basis >= Basis.OPERATION) & (series.sizes >= limits[MANY])
+    items = keys.text.only(queries & (series.sizes >= MANY.default)).matches(
+        statements.is_for_one_item
+    )
+    return np.asarray(chosen | items | (queries & (series.sizes >= limits[AT_ONCE])))
+
+
+def _count_in_turn(requests: Requests, series: Groups) -> Int64:
+    """How many calls do not overlap. Node.js rounds starts down, so its fast calls only seem to."""
+    start, end = requests.start[series.rows], requests.end[series.rows]
+    is_rounded = series.sum(start % MS) == 0
+    end = np.maximum(end - MS * is_rounded[series.number], start)
+    return Timeline(start, end, start).cover(series.places)[1]
+
+
+def _are_per_item(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
+    """Not bookkeeping, batches and pages, which repeat by design."""
+    attributes, basis, text = requests.attributes, keys.basis, keys.text
+    chosen = (basis != Basis.NONE) & (basis != Basis.BROKER_OR_MODEL)
+    chosen &= 2 * series.sum(attributes.is_batch[series.rows]) < series.sizes
+    for rows in (series.first, requests.local_parent[series.first]):  # or an ORM's span above it
+        chosen &= ~attributes.db_operation.take(rows).matches(_is_bulk)
+    chosen &= ~attributes.name.take(series.first).matches("PIPELINED".__eq__)  # Ruby's Redis
+    chosen &= ~text.only((basis != Basis.STATEMENT) & (basis != Basis.URL)).matches(_is_bulk)
+    chosen &= ~text.only(basis >= Basis.OPERATION).matches(statements.is_bookkeeping)
+    doubtful = text.only(chosen & (basis == Basis.STATEMENT)).matches(statements.may_be_bulk)
+    chosen[doubtful] = ~_test_statements(requests, series, keys, doubtful, _are_batches_or_pages)
+    if (http := chosen & (basis == Basis.URL)).any():
+        calls = series.keep(http)
+        n_paths = calls.count_distinct(attributes.read_paths(calls.rows).codes)
+        are_pages = keys.are_pages[http] & (n_paths < CALLS.default)
+        chosen[http] = _ask_for_items(requests, calls, limits) & ~are_pages
+    return chosen
+
+
+def _is_bulk(operation: str) -> bool:
+    return bool(re.search(_BULK, re.split("[/.]", operation.partition(" ")[0])[-1]))
+
+
+def _are_batches_or_pages(shape: str, texts: Sequence[str]) -> bool:
+    return statements.are_batches(shape, texts) or statements.are_pages(shape, texts)
+
+
+def _test_statements(
+    requests: Requests,
+    series: Groups,
+    keys: Keys,
+    chosen: Mask,
+    test: Callable[[str, Sequence[str]], bool],
+) -> Mask:
+    """For the chosen series: `test` of the shape and of the first statements that differ."""
+    statement = requests.attributes.statement
+
+    @cache
+    def run(shape: int, codes: tuple[int, ...]) -> bool:
+        texts = [statement.dictionary[code].as_py() for code in codes if code >= 0]
+        return test(keys.text.dictionary[shape].as_py(), texts)
+
+    own = (statement.codes[series.members(nth)].tolist() for nth in rows_where(chosen).tolist())
+    distinct = (tuple(dict.fromkeys(codes))[:_COMPARED_MAX] for codes in own)
+    return np.array([*map(run, keys.text.codes[chosen].tolist(), distinct)], np.bool_)
+
+
+def _ask_for_items(requests: Requests, series: Groups, limits: Thresholds) -> Mask:
+    """Series with many URLs, or that GET a few again and again because their items share them.
+
+    Retries, and pages at one URL, never return to a URL after another one. Polls and heartbeats
+    do, but they pause between rounds or wait in the call. Pauses in fewer than half of the rounds
+    are put down to chance, such as garbage collection.
+    """
+    rows, later = series.rows, series.position > 0
+    urls = requests.attributes.read_urls(rows).codes
+    n_urls, n_changes = series.count_distinct(urls), series.sum(later & (urls != np.roll(urls, 1)))
+    pauses = requests.start[rows] - requests.end[np.roll(rows, 1)]
+    n_pauses = series.sum(later & (pauses >= limits[PAUSE] * MS))
+    # There are sizes / n_urls rounds, and a poller pauses before each one but the first.
+    unpaused = 2 * n_pauses * n_urls < series.sizes - n_urls
+    brief = series.max(requests.duration[rows]) < LONG_POLL_NS
+    lookups = requests.attributes.are_gets(series.first) & (n_changes >= n_urls) & unpaused & brief
+    return np.asarray((n_urls >= min(limits[CALLS], limits[MANY])) | lookups)
+
+
+def _are_unpaused(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
+    """Not polls: half of their calls follow a pause in which the request made no other call."""
+    rows, before = series.rows, np.roll(series.rows, 1)
+    paused = (series.position > 0) & (
+        requests.start[rows] - requests.end[before] >= limits[POLL] * MS
+    )
+    polls = (keys.basis != Basis.URL) & (2 * series.sum(paused) >= series.sizes)
+    if not polls.any():
+        return ~polls
+    asked = mask_of(requests.entry[series.first[polls]], len(requests))
+    calls = rows_where(requests.is_call & asked[requests.entry])
+    calls = requests.by_start(Groups.by(calls, requests.entry[calls])).rows
+    place = np.zeros(len(requests), np.int32)
+    place[calls] = np.arange(calls.size)
+    # Calls that start while the one before is still running are its steps, or its twins.
+    quiet = requests.start[calls[place[rows] - 1]] <= requests.end[before]
+    polls &= 2 * series.sum(paused & quiet) >= series.sizes
+    polls[polls] = ~_test_statements(
+        requests, series, keys, polls, lambda _, texts: statements.have_different_values(texts)
+    )
+    return ~polls
+
+
+def _pair_series(requests: Requests, series: Groups, number: Int32) -> Iterator[tuple[int, int]]:
+    """Series that overlap in one request; one example for each pair of numbers."""
+    times = Timeline(
+        requests.start[series.first], requests.start[series.last], requests.tiebreak[series.first]
+    )
+    alike = times.by_start(Groups.by(np.arange(len(series)), requests.entry[series.first]))
+    later, earlier = alike.rows, np.roll(alike.find_leaders(times.end[alike.rows]), 1)
+    overlap = (alike.position > 0) & (times.start[later] < times.end[earlier])
+    later, earlier = later[overlap], earlier[overlap]
+    examples = Groups.by(np.arange(later.size), number[later], number[earlier]).first
+    return zip(later[examples].tolist(), earlier[examples].tolist(), strict=True)
+
+
+def _choose_calls(requests: Requests, calls: Int32) -> list[Operation]:
+    """The first one from the source line that made most of them, then from others that repeat."""
+    attributes = requests.attributes
+    located = calls[attributes.source_file.codes[calls] >= 0]
+    if not located.size:
+        return [Operation(requests, calls[0])]
+    line = number_keys(attributes.source_file.codes[located], attributes.source_line[located])
+    _, first, counts = np.unique(line, return_index=True, return_counts=True)
+    most, *others = np.lexsort((first, -counts))[:_SOURCES_MAX]
+    chosen = [most, *(nth for nth in others if counts[nth] >= CALLS.default)]
+    return [Operation(requests, row) for row in located[first[chosen]]]
+
+
+def _name_call(call: Operation, basis: Basis, text: str) -> str:
+    if basis is Basis.STATEMENT and statements.is_sql(text):
+        return call.label
+    if basis is Basis.URL:
+        return call.label + "".join(text.partition("?")[1:])[:SENTENCE_ROOM]
+    return statements.summarise_statement(text, SENTENCE_ROOM)
+
+
+def _count_distinct_reads(requests: Requests, calls: Int32, basis: Basis) -> int:
+    """How many of a series' reads differ; 0 for writes, and where the spans omit the arguments."""
+    attributes = requests.attributes
+    if basis is Basis.URL and attributes.are_gets(calls[:1])[0]:
+        texts = attributes.read_urls(calls)
+    else:
+        texts = attributes.statement.take(calls)
+        if not (statements.is_read(texts.at(0)) and statements.shows_values(texts.at(0))):
+            return 0
+    n_distinct = len(set(texts.codes.tolist()))
+    return n_distinct if n_distinct > 1 else 0  # a single text may have had its values removed
+
+
+def list_loops(tallies: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
+    """Loops of different routes are one finding if their leads are the same code."""
+    findings: dict[Hashable, list[Total]] = defaultdict(list)
+    for loop in _join_series(tallies["series"]):
+        lead = max(loop, key=_rank)
+        # A lookup by one column is made in many places: all else must be equal too.
+        is_common = not re.search(r"(?i)\b(?:JOIN|AND|OR)\b", lead.worst.key[1])
+        others = is_common and frozenset(one.worst.key for one in loop)
+        findings[lead.worst.key, lead.worst.facts.get("source") or others] += loop
+    return (_describe_loop(sorted(own, key=_rank, reverse=True)) for own in findings.values())
+
+
+def _join_series(found: Tally) -> Iterable[list[Total]]:
+    """The connected components of the series and their partners."""
+    loops = {name: [total] for name, total in found.items()}
+    for name, total in found.items():
+        for key in total.partners:
+            small, large = sorted((loops[name], loops[name[0], key, name[2]]), key=len)
+            if small is not large:
+                large += small
+                loops.update((one.worst.name, large) for one in small)
+    return {id(loop): loop for loop in loops.values()}.values()
+
+
+def _rank(series: Total) -> tuple[Any, ...]:
+    """The lead has most calls, and then the most specific statement."""
+    _service, key = series.worst.key
+    return series.worst.facts["calls"], len(key.split(" FROM ", 1)[-1]), key, series.worst.route
+
+
+def _describe_loop(series: list[Total]) -> Finding:
+    """The lead comes first."""
+    lead, *others = series
+    if not others:
+        return _describe(lead)
+    busiest = {one.worst.route: one for one in sorted(series, key=lambda one: one.n_cases)}
+    whole = lead._replace(
+        n_cases=sum(one.n_cases for one in busiest.values()),
+        n_spans=sum(one.n_spans for one in series),
+        cost_ns=sum(one.cost_ns for one in series),
+        cases=add_cases(
+            one.cases if busiest[one.worst.route] is one else one.cases.uncounted for one in series
+        ),
+    )
+    noun = "statement" if lead.worst.facts["shape"] == "statement" else "call"
+    more = ((len({one.worst.key for one in series}) - 1, noun), (len(busiest) - 1, "route"))
+    finding = _describe(whole, " and ".join(plural(n, f"more {word}") for n, word in more if n))
+    return replace(
+        finding,
+        details=(*finding.details, *(_describe_other(one, lead) for one in others)),
+        series=tuple(map(_describe, sorted(series, key=lambda one: one.rank, reverse=True))),
+    )
+
+
+def _describe_other(series: Total, lead: Total) -> str:
+    facts, source = series.worst.facts, series.worst.source
+    route = "The loop" if series.worst.route == lead.worst.route else facts["operation"]
+    line = f" at {source}" if source and source != lead.worst.source else ""
+    return f"{route} also repeats {facts['call']} ({facts['calls']:,} times{line})"
+
+
+def _describe(total: Total, more: str = "") -> Finding:
+    facts = total.worst.facts
+    is_query = facts["shape"] in ("statement", "operation")
+    n_distinct = facts.get("distinct_calls", facts["calls"])
+    few = f", only {n_distinct:,} distinct" if 3 * n_distinct <= 2 * facts["calls"] else ""
+    message = (
+        f"{facts['calls']:,} {'queries' if is_query else 'calls'} in one request{few}: "
+        f"{name_place(total)} repeats {facts['call']}{more and f' (and {more})'}"
+        f"{describe_cost(total, 'request')}"
+    )
+    advice = "send all items in one call, or make the calls at the same time"
+    if is_query and re.match(r"(?i)\W*(?:SELECT|WITH)\b", facts["call"]):
+        advice = advise("load all rows with one JOIN or IN (…)", _EAGER_LOADING, total)
+    elif is_query:
+        advice = "send all items as one batch or pipeline"
+    if few:
+        advice = f"cache each result for the rest of the request, or {advice}"
+    detail = (
+        f"{'The worst' if total.n_cases > 1 else 'The'} request waits for "
+        f"{'these calls' if more else 'them'} for "
+        f"{roughly(facts['worst_cost_ns'])} of {roughly(facts['request_ns'])}."
+    )
+    evidence = {"requests": total.n_cases, "all_calls": total.n_spans}
+    details: tuple[str, ...] = (detail,) if facts["worst_cost_ns"] else ()
+    if sources := facts.get("other_sources"):
+        details += (f"Some of them are made at {', '.join(sources)}.",)
+    return total.finding(
+        CODES, "pattern.n_plus_one", message, evidence, details=details, advice=advice
+    )
+
+
+RULE: Final = Rule(
+    {"series": tally_series}, list_loops, (CALLS, TIME, SHARE, MANY, AT_ONCE, PAUSE, POLL)
+)

@@ -1,0 +1,199 @@
+"""Where errors began: spans that report one while no span below them does, grouped."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Int32, Integers, Mask
+from spanproof.calls.errors import Logged, read_callees, read_errors, select_logged
+from spanproof.calls.operation import Operation
+from spanproof.calls.reasons import reason_of, without_particulars
+from spanproof.calls.requests import Requests
+from spanproof.findings.cases import CaseColumns, Cases, add_cases
+from spanproof.table.facts import has_start
+from spanproof.table.grouping import Groups, mask_of, rows_where
+from spanproof.table.identity import Identity
+from spanproof.table.texts import Texts, combine_texts
+from spanproof.vocabulary.otlp import SpanKind, StatusCode
+
+_CANCEL: Final = re.compile("cancel", re.IGNORECASE)
+_FEW: Final = 64  # spans that are followed upwards one by one
+
+
+class Failure(NamedTuple):
+    """`reason` says why the callee was not reached, or is ""."""
+
+    service: str
+    operation: str
+    callee: str
+    message: str
+    reason: str
+
+
+class Origin(NamedTuple):
+    """Errors of one operation that are alike, as plain data that adds up over parts.
+
+    `failure` is that of the first span of the input, and `released` the same as fingerprints have
+    it. `earliest` is (start, position) of the span that starts first, whose `stack_trace` it has,
+    and `is_timed` says whether that start is a time.
+    """
+
+    failure: Failure
+    released: Failure
+    position: int
+    n_spans: int
+    earliest: tuple[int, int]
+    last_ns: int
+    is_timed: bool
+    stack_trace: str
+    cases: Cases
+
+    @property
+    def key(self) -> tuple[str, ...]:
+        *place, message, _reason = self.failure
+        return *place, without_particulars(message), reason_of(message)
+
+    def plus(self, other: Origin) -> Origin:
+        early = min(self, other, key=lambda origin: origin.earliest)
+        return min(self, other, key=lambda origin: origin.position)._replace(
+            n_spans=self.n_spans + other.n_spans,
+            earliest=early.earliest,
+            last_ns=max(self.last_ns, other.last_ns),
+            is_timed=early.is_timed,
+            stack_trace=early.stack_trace,
+            cases=add_cases((self.cases, other.cases)),
+        )
+
+
+Origins = dict[tuple[str, ...], Origin]
+
+
+def add_origins(known: Origins, origins: Iterable[Origin]) -> Origins:
+    """Add these to the known ones, which are changed and returned."""
+    for origin in origins:
+        key = origin.key
+        known[key] = known[key].plus(origin) if key in known else origin
+    return known
+
+
+def find_failures(requests: Requests) -> Mask:
+    """bool[n]: spans in error, and calls with HTTP 500 or more whose status is unset.
+
+    Not work that was cancelled because its caller gave up: the caller's error came first. Nor the
+    span in which ASGI sends a failed request's response: it only repeats the request's status.
+    """
+    table = requests.identity.table
+    status, kind = table.numbers("spans", "status_code"), table.numbers("spans", "kind")
+    remote = (kind == SpanKind.SERVER) | (kind == SpanKind.CLIENT)
+    unmarked = remote & (status == StatusCode.UNSET) & requests.attributes.failed
+    failed: Mask = (status == StatusCode.ERROR) | unmarked
+    if failed.any():
+        failed &= ~(requests.under(failed) & requests.attributes.sends_status)
+    rows = rows_where(failed & requests.timed)
+    rows = rows[Texts(*table.codes("spans", "status_message")).take(rows).matches(_CANCEL.search)]
+    if rows.size:
+        entry = requests.entry[rows]
+        caller = requests.parent[entry]
+        lasted = 10 * requests.duration[entry] >= 9 * requests.duration[caller]
+        failed[rows[(kind[entry] == SpanKind.SERVER) & (caller >= 0) & failed[caller] & lasted]] = (
+            False
+        )
+    return failed
+
+
+def find_above(identity: Identity, failed: Mask, seeds: Integers | None = None) -> Mask:
+    """The rows with a failed one below them; `seeds` are known to have one. O(spans)."""
+    parent, above = find_callers(identity), np.zeros(failed.size, np.bool_)
+    if seeds is not None:
+        above[seeds] = True
+    front = np.flatnonzero((failed | above) & (parent != np.arange(parent.size)))
+    while front.size > _FEW:
+        up = parent[front]
+        front = np.unique(up[(up >= 0) & ~above[up.clip(0)]])
+        above[front] = True
+    for start in front.tolist():
+        row = start
+        while (row := int(parent[row])) >= 0 and not above[row]:
+            above[row] = True
+    return above
+
+
+def find_callers(identity: Identity) -> Int32:
+    """The parents; for a root that starts within a span of its service and links to it, that span.
+
+    Servers begin a new trace so where they do not trust the caller's.
+    """
+    table, target = identity.table, identity.target
+    root = table.numbers("links", "parent_id")[target >= 0]
+    if not root.size:
+        return identity.parent
+    target = target[target >= 0]
+    start, end = (table.numbers("spans", f"{side}_time_unix_nano") for side in ("start", "end"))
+    within = (start[target] <= start[root]) & (start[root] <= end[target]) & (root != target)
+    within &= (identity.parent[root] < 0) & (identity.service[root] == identity.service[target])
+    parent = identity.parent.copy()
+    parent[root[within]] = target[within]
+    return parent
+
+
+def list_origins(requests: Requests, rows: Int32, logged: Logged) -> Iterator[Origin]:
+    """Those rows by service, operation, callee and message; messages lose their numbers and ids."""
+    if not rows.size:
+        return
+    table, timed = (
+        requests.identity.table.keep(mask_of(rows, len(requests))),
+        has_start(requests.identity.table)[rows],
+    )
+    positions, start, name = (
+        requests.positions[rows],
+        requests.start[rows],
+        requests.attributes.name.take(rows),
+    )
+    errors = read_errors(table, select_logged(logged, positions.tolist()))
+    released = read_errors(table, {}, as_released=True)
+    kinds = (
+        combine_texts(simplify, errors.message).codes
+        for simplify in (without_particulars, reason_of)
+    )
+    service = requests.service.codes[rows]
+    alike = Groups.by(np.arange(rows.size), service, name.codes, errors.callee.codes, *kinds)
+    for own in map(alike.members, range(len(alike))):
+        at, first = int(own[0]), int(own[start[own].argmin()])
+        span = Operation(requests, rows[at])
+        is_call = requests.kind[span.row] in (SpanKind.CLIENT, SpanKind.PRODUCER)
+        failure, as_released = (
+            Failure(
+                service,
+                name.at(at),
+                read.callee.at(at),
+                text := read.message.at(at),
+                reason_of(text) * is_call,
+            )
+            for service, read in ((span.service, errors), (span.released.service, released))
+        )
+        yield Origin(
+            failure=failure,
+            released=as_released,
+            position=int(positions[at]),
+            n_spans=int(own.size),
+            earliest=(int(start[first]), int(positions[first])),
+            last_ns=int(start[own].max()),
+            is_timed=bool(timed[first]),
+            stack_trace=errors.stack_trace.at(first),
+            cases=Cases.of(CaseColumns(start, positions, positions).take(own)),
+        )
+
+
+def find_services_at(addresses: frozenset[str], requests: Requests) -> set[tuple[str, str, str]]:
+    """(address, service, its released name) wherever one answered a call to these addresses."""
+    parent = requests.identity.parent
+    servers = rows_where((requests.kind == SpanKind.SERVER) & (parent >= 0))
+    callees = read_callees(requests.attributes, parent[servers])
+    places = rows_where(callees.matches(addresses.__contains__))
+    pairs = Groups.by(places, callees.codes[places], requests.service.codes[servers[places]])
+    answers = ((callees.at(at), Operation(requests, servers[at])) for at in pairs.first.tolist())
+    return {(address, span.service, span.released.service) for address, span in answers}

@@ -1,0 +1,27 @@
+"""Phrases that several rules share."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from spanproof.findings.durations import plural, roughly
+from spanproof.rules.tallies import Total
+
+
+def name_place(total: Total) -> str:
+    """ "service · operation" of the worst case."""
+    facts = total.worst.facts
+    return " · ".join(filter(None, (facts["service"], facts["operation"]))) or "a span"
+
+
+def describe_cost(total: Total, noun: str) -> str:
+    """The time on critical paths, and how many cases there are."""
+    cases = f" over {plural(total.n_cases, noun)}" if total.n_cases > 1 else ""
+    if total.cost_ns:
+        return f"; this costs {roughly(total.cost_ns)}{cases}"
+    return f"; seen{cases}" if cases else ""
+
+
+def advise(general: str, by_language: Mapping[str, str], total: Total) -> str:
+    """The general advice, and then that for the language of the service's SDK."""
+    return ": ".join(filter(None, (general, by_language.get(total.language))))

@@ -1,1 +1,0 @@
-"""Finds where the errors that spans report began."""

@@ -1,0 +1,58 @@
+"""The server tells faults apart by their identities, and stores them under their fingerprints."""
+
+import sqlite3
+from contextlib import closing
+
+import pytest
+from tests.support.judged_store import judged_store, make_options
+from tests.support.loop_worlds import AUTHOR, COVER, loop, storms
+from tests.support.request_worlds import Script
+
+import spanproof
+from spanproof.report.known import baseline_of, fingerprint
+from spanproof.serve.judge.findings import locate_database
+
+WEATHER, PAYMENTS = ("/a", "weather"), ("/a", "payments")
+
+
+@pytest.fixture
+def store(tmp_path):
+    with judged_store(tmp_path, make_options(only="pattern")) as opened:
+        yield opened
+
+
+def send_in_new_window(store, world):
+    store.send(b"".join(span.encoded() for span in world.spans))
+    store.settle(8)
+    store.settle(1000)
+
+
+def test_storms_with_one_fingerprint_are_two_faults(store):
+    for seed, place in enumerate((WEATHER, PAYMENTS, WEATHER, PAYMENTS)):
+        send_in_new_window(store, storms(place, seed=seed))
+        store.restart()
+    first, second = store.findings
+    assert first.fingerprint == fingerprint(storms(WEATHER).findings("pattern")[0])
+    assert second.fingerprint == second.identity != first.identity
+    assert store.announced == ["pattern.retry_storm"] * 2
+
+
+def test_a_loop_stays_one_fault_when_its_lead_changes(store):
+    send_in_new_window(store, loop(AUTHOR, AUTHOR, COVER))
+    send_in_new_window(store, loop(AUTHOR, COVER, COVER, world=Script(1)))
+    (finding,) = store.findings
+    assert finding.location == f"app/views.py:{len(COVER)}"
+    assert store.announced == ["pattern.n_plus_one"]
+
+
+def test_a_later_baseline_hides_only_the_fault_that_it_knows(store, tmp_path):
+    send_in_new_window(store, storms(WEATHER, PAYMENTS))
+    for place in (WEATHER, PAYMENTS):
+        known = spanproof.check(storms(place).table, only="pattern").findings
+        (baseline := tmp_path / "findings" / "known.json").write_text(baseline_of(known)[0])
+        store.options = make_options(only="pattern", baseline=baseline)
+        store.restart()
+        store.wait(1)
+        with closing(sqlite3.connect(locate_database(store.directory))) as database:
+            (card,) = database.execute("SELECT card FROM cards WHERE NOT is_ignored").fetchall()
+        assert place[1].encode() not in card[0]
