@@ -24,7 +24,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.attributes import CallAttributes
 from spanproof.calls.hashes import SpanHashes
-from spanproof.calls.services import name_services
+from spanproof.calls.services import SERVICES, Service, name_services
 from spanproof.calls.timeline import Timeline
 from spanproof.table.facts import has_end, parent_cycles
 from spanproof.table.grouping import mask_of, rows_where
@@ -124,8 +124,13 @@ class Requests(Timeline):
         return np.bincount(parent + 2, minlength=parent.size + 2)[2:].astype(np.int32)
 
     @cached_property
+    def services(self) -> frozenset[Service]:
+        """Those of the whole input."""
+        return SERVICES.of(self.identity)
+
+    @cached_property
     def service(self) -> Texts:
-        return name_services(self.identity)
+        return name_services(self.identity, self.services)
 
     @cached_property
     def process(self) -> Int32:

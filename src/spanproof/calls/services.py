@@ -27,9 +27,9 @@ class Service(NamedTuple):
     environment: str
 
 
-def name_services(identity: Identity) -> Texts:
+def name_services(identity: Identity, services: frozenset[Service]) -> Texts:
     """By row of the spans. Every row has a code, even if its name is ""."""
-    names = _qualify(SERVICES.of(identity))
+    names = _qualify(services)
     own, numbers = _read_services(identity.table)
     codes: dict[str, int] = {}
     of_service = [codes.setdefault(names.get(one, one.name), len(codes)) for one in own]

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64
+from spanproof.arrays import Int32, Int64, distinct
 from spanproof.execution.numbering import dense
 from spanproof.execution.records import Records
 from spanproof.execution.restarts import NO_PAUSE, measure_pauses
@@ -59,7 +59,8 @@ def find_runs(identity: Identity, records: Records) -> Runs:
     part = _connect(identity, records, life, _neighbours(order, joined))
     groups = _Groups(int(part.max()) + 1)
     generation = _number_generations(slot, *_measure_extents(life, start, end, slot.size))
-    for at, each in np.unique(np.stack([part, life]), axis=1).T.tolist():
+    for pair in distinct(part.astype(np.int64) * slot.size + life).tolist():
+        at, each = divmod(pair, slot.size)
         groups.add(at, int(slot[each]), int(generation[each]))
         groups.add(at, -1, int(simulation[each]))
     groups.join(part[order], pause)

@@ -11,7 +11,7 @@ from dataclasses import replace
 from importlib import import_module
 from typing import Any
 
-from spanproof.calls.services import SERVICES, Service, StableNames
+from spanproof.calls.services import Service, StableNames
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.verdicts import total
 from spanproof.recording import Recording
@@ -62,7 +62,7 @@ def _rename(finding: Finding, names: StableNames) -> Finding:
 
 def _look_over(part: Recording) -> _Overview:
     covered = part.requests.coverage() | ({"selected_traces": 1} if part.trace else {})
-    return covered, part.thresholds, SERVICES.of(part.identity)
+    return covered, part.thresholds, part.requests.services
 
 
 def _merge_overviews(first: _Overview, second: _Overview) -> _Overview:
