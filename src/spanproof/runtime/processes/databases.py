@@ -91,6 +91,10 @@ def _wrap_opening(original: Function) -> Function:
     return initialise
 
 
+def is_in_statement(party: Party) -> bool:
+    return frames.called(party.stack[0]) == _RUNS
+
+
 class Databases:
     """The connections of this process at one moment. Read all waits before the holds."""
 
@@ -100,7 +104,7 @@ class Databases:
 
     def read_wait(self, party: Party) -> Wait | None:
         """Interpret a function in C that sleeps."""
-        if frames.called(party.stack[0]) != _RUNS:
+        if not is_in_statement(party):
             return None
         key = id(frames.read_variables(party.stack[0])["connection"])
         path = _opened[key].path

@@ -30,6 +30,7 @@ from spanproof.runtime.standstill import frames
 from spanproof.runtime.standstill.futures import Scene, Wait
 from spanproof.runtime.standstill.movement import State
 from spanproof.runtime.standstill.parties import Party
+from spanproof.runtime.system import sleep
 from spanproof.vocabulary import interprocess as names
 from spanproof.vocabulary.standstill import FACT, Doing, EndsBy, Fact
 
@@ -44,6 +45,7 @@ _HOOKS: Final[dict[str, Hook]] = {
     "multiprocessing.synchronize": locks.patch_synchronize,
     "sqlite3": databases.patch_sqlite,
 }
+_RETRIES, _RETRY_S = 20, 0.005
 _MOVED: Final = (AttributeError, LookupError, OSError, RuntimeError, TypeError, ValueError)
 
 
@@ -187,11 +189,20 @@ class Survey:
 def _read_calls(parties: list[Party]) -> dict[str, kernel.Call]:
     """Read the system call of each thread that is still in the frame where it was found."""
     threads = [party for party in parties if party.thread and party.stack]
-    calls = [kernel.read_call(getpid(), _find_thread_id(party)) for party in threads]
+    calls = list(map(_read_call, threads))
     # Only ids are kept: this function's own frame would make a reference cycle.
     innermost = set(map(id, sys._current_frames().values()))
     pairs = zip(threads, calls, strict=True)
     return {party.name: call for party, call in pairs if id(party.stack[0]) in innermost}
+
+
+def _read_call(party: Party) -> kernel.Call:
+    """SQLite wakes up to try its lock, and on a busy machine it then waits for a processor."""
+    for _ in range(_RETRIES if databases.is_in_statement(party) else 0):
+        if (call := kernel.read_call(getpid(), _find_thread_id(party))).name == "sleep":
+            return call
+        sleep(_RETRY_S)
+    return kernel.read_call(getpid(), _find_thread_id(party))
 
 
 def _find_thread_id(party: Party) -> int:
