@@ -103,7 +103,7 @@ def tally_series(part: Recording) -> Tally:
         call, *others = _choose_calls(requests, calls)
         facts = {
             "service": request.service,
-            "operation": request.request,
+            "operation": route.at(case),
             "call": _name_call(call, basis, keys.text.at(case)),
             "shape": basis.name.lower(),
             "calls": int(calls.size),
@@ -120,7 +120,7 @@ def tally_series(part: Recording) -> Tally:
         subject = *released.name_span(requests, entry), *released.name_call(requests, int(calls[0]))
         rows = [entry if requests.entry[entry] == request.row else request.row, *calls[:ROWS_MAX]]
         key = request.service, keys.spell(case)
-        return Example(key, rows, facts, subject, request.request, call.source)
+        return Example(key, rows, facts, subject, route.at(case), call.source)
 
     route = name_requests(requests, entries)
     number = number_keys(requests.service.codes[entries], keys.number, route.codes)
