@@ -53,6 +53,12 @@ def test_every_literal_and_placeholder_has_one_shape(value):
             40,
             "SELECT a FROM t JOIN u … WHERE id = ?",
         ),
+        (
+            "SELECT a FROM t LEFT JOIN u ON u.b = t.b JOIN v ON v.owner_id IN (?) ORDER BY t.a",
+            56,
+            "SELECT a FROM t JOIN u … ON owner_id IN (?) ORDER BY …",
+        ),
+        (f"SELECT a FROM {'t' * 40} JOIN u ON b = ?", 40, "SELECT a FROM tttttt… ON b = ?"),
         (f"SELECT a FROM {'t' * 40} WHERE id = ?", 40, "SELECT a FROM tttttt… WHERE id = ?"),
     ],
 )

@@ -55,7 +55,7 @@ _CLAUSE: Final = (
     r"(?i)[()]|\b(?:SELECT|FROM|WHERE|(?:(?:LEFT|RIGHT|FULL|INNER|CROSS) )?(?:OUTER )?JOIN|ON"
     r"|SET|VALUES|(?:GROUP|ORDER) BY|HAVING|LIMIT|OFFSET|RETURNING|UNION)\b"
 )
-_JOIN: Final = r" JOIN \w++(?: (?!(?:JOIN|WHERE|GROUP|ORDER|LIMIT)\b)\w++)?+"  # with an alias
+_JOIN: Final = r" JOIN \w++(?: (?!(?:JOIN|ON|WHERE|GROUP|ORDER|LIMIT)\b)\w++)?+"  # with an alias
 _COLUMN_MAX: Final = 30  # characters of a single column that is shown
 
 
@@ -190,9 +190,12 @@ def summarise_statement(shape: str, room: int) -> str:
     if is_sql(text):
         text = drop_columns(re.sub('["`]', "", text), _COLUMN_MAX)
         text = re.sub(r"(?i)^(INSERT[^(]*)\([^(),]*,[^()]*\)", r"\1(…)", text)
-        text = _cut_clauses(text, "SET|RETURNING|GROUP BY", only_lists=True)
+        text = _cut_clauses(text, "SET|RETURNING|GROUP BY", lambda body: "," in body)
+    has_where = bool(re.search(_CONDITION, text))  # if not, a join's ON may select the rows
     steps: tuple[Callable[[], str], ...] = (
-        lambda: _cut_clauses(text, "ON|GROUP BY|ORDER BY"),
+        lambda: _cut_clauses(
+            _cut_clauses(text, "GROUP BY|ORDER BY"), "ON", lambda body: has_where or "?" not in body
+        ),
         lambda: re.sub(r"(?i) (?:ON …|(?:LEFT|INNER)(?: OUTER)?(?= JOIN))", "", text),
         lambda: re.sub(r"(?<![\w.])(?:\w++\.)++(?=\w)", "", text),  # schemas and tables of columns
         lambda: re.sub(f"(?i)({_JOIN})(?:{_JOIN})++", r"\1 …", text),
@@ -201,7 +204,11 @@ def summarise_statement(shape: str, room: int) -> str:
         text = step() if len(text) > room else text
     if len(text) <= room:
         return text
-    at = found.start() if (found := re.search(_CONDITION, text)) else 0
+    at = (
+        found.start()
+        if (found := re.search(_CONDITION if has_where else r"(?i)\bON\b", text))
+        else 0
+    )
     text = f"{text[: room // 2]}… {text[at:]}" if at > room // 2 + 2 else text
     return text if len(text) <= room else text[: room - 1] + "…"
 
@@ -234,8 +241,10 @@ def _split(statement: str) -> Iterator[tuple[str, str, int]]:
     yield keyword, statement[at:], depth
 
 
-def _cut_clauses(statement: str, keywords: str, *, only_lists: bool = False) -> str:
-    """With `…` for the text of these clauses of the outermost query."""
+def _cut_clauses(
+    statement: str, keywords: str, test: Callable[[str], bool] = lambda _body: True
+) -> str:
+    """With `…` for the text of these clauses of the outermost query, if it passes the test."""
     clauses: list[list[str]] = []
     for keyword, body, depth in _split(statement):
         if not clauses or (depth == 0 and keyword != ")"):
@@ -245,6 +254,6 @@ def _cut_clauses(statement: str, keywords: str, *, only_lists: bool = False) -> 
     kept = []
     for keyword, *pieces in clauses:
         body = "".join(pieces)
-        is_cut = keyword.upper() in keywords.split("|") and ("," in body or not only_lists)
+        is_cut = keyword.upper() in keywords.split("|") and test(body)
         kept.append(keyword + (" … " if is_cut else body))
     return "".join(kept).strip()
