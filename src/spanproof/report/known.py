@@ -160,7 +160,7 @@ def _read(path: Path) -> list[tuple[str, str, str]]:
     with suppress(TypeError, KeyError):
         if content["schema"] == SCHEMA:
             return [
-                (str(one["code"]), str(one["fingerprint"]), str(one.get("identity", "")))
+                (str(one["code"]), str(one["fingerprint"]), str(one.get("identity") or ""))
                 for one in content["findings"]
             ]
     raise UsageError(f"{path}: not a spanproof baseline", _WRITE)
