@@ -12,7 +12,7 @@ inputs:
   paths:
     description: Instead of a command, the files, folders, globs, URLs or backends (`jaeger=URL`) for `spanproof check`, quoted as in a shell.
   args:
-    description: More options, such as `--fail-on warning --baseline known.json`, quoted as in a shell.
+    description: More options, such as `--fail-on bug --baseline known.json`, quoted as in a shell.
   working-directory:
     description: Where the command runs, and where paths and settings are looked for.
     default: .

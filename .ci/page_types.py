@@ -5,9 +5,9 @@ from typing import get_args
 
 from msgspec import inspect
 
-from spanproof.report.viewer.documents.embedded import Embedded
-from spanproof.report.viewer.documents.pictures import Tone
-from spanproof.report.viewer.documents.search import Hits, Imported
+from spanproof.page.documents.embedded import Embedded
+from spanproof.page.documents.pictures import Tone
+from spanproof.page.documents.search import Hits, Imported
 from spanproof.serve.status import Status
 
 SCALARS = {

@@ -3,8 +3,8 @@
     python benchmarks/run.py [--spans 200000] [--repeats 5] [--keep] [NAME …]
 
 Names: protobuf, json, clickhouse, filter, memory, start, first_run, large, kernel_call,
-order, causes, graphs, pairs, critical_path, requests, why, why_recorded, shop_start, shop,
-deadlocks, races,
+order, causes, graphs, pairs, critical_path, requests, precision, why, why_recorded, shop_start,
+shop, deadlocks, races,
 actors, channels, locks, recording, encoding, fastotel, history_logs, history_appends, isolation,
 levels, linear_logs, linear_together, linear_register, linear_rules, linear_specification,
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
@@ -17,8 +17,9 @@ A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
 stand beside it, since machines are noisy.
 
-history_logs, linear_logs, cspm, cspm_large, why_recorded and a row of versions and consensus read
-others' files in ../shared/data. Without it they are left out, and --keep leaves their figures.
+history_logs, linear_logs, cspm, cspm_large, precision, why_recorded and a row of versions and
+consensus read others' files in ../shared/data. Without it they are left out, and --keep leaves
+their figures.
 """
 
 from __future__ import annotations
@@ -179,6 +180,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import parallel
     import pi
     import plugin
+    import precision
     import races
     import recorder
     import refinement
@@ -209,6 +211,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         critical_path,
         services,
         incidents,
+        precision,
         shop,
         deadlocks,
         formats,

@@ -13,18 +13,38 @@ def link(name: str) -> str:
 
 def index() -> str:
     """Every code, under the check that reports it."""
+    from spanproof.findings.harm import Impact
+    from spanproof.findings.verdicts import find_harm
     from spanproof.topics.registry import CHECKS
+    from spanproof.vocabulary.habits import HABITS
 
     text = (
         "# Finding codes\n\nEvery finding has a code and a severity. An error fails its check. "
-        "Warnings and notes do not,\nunless you pass `--fail-on`. Each code links to the text "
-        "that `spanproof explain CODE` prints.\n"
+        "Warnings and notes do not,\nunless you pass `--fail-on`. A finding's "
+        "[harm](../verdicts.md#what-is-shown-first) can be less than its code's.\n"
+        "Each code links to the text that `spanproof explain CODE` prints.\n"
     )
     for check in CHECKS.values():
-        rows = ((link(name), row.severity.label, row.title) for name, row in check.codes.items())
+        rows = (
+            (
+                link(name),
+                row.severity.label,
+                find_harm(row.severity, row, Impact()).label,
+                row.title,
+            )
+            for name, row in check.codes.items()
+        )
         text += f"\n## {check.name}\n\n{check.question}\n\n"
-        text += table(("code", "severity", "what was found"), rows)
-    return text
+        text += table(("code", "severity", "harm", "what was found"), rows)
+    text += (
+        "\n## Known habits\n\nspanproof knows these spans by their names. A span that *schedules* "
+        "awaits no answer, and a *backdated* one may\nstart before its parent. A *long poll* has "
+        "no gap, and may be cancelled. The errors of a *probe* are minor, and a\nspan that "
+        "*connects* is no request.\n\n"
+    )
+    return text + table(
+        ("habit", "spans", "source"), ((h.kind, h.meaning, h.source) for h in HABITS)
+    )
 
 
 def finding(name: str) -> str:

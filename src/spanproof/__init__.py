@@ -37,7 +37,7 @@ from spanproof.version import VERSION
 
 if TYPE_CHECKING:
     from spanproof.errors import LimitError, SpanproofError, TraceError, UsageError
-    from spanproof.findings import Code, Finding, Judgement, Severity, Verdict
+    from spanproof.findings import Code, Finding, Harm, Judgement, Severity, Verdict
     from spanproof.formats.filter import Filter
     from spanproof.order import Order, build
     from spanproof.order.event_order import EventOrder, build_events
@@ -87,6 +87,7 @@ _HOME: Final = {
     "Order": "spanproof.order",
     "Recording": "spanproof.recording",
     "Report": "spanproof.report.model",
+    "Harm": "spanproof.findings",
     "Severity": "spanproof.findings",
     "Span": "spanproof.recording.spans",
     "SpanproofError": "spanproof.errors",
@@ -125,6 +126,7 @@ __all__ = [
     "EventOrder",
     "Filter",
     "Finding",
+    "Harm",
     "Judgement",
     "LamportClock",
     "LimitError",

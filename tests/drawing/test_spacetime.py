@@ -32,7 +32,7 @@ from spanproof.drawing.spacetime.model import (
 )
 from spanproof.drawing.spacetime.picture import Picture
 from spanproof.errors import UsageError
-from spanproof.report import page
+from spanproof.report import drawings as page
 
 SVG = "{http://www.w3.org/2000/svg}"
 NOW = 1_780_000_000 * 10**9

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import math
 from itertools import pairwise
-from statistics import median
+from statistics import correlation, median
 
+from numpy import percentile
 from tests.oracles.requests import (
     CLIENT,
     INTERNAL,
@@ -35,6 +36,13 @@ from tests.oracles.requests import (
     totals,
     url,
 )
+
+
+def overlap(spans):
+    """The most at once, where a start that is a whole millisecond may be up to one later."""
+    later = MS * all(span.start % MS == 0 for span in spans)
+    times = [(min(span.start + later, span.end - 1), span.end) for span in spans]
+    return max(sum(a <= start < b for a, b in times) for start, _end in times)
 
 
 class Patterns(Spans):
@@ -229,8 +237,10 @@ class Patterns(Spans):
         ).values()
         lines = [by_end(line) for line in lines if len(line) >= self.limits.queue_spans]
         queues = [(line, *found) for line in lines if (found := self._servers(line))]
+        queues = [queue for queue in queues if self._is_beyond_chance(*queue[:2])]
         cases = []
-        for line, k, waits in queues:
+        for line, fitted, _waits in queues:
+            k, waits = self._find_size(line, fitted)
             others = [span for other, *_ in queues if other is not line for span in other]
             above = {id(one) for span in others for one in ancestors(span)}
             waiting = [span for span, wait in zip(line, waits, strict=True) if wait]
@@ -238,6 +248,38 @@ class Patterns(Spans):
                 key = service(line[0]), operation(line[0]), str(line[0].kind)
                 cases.append((key, len(waiting), (sum(waits), k)))
         return totals(cases)
+
+    def _is_beyond_chance(self, line, k):
+        n_open = [
+            sum(t.start < s.start for t in line) - sum(t.end <= s.start for t in line) for s in line
+        ]
+        if len(set(n_open)) > 1 and len(set(map(length, line))) > 1:
+            least = max(self.limits.queue_correlation, math.tanh(3.72 / math.sqrt(len(line) - 3)))
+            if correlation(n_open, list(map(length, line))) >= least:
+                return True
+        served = [b.end - a.end for a, b in zip(line, line[k:], strict=False) if b.start < a.end]
+        return len(served) >= max(4 * k, 16) and (
+            percentile([abs(one - median(served)) for one in served], 90)
+            < 0.25 * median(served) / math.sqrt(k)
+        )
+
+    def _find_size(self, line, k):
+        """(the size or None, the waits). No span of a queue in the worlds has work below it."""
+        waits = [0] * k + [max(a.end - b.start, 0) for a, b in zip(line, line[k:], strict=False)]
+        served = [length(span) - wait for span, wait in zip(line, waits, strict=True)]
+        usual = median(time for time, wait in zip(served, waits, strict=True) if not wait)
+        of_waiting = median(time for time, wait in zip(served, waits, strict=True) if wait)
+        typical = of_waiting, percentile(served, 25), percentile(served, 75)
+        return k if all(abs(time - usual) <= usual / (3 * k) for time in typical) else None, waits
+
+    def _follows_ends(self, tasks):
+        k, usual = overlap(tasks), median(map(length, tasks))
+        delays = [s.start - t.end for s, t in zip(tasks[k:], by_end(tasks), strict=False)]
+        n_prompt = sum(delay <= self.limits.pool_delay_share * usual for delay in delays)
+        return (k > 1 and delays and n_prompt / len(delays) >= self.limits.queue_steady_share) and (
+            tasks[k - 1].start - tasks[0].start <= usual / 2
+            or percentile(list(map(abs, delays)), 80) <= 0.2 * usual / k
+        )
 
     def pool(self):
         cases, limits = [], self.limits
@@ -254,6 +296,7 @@ class Patterns(Spans):
                 if prompt >= limits.queue_steady_share * (len(tasks) - k) and (
                     busy >= 1.5 * (final - full)
                 ):
-                    n = sum(task.end > full for task in tasks)
-                    cases.append(((service(tasks[0]),), n, 0))
+                    pooled = [task for task in tasks if task.end > full]
+                    if self._follows_ends(pooled):
+                        cases.append(((service(tasks[0]),), len(pooled), 0))
         return totals(cases)

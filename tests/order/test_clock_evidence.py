@@ -81,7 +81,7 @@ def test_a_clock_is_found_behind_replicas_and_they_are_not_blamed_for_it(offset_
     )
     off, shared = causes(calls(*((gate, cart) for gate in replicas_)))
     assert re.match(
-        r"the clock of cart-1 \(cart\) is about [23][.\d]* s .* machines of gate", off.message
+        r"the clock of cart \(cart-1\) is about [23][.\d]* s .* machines of gate", off.message
     )
     assert shared.code == "skew.shared_name"
     cart.offset_ns = 0

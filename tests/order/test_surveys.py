@@ -64,7 +64,7 @@ def facts(identity, same_clock):
     known, clocks = resolution_ns(identity), clocks_of(identity, same_clock)
     return [
         *(known, suspected_ns(identity, known), on_devices(identity)),
-        *(np.array(each)[clocks.of] for each in clocks[1:]),
+        *(np.array(each)[clocks.of] for each in clocks[1:4]),
     ]
 
 

@@ -69,7 +69,7 @@ def test_what_was_left_out_is_known(tmp_path):
     assert [error.path for error in recording.left_out] == [str(torn)]
     for name, check in CHECKS.items():
         merged = Judgement.merged(name, [check.judge(recording)] * 2)
-        assert verdict_of(merged) is spanproof.Verdict.UNKNOWN, name
+        assert verdict_of(merged, set()) is spanproof.Verdict.UNKNOWN, name
 
 
 def test_settings_that_lie_there_are_for_checks_alone(tmp_path, monkeypatch):

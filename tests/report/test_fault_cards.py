@@ -9,17 +9,16 @@ import tomllib
 import msgspec
 import pytest
 from tests.support import samples
-from tests.support.faults import describe
+from tests.support.faults import describe, describe_report
 from tests.support.paths import OURS
 from tests.support.shop_runs import RECORDED
 
 import spanproof
 from spanproof.findings import Severity
-from spanproof.report.viewer import findings
-from spanproof.report.viewer.documents.findings import Findings, SketchBar, SketchGap
-from spanproof.report.viewer.faults import layout
-from spanproof.report.viewer.faults.spans import Span
-from spanproof.report.viewer.findings import describe_findings
+from spanproof.page import findings
+from spanproof.page.documents.findings import Findings, SketchBar, SketchGap
+from spanproof.page.faults import layout
+from spanproof.page.faults.spans import Span
 
 MS = 10**6
 FAILED = {"status": {"code": 2, "message": "no such host"}}
@@ -70,7 +69,7 @@ ROUNDED = (span(1, "web", (10.648, 20.3)), span(2, "db", (10, 15.7), 1))
 
 def test_the_cause_opens_the_page_with_its_picture_and_what_it_explains():
     page = show(*late_clock()).document
-    assert page.title.startswith("Passed with warnings: the clock of db-1")
+    assert page.title.startswith("Passed with warnings: the clock of db (db-1)")
     (card,) = page.cards
     assert (page.tone, card.advice.split()[0]) == ("warning", "synchronise")
     assert read(card.sketches[0]) == ["parent op1", "child op2"]
@@ -85,7 +84,7 @@ def test_each_of_two_clocks_has_its_own_consequences(is_stored):
     report = spanproof.check({"resourceSpans": spans}, only=CHECKS)
     assert json.dumps(dataclasses.asdict(report.findings[0]))
     page = (
-        describe_findings(pickle.loads(pickle.dumps(report))) if is_stored else show(*spans)
+        describe_report(pickle.loads(pickle.dumps(report))) if is_stored else show(*spans)
     ).document
     assert {
         card.culprit.service: (
@@ -106,7 +105,7 @@ def test_a_note_is_green_and_the_title_names_what_failed():
 def test_an_error_is_drawn_from_its_root():
     above = (span(n, "web", (n + 0.1, 20 - n), n - 1) for n in range(1, 9))
     page = show(*above, span(9, "cart", (9.1, 10), 8, **FAILED)).document
-    assert (page.tone, page.title) == ("warning", "1 span in cart fails")
+    assert (page.tone, page.title) == ("warning", "Handled errors in cart")
     (sketch,) = page.cards[0].sketches
     assert read(sketch) == ["op1", "… 4 spans in between", "op6", "op7", "op8", "op9"]
     assert [bar.failed for line in sketch.lines for bar in line.bars] == [False] * 4 + [True]
@@ -137,16 +136,16 @@ def test_a_deadlock_has_its_wait_graph_on_its_card():
 
 def test_a_cause_of_a_cause_holds_both():
     edge, cycle, missing, _ = samples.FINDINGS
-    edge = dataclasses.replace(edge, explained_by=cycle.code)
-    cycle = dataclasses.replace(cycle, explained_by=missing.code)
+    edge = dataclasses.replace(edge, explained_by=cycle.code, cause=2)
+    cycle = dataclasses.replace(cycle, explained_by=missing.code, cause=0)
     report = dataclasses.replace(samples.report(), findings=(missing, edge, cycle), counts={})
-    (card,) = describe_findings(report).document.cards
+    (card,) = describe_report(report).document.cards
     assert [one.code for one in card.explains] == [edge.code, cycle.code]
 
 
 def test_what_the_outcome_does_not_cover_is_named():
     report = dataclasses.replace(samples.report(), ignored={"a.b": 1_200}, known={"c.d": 3})
-    page = describe_findings(report).document
+    page = describe_report(report).document
     banner = " ".join(f"{one.word} {one.text}" for one in page.caveats)
     assert "unknown structure: 3 spans were dropped by the SDK" in banner
     assert "left out 1 part of the input could not be read" in banner
@@ -158,8 +157,9 @@ def test_what_a_limit_cuts_is_named(monkeypatch):
     monkeypatch.setattr(findings, "MARKED_MAX", 4)
     monkeypatch.setattr(findings, "CARDS_MAX", 2)
     orphans = (span(n, "web", (1.1, 2.1), 99, n) for n in (11, 12, 13))
-    page, marks, _locations = show(*failing(range(5)), *orphans, limit=2)
-    orphan, origin = page.cards
+    described = show(*failing(range(5)), *orphans, limit=2)
+    page, marks = described.document, described.marks
+    origin, orphan = page.cards
     assert "1 unlisted finding" in orphan.timeline.note
     assert (sum(origin.timeline.counts), len(marks)) == (5, 3)
     assert "2 of the 5 cases" in origin.timeline.note
@@ -188,10 +188,10 @@ def test_hostile_names_stay_text_and_can_be_ignored(tmp_path, service, is_named)
     spans = (span(9, service, (1.1, 2.1), 77, 9, name=samples.HOSTILE, **FAILED), *failing([5]))
     described, file = show(*spans), tmp_path / "spanproof.toml"
     assert not re.search(r"(?<!\\)\\(x1b|x7f|x00|u202e)", repr(described))
-    orphan, origin, other = described.document.cards
+    origin, other, orphan = described.document.cards
     for card, left in (
         (orphan, [origin, other]),
-        (origin, [orphan, other] if is_named else [orphan]),
+        (origin, [other, orphan] if is_named else [orphan]),
     ):
         file.write_text(card.ignore, "utf-8")
         assert [one.id for one in show(*spans, names=str(file)).document.cards] == [

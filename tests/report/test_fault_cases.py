@@ -15,7 +15,6 @@ from spanproof.findings.histogram import BINS_MAX, STEPS_NS, add_histograms, cou
 from spanproof.recording import Recording
 from spanproof.report.assembly import assemble
 from spanproof.report.judging import apply_plan, judge
-from spanproof.report.viewer.faults.grouping import Witness
 
 COUNTS = ("waiting", "roots", "storms", "requests", "gaps", "calls", "spans")  # keys of evidence
 
@@ -32,10 +31,10 @@ def test_histograms_of_parts_add_up_to_the_shortest_steps_that_fit(seed):
     assert whole.subtract(parts[0]).subtract(parts[1]).counts == parts[2].count_by(step)
 
 
-def list_witnesses(recording):
+def list_findings(recording):
     plan = replace(plan_of(only="pattern,propagation,status,convention"), thresholds=LOW)
     report, findings = assemble(plan, judge(plan, apply_plan(plan, recording)))
-    return list(map(Witness, report.findings, findings))
+    return list(zip(report.findings, findings, strict=True))
 
 
 @pytest.mark.parametrize(
@@ -44,14 +43,16 @@ def list_witnesses(recording):
 def test_cases_agree_with_the_evidence_and_with_those_of_parts(seed):
     table = RequestWorld(seed).table
     recording = Recording(table, names=False)
-    whole = list_witnesses(recording)
+    whole = list_findings(recording)
     assert whole
-    for one, in_part in zip(whole, list_witnesses(in_parts(table, 3)), strict=True):
-        cases, evidence = one.cases, one.named.evidence
+    for (one, found), (_named, in_part) in zip(
+        whole, list_findings(in_parts(table, 3)), strict=True
+    ):
+        cases, evidence = found.cases, one.evidence
         spans = np.concatenate([columns.span for columns in cases.columns])
         assert cases.n == spans.size == in_part.cases.n
         assert one.positions[one.culprit] in spans
-        if one.named.code != "propagation.leaked":
+        if one.code != "propagation.leaked":
             assert cases.n == next(evidence[key] for key in COUNTS if key in evidence)
         assert cases.count_times() == count_times(recording.requests.start[spans])
         if evidence.get("how") != "call":
@@ -62,7 +63,9 @@ def test_each_repeated_query_and_each_lost_span_is_marked_in_its_own_trace():
     recording = Recording(RECORDED / "demo.jsonl.gz", names=False)
     rows = recording.spans.spans.select(["trace_id", "span_id", "name"]).to_pylist()
     names = {(row["trace_id"].hex(), row["span_id"].hex()): row["name"] for row in rows}
-    document, marks, locations = describe(recording.spans, only="pattern,propagation")
+    document, marks, locations = vars(
+        describe(recording.spans, only="pattern,propagation")
+    ).values()
     marked = Counter(
         (mark.flag, names[trace, mark.span_ids[0]]) for trace, own in marks.items() for mark in own
     )

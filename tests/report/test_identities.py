@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 
 import pytest
+from tests.support.faults import describe_report
 from tests.support.loop_worlds import AUTHOR, COVER, loop, storms
 
 import spanproof
 from spanproof.report import json_report, sarif
 from spanproof.report.known import baseline_of
-from spanproof.report.viewer.findings import describe_findings
 
 
 def check(world, **options):
@@ -78,7 +78,7 @@ def test_every_report_has_the_source_line_of_every_finding():
     lines = {f"app/views.py:{len(statement)}" for statement in (AUTHOR, COVER)}
     for text in (report.text(), report.text(every=True), report.markdown()):
         assert [text.count(line) for line in lines] == [1, 1]
-    assert {card.location for card in describe_findings(report).document.cards} == lines
+    assert {card.location for card in describe_report(report).document.cards} == lines
     located = (one["location"] for one in json_report.content(report)["findings"])
     assert {f"{one['path']}:{one['line']}" for one in located} == lines
 

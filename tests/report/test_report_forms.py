@@ -62,6 +62,7 @@ def test_json_says_exactly_the_interface() -> None:
         "code": "causality.reversed_edge",
         "check": "causality",
         "severity": "warning",
+        "harm": "broken_trace",
         "message": "cart · GetCart starts 21 µs before its parent frontend · cart.GetCart",
         "identity": "2e776bddfa39dbcc",
         "trace_id": samples.CHECKOUT,

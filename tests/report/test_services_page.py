@@ -11,11 +11,11 @@ from tests.support.queries import NOW, id_of, join, make_span
 from tests.support.stored import SECOND, SHOP
 
 from spanproof import Recording
-from spanproof.report.viewer.documents.findings import Location
-from spanproof.report.viewer.documents.services import Services
-from spanproof.report.viewer.figures import write_rate
-from spanproof.report.viewer.graph import NARROW, WIDE
-from spanproof.report.viewer.services import describe_services
+from spanproof.page.documents.findings import Location
+from spanproof.page.documents.services import Services
+from spanproof.page.figures import write_rate
+from spanproof.page.graph import NARROW, WIDE
+from spanproof.page.services import describe_services
 from spanproof.topics.speed.critical import traffic
 from spanproof.topics.speed.critical.overview import analyse_overview
 from spanproof.vocabulary.otlp import SpanKind

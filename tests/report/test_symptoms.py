@@ -17,7 +17,7 @@ AMOUNTS = "3 spans, 1 trace, 1 service"
 
 def refused(callee="cart"):
     world = Script()
-    entry = world.add(WEB, "GET /", SERVER, 0, 900)
+    entry = world.add(WEB, "GET /", SERVER, 0, 900, error="")
     for at in (1, 300):
         world.add(WEB, "GET", CLIENT, at, 5, entry, asks(f"{callee}/x", None), error="ECONNREFUSED")
     return world
@@ -30,7 +30,8 @@ def first_line(world, **options):
 def test_failed_calls_lead_and_the_verdict_stays():
     report = spanproof.check(refused().table)
     assert (
-        first_line(refused()) == f"2 calls to cart fail; the trace data is consistent ({AMOUNTS})"
+        first_line(refused())
+        == f"1 request fails in calls to cart; the trace data is consistent ({AMOUNTS})"
     )
     assert report.verdict is Verdict.HOLDS
     assert read_documents(report.html()).findings.tone == "warning"
@@ -38,11 +39,12 @@ def test_failed_calls_lead_and_the_verdict_stays():
 
 def test_the_data_is_called_consistent_only_if_that_was_checked():
     assert (
-        first_line(refused(), only="status") == f"2 calls to cart fail; no check failed ({AMOUNTS})"
+        first_line(refused(), only="status")
+        == f"1 request fails in calls to cart; no check failed ({AMOUNTS})"
     )
     world = refused()
     del world.spans[0]
-    assert first_line(world).startswith("2 calls to cart fail; 1 warning (")
+    assert first_line(world).startswith("2 of 2 requests fail in calls to cart; 1 warning (")
     assert "consistent" not in first_line(world, ignore="structure")
 
 
@@ -54,7 +56,7 @@ def test_a_warning_about_requests_comes_before_a_note_on_rounding():
         call = world.add(WEB, "GET", CLIENT, at, 9, entry, asks("node/x", 503))
         world.add(node, "GET /x", SERVER, at, 8, call)
     codes = [finding.code for finding in spanproof.check(world.table).findings]
-    assert codes[:2] == ["pattern.retry_storm", "skew.rounded"]
+    assert codes[:3] == ["pattern.retry_storm", "status.origin", "skew.rounded"]
 
 
 def test_a_failed_check_leads():
@@ -68,12 +70,14 @@ def test_what_is_ignored_or_known_never_leads(tmp_path):
     assert first_line(refused(), baseline=known) == f"passed: no new findings in {AMOUNTS}"
 
 
-def test_failures_that_are_not_listed_make_the_count_a_lower_bound():
+def test_a_request_that_fails_for_two_reasons_counts_once():
     world = refused()
-    world.spans += refused("mail").spans[1:2]
-    world.spans[-1].id = b"12345678"
-    assert first_line(world, only="status").startswith("3 calls fail, 2 of them to cart; ")
-    assert first_line(world, only="status", limit=1).startswith("at least 3 calls fail, 2 of")
+    world.add(
+        WEB, "GET", CLIENT, 400, 5, world.spans[0], asks("mail/x", None), error="ECONNREFUSED"
+    )
+    assert first_line(world, only="status").startswith(
+        "1 request fails in calls to cart and mail; "
+    )
 
 
 def test_an_unmarked_500_is_an_origin_and_a_cancelled_callee_is_none():

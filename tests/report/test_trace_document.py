@@ -23,8 +23,8 @@ from tests.support.viewer import (
 
 import spanproof
 from spanproof.order.names import Names
+from spanproof.page.trace import excerpt, texts
 from spanproof.report import html
-from spanproof.report.viewer.trace import excerpt, texts
 
 
 def describe(spans, logs=()):

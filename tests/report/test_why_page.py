@@ -26,11 +26,11 @@ from spanproof.diagnosis.why.model import (
     Symptom,
 )
 from spanproof.drawing.layers import Edge, Size, arrange
-from spanproof.report.viewer.documents.why import Why
-from spanproof.report.viewer.figures import percent
-from spanproof.report.viewer.graph import NARROW, WIDE
-from spanproof.report.viewer.why import ROWS_MAX, describe_why
-from spanproof.report.viewer.why_graph import rank_calls
+from spanproof.page.documents.why import Why
+from spanproof.page.figures import percent
+from spanproof.page.graph import NARROW, WIDE
+from spanproof.page.why import ROWS_MAX, describe_why
+from spanproof.page.why_graph import rank_calls
 
 MS = 10**6
 START = 1_772_373_900 * 10**9

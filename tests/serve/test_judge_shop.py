@@ -8,7 +8,6 @@ from tests.support.judged_store import judged_store, make_options, read_shop_req
 from tests.support.shop_runs import RECORDED
 
 import spanproof
-from spanproof.report.known import services
 from spanproof.serve.judge import window
 from spanproof.serve.judge.contributions import identify_fault
 
@@ -37,7 +36,7 @@ def assert_agrees(directory, runs, beat):
             (identify_fault(one), one.code) for one in expected
         )
         assert {(one.code, name) for one in store.findings for name in one.services} == {
-            (one.code, name) for one in expected for name in services(one)
+            (one.code, name) for one in expected for name in one.services
         }
         causes = {identify_fault(one): one.code for one in expected if not one.explained_by}
         assert sorted(store.announced) == sorted(causes.values())

@@ -10,9 +10,9 @@ from tests.support.stored import SECOND, SHOP, list_requests, make_store, receiv
 from tests.support.stores import Request as Stored
 
 from spanproof import Recording
-from spanproof.report.viewer.documents.findings import Location
-from spanproof.report.viewer.documents.services import Services
-from spanproof.report.viewer.services import describe_services
+from spanproof.page.documents.findings import Location
+from spanproof.page.documents.services import Services
+from spanproof.page.services import describe_services
 from spanproof.serve.views.services import sample as services_sample
 from spanproof.serve.views.services.route import ServicesRoute
 from spanproof.serve.views.services.summary import answer_question

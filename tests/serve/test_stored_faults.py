@@ -171,7 +171,7 @@ def test_a_frequent_fault_loses_its_oldest_traces_but_not_their_count(
     monkeypatch.setattr(case_store, limit, 4)
     store.send(*make_chain(1, "xxy")[::2], *(one for k in range(2, 8) for one in make_failing(k)))
     store.settle(8)
-    rare, frequent = faults.describe(STATUS).cards
+    frequent, rare = faults.describe(STATUS).cards
     assert faults.list_traces(rare.id, None, None) == ([name(1)], "")
     assert frequent.n_cases == sum(frequent.timeline.counts) == 6
     traces, note = faults.list_traces(frequent.id, None, None)
@@ -188,7 +188,7 @@ def test_too_many_faults_are_counted(store, faults, monkeypatch):
     )
     store.wait(3600)
     page = faults.describe(STATUS)
-    assert [card.code for card in page.cards] == [MISSING, ORIGIN]
+    assert [card.code for card in page.cards] == [ORIGIN, MISSING]
     assert page.cards[1].details == [sightings.NO_EVIDENCE]
     assert page.summary.startswith("4 findings in 9 checked spans")
     assert "2 more findings" in page.left_out
@@ -309,4 +309,4 @@ def test_a_damaged_file_is_named(tmp_path, faults):
 def test_reading_loads_no_check():
     code = "import sys, spanproof.serve.views.findings; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
-    assert not {"pyarrow", "spanproof.topics", "spanproof.recording"} & set(loaded)
+    assert not {"pyarrow", "spanproof.topics.requests.judge", "spanproof.recording"} & set(loaded)

@@ -21,10 +21,11 @@ def test_failed_calls_lead_unless_they_are_old_or_there_is_an_error():
     report = spanproof.check(ROOT / "examples/shop/recorded/demo.jsonl.gz", draw="html")
     cards = {card.code: card for card in report.documents.findings.cards}
     lost, failed = cards["propagation.lost"], cards["status.origin"]
-    assert describe(lost, failed).title == failed.message
-    assert describe(lost, failed).summary.startswith("2 findings in 9 checked spans. ")
+    assert describe(failed, lost).title == failed.message
+    assert describe(failed, lost).summary.startswith("2 findings in 9 checked spans. ")
     assert describe(replace(lost, severity="error"), failed).title == lost.message
-    assert describe(lost, replace(failed, last_seen_us=1)).title == lost.message
+    assert describe(replace(failed, last_seen_us=1), lost).title == lost.message
+    assert describe(replace(failed, harm="minor")).tone == "passed"
 
 
 def test_an_incomplete_import_is_no_pass():

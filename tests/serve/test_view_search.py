@@ -11,7 +11,7 @@ from tests.support.queries import NOW, id_of, join, make_span, open_store
 
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
-from spanproof.report.viewer.services import describe_services
+from spanproof.page.services import describe_services
 from spanproof.serve.api.parameters import read_view_search
 from spanproof.serve.views.search import batches as search_batches
 from spanproof.serve.views.search import route as search

@@ -6,7 +6,7 @@ from tests.support.queries import NOW, id_of, join, make_span, open_store
 
 import spanproof
 from spanproof.errors import UsageError
-from spanproof.report.viewer.documents.trace import Traces
+from spanproof.page.documents.trace import Traces
 from spanproof.serve.views import trace
 from spanproof.serve.web import Request
 from spanproof.serve.why.task import Task

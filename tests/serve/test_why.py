@@ -15,7 +15,7 @@ from spanproof.cli import main
 from spanproof.findings.durations import moment
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.store.reader import StoreReader
-from spanproof.report.viewer.standalone import content_policy
+from spanproof.page.standalone import content_policy
 from spanproof.report.why.run import why
 from spanproof.serve.api.parameters import read_comparison
 from spanproof.serve.web import Request

@@ -4,11 +4,15 @@ that try to escape from every form of the report."""
 
 from __future__ import annotations
 
+import dataclasses
+
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
 from spanproof.findings import Verdict
+from spanproof.findings.faults import NamedFinding
 from spanproof.findings.spans import SpanLine
 from spanproof.recording.inputs import Input
-from spanproof.report.model import CheckResult, NamedFinding, Report
+from spanproof.report.fingerprints import subject
+from spanproof.report.model import CheckResult, Report
 from spanproof.topics.registry import CODES
 
 T0 = 1_700_000_000_000_000_000
@@ -58,14 +62,16 @@ def bar(span: SpanLine, depth: int, *, missing: bool = False, error: bool = Fals
 def told(
     code: str, message: str, trace: str, spans: tuple[SpanLine, ...], **evidence: object
 ) -> NamedFinding:
-    return NamedFinding(
+    finding = NamedFinding(
         code=code,
         severity=CODES[code].severity,
         message=message,
         trace_id=trace,
         spans=spans,
         evidence=evidence,
+        about=CODES[code],
     )
+    return dataclasses.replace(finding, key=subject(finding))
 
 
 FINDINGS = (

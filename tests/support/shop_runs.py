@@ -26,9 +26,9 @@ OF_REQUESTS = {  # fault: (the finding's code, what its message says)
     "small-pool": ("pattern.queue", r"catalogue · ask supplier .*2 at a time"),
 }
 NAMED = OF_REQUESTS | {
-    "clock": ("skew.explained", r"clock of cart-1 .* behind"),
-    "time-zone": ("skew.explained", r"clock of checkout-1 .* ahead.*time zone"),
-    "clock-set": ("skew.impossible", r"step of the clock of web-1"),
+    "clock": ("skew.explained", r"clock of cart \(cart-1\) .* behind"),
+    "time-zone": ("skew.explained", r"clock of checkout \(checkout-1\) .* ahead.*time zone"),
+    "clock-set": ("skew.impossible", r"step of the clock of web \(web-1\)"),
     "crash": ("status.origin", r"cart.*refused"),
     "lost": ("consistency.linearizable", r"^orders .*enq\(ben-1\)"),
     "doubled": ("consistency.linearizable", r"^orders .*deq\(\) = ben-2.*deq\(\) = ben-2"),

@@ -8,7 +8,7 @@ from tests.support.browser import settle
 from tests.support.paths import ROOT
 
 import spanproof
-from spanproof.report.viewer.documents.embedded import Embedded
+from spanproof.page.documents.embedded import Embedded
 
 AXE = ROOT / "node_modules/axe-core/axe.min.js"
 T0 = 1_700_000_000_000_123_456

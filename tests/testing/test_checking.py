@@ -34,7 +34,7 @@ def test_the_marker_fails_exactly_the_faulty_tests_even_without_the_sdk(tmp_path
             "test_rule_by_name": SECRETS,
             "test_wrong[positional]": ["only keyword arguments"],
             "test_wrong[name]": ["did you mean fail_on?"],
-            "test_wrong[severity]": ["choose from note, warning, error"],
+            "test_wrong[severity]": ["choose from error, warning, bug, note"],
             "test_wrong[type]": ["only cannot be 3"],
             "test_wrong[code]": ["did you mean pattern.n_plus_one?"],
             "test_wrong[check]": ["failure: spanproof: "],

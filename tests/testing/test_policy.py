@@ -26,7 +26,7 @@ def choose(root, *markers, fail_on=None):
 
 def test_the_defaults_suit_tests(tmp_path):
     policy = choose(tmp_path)
-    assert (policy.plan.fail_on, policy.fails_on_n_plus_one) == (Severity.WARNING, True)
+    assert (policy.plan.gate.severity, policy.fails_on_n_plus_one) == (Severity.WARNING, True)
     assert policy.plan.thresholds[MANY] == 5
     assert policy.plan.known.codes == {"convention.unknown_service"}
     assert not choose(tmp_path, {"only": "convention.unknown_service"}).plan.known.codes
@@ -45,9 +45,9 @@ def test_the_closest_choice_wins(tmp_path, file, prefix):
         "thresholds = {n-plus-one-many = 12}\n"
     )
     policy = choose(root)
-    assert (policy.plan.fail_on, policy.fails_on_n_plus_one) == (Severity.ERROR, False)
+    assert (policy.plan.gate.severity, policy.fails_on_n_plus_one) == (Severity.ERROR, False)
     assert policy.plan.thresholds[MANY] == 12
     assert "pattern.gap" in policy.plan.known.codes
-    assert choose(root, fail_on="note").plan.fail_on is Severity.NOTE
+    assert choose(root, fail_on="note").plan.gate.severity is Severity.NOTE
     markers = {}, {"fail_on": Severity.WARNING}, {"fail_on": "error"}
-    assert choose(root, *markers, fail_on="note").plan.fail_on is Severity.WARNING
+    assert choose(root, *markers, fail_on="note").plan.gate.severity is Severity.WARNING

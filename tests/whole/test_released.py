@@ -15,7 +15,7 @@ from tests.support.transcript import TRANSCRIPT, Folder
 
 import spanproof
 from spanproof.recording import Options
-from spanproof.report.released_wording import restore_wording
+from spanproof.report.fingerprints import restore_wording
 from spanproof.report.schema import schema
 from spanproof.scale.options import ScalingOptions
 

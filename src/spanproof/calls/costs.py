@@ -9,7 +9,9 @@ import numpy as np
 
 from spanproof.arrays import Int32, Mask
 from spanproof.calls.requests import Requests, subtree_maxima
+from spanproof.calls.routes import name_requests
 from spanproof.table.grouping import mask_of, rows_where
+from spanproof.vocabulary.habits import LONG_POLL
 
 if TYPE_CHECKING:  # critical paths are loaded only where a pattern is found
     from spanproof.calls.trees import Calls
@@ -39,6 +41,16 @@ def are_on_critical_path(requests: Requests, rows: Int32) -> Mask:
 def are_idle(requests: Requests, rows: Int32) -> Mask:
     """For these rows: whether they only wait for a client, a message or a stream."""
     return requests.remember(_find_idle)[rows] if rows.size else np.zeros(0, np.bool_)
+
+
+def are_long_polls(requests: Requests, rows: Int32) -> Mask:
+    """For these rows: whether their names or routes say that they wait by design."""
+    if not rows.size:
+        return np.zeros(0, np.bool_)
+    by_route = (
+        name_requests(requests, rows).only(requests.is_served[rows]).matches(LONG_POLL.search)
+    )
+    return by_route | requests.attributes.name.take(rows).matches(LONG_POLL.search)
 
 
 def _find_local_calls(requests: Requests) -> Calls:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from functools import cached_property
 from typing import Any, Final
 
@@ -18,6 +19,7 @@ from spanproof.table.texts import MASK, Style
 from spanproof.vocabulary.attributes import SDK_LANGUAGE
 
 SENTENCE_ROOM: Final = 130  # characters of a statement in a finding
+_INDEX: Final = re.compile(r"(?<=[A-Za-z_]\.)\d+(?=\.[A-Za-z_])|(?<=\w\[)\d+(?=\])")
 _ANCESTORS_MAX: Final = 50  # in which a source line is looked for
 
 
@@ -60,13 +62,28 @@ class Operation:
 
     @property
     def name(self) -> str:
-        """Its name without ids."""
-        return self._requests.masked_name.at(self._rows[0]).replace(MASK, "{id}")
+        """Its name without ids and without the indexes of lists, as in `books.42.author`."""
+        return _INDEX.sub(
+            "{id}", self._requests.masked_name.at(self._rows[0]).replace(MASK, "{id}")
+        )
 
     @cached_property
     def request(self) -> str:
         """The name of its request: usually the method and the route."""
         return name_requests(self._requests, self._rows).at(0)
+
+    @property
+    def aliases(self) -> frozenset[tuple[str, ...]]:
+        """Its key within its route, and its name: what rules know a span by."""
+        return frozenset({self.in_route, self.by_name})
+
+    @property
+    def in_route(self) -> tuple[str, ...]:
+        return "key", self.service, self.request, self.key
+
+    @property
+    def by_name(self) -> tuple[str, ...]:
+        return "name", self.service, self.name, str(self._requests.kind[self._rows[0]])
 
     @property
     def source(self) -> SourceLine | None:

@@ -21,6 +21,22 @@ _REASONS: Final = {
     "no route": ("no route to host", "ehostunreach", "network is unreachable"),
     "unavailable": ("no connection established", "no healthy upstream", "grpc status 14"),
 }  # fmt: skip
+_WORD_START: Final = re.compile(r"(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
+_SPLIT: Final = {  # the signs that are several words of a class's name
+    "nameresolution": "name resolution", "unknownhost": "unknown host",
+    "connectionrefused": "connection refused", "connectionreset": "connection reset",
+    "remotedisconnected": "remote disconnected",
+}  # fmt: skip
+_SIGNS: Final = {
+    why: re.compile(
+        rf"(?<![^\W_])(?:{'|'.join((*signs, *map(_SPLIT.get, signs, signs)))})(?![^\W_])"
+    )
+    for why, signs in _REASONS.items()
+}
+_FILE: Final = re.compile(
+    r"(?i)(?<![\w.-])[\w.-]{1,200}\.(?:txt|csv|json|xml|ya?ml|html?|pdf|docx?|xlsx?|png|jpe?g|gif|svg|webp"
+    r"|ico|mp[34]|zip|gz|tar|log|tmp|parquet|css|js)(?![\w(.])"
+)
 _PARTICULAR: Final = re.compile(r"[\d/]")
 _HOST: Final = re.compile(
     r"(?:[a-z][a-z\d+.-]{0,15}://)?(?:[^/@]*@)?(\[[^\]/]*\]|[^/:?#]*)(:\d+)?", re.IGNORECASE
@@ -33,6 +49,12 @@ _NUMBER: Final = re.compile(r"(?<![^\W_])(?:[\da-f-]{16,}|\d+)(?![^\W_])", re.IG
 
 def reason_of(message: str) -> str:
     """Why a call did not reach its callee, or "" where the message does not say that."""
+    text = _WORD_START.sub(" ", message[:_READ_MAX]).lower()
+    return next((why for why, signs in _SIGNS.items() if signs.search(text)), "")
+
+
+def released_reason_of(message: str) -> str:
+    """The same as fingerprints have it: the signs may stand within other words."""
     text = message[:_READ_MAX].lower()
     return next((why for why, signs in _REASONS.items() if any(s in text for s in signs)), "")
 
@@ -44,6 +66,11 @@ def without_particulars(message: str) -> str:
         "#" if _PARTICULAR.search(word) and not _STATUS.fullmatch(f"{before} {word}") else word
         for before, word in zip(["code", *words], words, strict=False)
     )
+
+
+def without_files(message: str) -> str:
+    """Without the names of documents, such as `report.pdf`."""
+    return _FILE.sub("#", message[:_READ_MAX])
 
 
 def without_numbers(operation: str) -> str:

@@ -14,7 +14,6 @@ its parent's request whatever its resource: some tracers file it under the servi
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Hashable
 from functools import cached_property
 from typing import Any, Final, TypeVar
@@ -33,6 +32,7 @@ from spanproof.table.identity import NO_PARENT, Identity
 from spanproof.table.resources import same_resource
 from spanproof.table.texts import Style, Texts
 from spanproof.vocabulary.calls import SCOPE_KEYS
+from spanproof.vocabulary.habits import SCHEDULES
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS
 
@@ -40,8 +40,6 @@ T = TypeVar("T")
 _DURATION_MAX_NS: Final = 2**55  # over a year: a wrong time, which products must not overflow on
 _LAYERS_MAX: Final = 4  # passes that look for second layers
 _WRAPPER_NS: Final = 2 * MS  # by which a wrapper may outlast its call; or by a tenth
-# The CLIENT spans of Temporal's SDKs, which await no answer.
-SCHEDULES: Final = re.compile(r"(?:Start|Signal)(?:Child)?(?:Workflow|Activity)\w*:")
 
 
 def find_tops(parent: Int32) -> tuple[Int32, Int32]:
@@ -169,6 +167,10 @@ class Requests(Timeline):
     @property
     def entry(self) -> Int32:
         return self._entries[1]
+
+    def list_entries(self) -> Int32:
+        """Their rows. The spans of spanproof's own runtime begin no request."""
+        return rows_where((self.local_parent < 0) & self.ordinary)
 
     @cached_property
     def is_served(self) -> Mask:

@@ -28,7 +28,7 @@ _TRACES: Final = {
     "serve": Brief(
         "--data --http --max-size --webhook",
         "spanproof serve",
-        "spanproof serve --fail-on warning -o report.html -- pytest",
+        "spanproof serve --fail-on bug -o report.html -- pytest",
         "spanproof serve --http 0.0.0.0:4318 --token-file token.txt",
     ),
     "why": Brief(

@@ -95,10 +95,16 @@ def _serve(args: argparse.Namespace) -> int:
     def warn(sentence: str) -> None:
         printer.print(sys.stderr, _format_warning(sentence))
 
+    minor: set[str] = set()
+
     def announce(finding: StoredFinding) -> None:
-        if webhook:
+        """A fault comes again if it was minor at first, and is no longer."""
+        if webhook and finding.fingerprint not in minor:
             webhook.send(finding)
-        printer.print(sys.stdout, f"{time.strftime('%H:%M:%S')} {format_line(finding)}\n")
+        if finding.harm == "minor":
+            minor.add(finding.fingerprint)
+        else:
+            printer.print(sys.stdout, f"{time.strftime('%H:%M:%S')} {format_line(finding)}\n")
 
     with ExitStack() as stack:
         stack.callback(printer.close)

@@ -1,4 +1,4 @@
-"""Causes first: which findings account for which, across checks, and their order.
+"""Which findings account for which, across checks, and their order: worst first.
 
 A judge says what its findings explain where that is part of its proof. What only two checks
 know together is joined here, from the evidence of listed findings.
@@ -12,8 +12,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
-from spanproof.findings import Finding, Judgement, Severity
+from spanproof.findings import Finding, Judgement
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.harm import Standing
+from spanproof.findings.verdicts import find_harm
 from spanproof.topics.registry import BUILT_IN, Registry
 
 _ORIGIN: Final = "status.origin"
@@ -23,6 +25,12 @@ _STALLS: Final = {
     "channel": ("channel.stalled", "channel.starved_receiver", "channel.abandoned_sender"),
     "actor": ("actor.ask_cycle",),
 }
+_EFFECTS: Final = {  # each with its possible causes, the best first
+    "pattern.gap": ("pattern.n_plus_one", "pattern.queue"),
+    "pattern.queue": ("pattern.n_plus_one",),
+    "status.mismatch": ("pattern.abandoned_work",),
+    _ORIGIN: ("pattern.abandoned_work",),  # only timeouts that fail no request
+}
 _AFTER_NS: Final = 60 * 10**9  # calls that begin to fail later have another cause
 
 Join = tuple[int, list[int]]
@@ -30,7 +38,7 @@ Join = tuple[int, list[int]]
 
 
 class Folded(NamedTuple):
-    """Listed findings, causes first; and code → cause's code → findings explained, listed or
+    """Listed findings, worst first; and code → cause's code → findings explained, listed or
     not."""
 
     findings: list[Finding]
@@ -46,11 +54,7 @@ def fold_causes(judgements: Sequence[Judgement], registry: Registry = BUILT_IN) 
         for code in each.explains.keys() & counts.keys():
             explained[code].update({c: n for c, n in each.explains[code].items() if c in counts})
         if each.causes:
-            keys = ((f.code, f.rows, str(f.evidence.get("edge", ""))) for f in findings)
-            findings = [
-                replace(f, explained_by=cause) if cause in counts else f
-                for f, cause in zip(findings, list(map(each.causes.get, keys)), strict=True)
-            ]
+            findings = _link_causes(findings, each, counts)
     findings = [
         replace(f, explains={c: n for c, n in f.explains.items() if c in counts})
         if f.explains
@@ -73,34 +77,63 @@ def fold_causes(judgements: Sequence[Judgement], registry: Registry = BUILT_IN) 
     return Folded(_sort(findings, registry), {code: dict(n) for code, n in explained.items() if n})
 
 
+def _link_causes(
+    findings: list[Finding], judgement: Judgement, counts: dict[str, int]
+) -> list[Finding]:
+    """With the causes that this judgement states, as far as their codes are counted."""
+    keys = [(f.code, f.rows, str(f.evidence.get("edge", ""))) for f in findings]
+    places = {key: at for at, key in enumerate(keys) if key[0] in judgement.counts}
+    return [
+        replace(finding, explained_by=cause[0], cause=places.get(cause))
+        if (cause := judgement.causes.get(key)) and cause[0] in counts
+        else finding
+        for finding, key in zip(findings, keys, strict=True)
+    ]
+
+
 def _sort(findings: list[Finding], registry: Registry) -> list[Finding]:
-    """By rank, with each `cause` as an index into the result."""
-    order = sorted(range(len(findings)), key=lambda at: _rank(findings[at], registry))
-    moved = {at: nth for nth, at in enumerate(order) if findings[at].explains}
-    ranked = (findings[at] for at in order)
-    return [f if f.cause is None else replace(f, cause=moved[f.cause]) for f in ranked]
+    """Worst first, and effects last, each with the harm of its cause and that one's new index.
 
-
-def _rank(finding: Finding, registry: Registry) -> tuple[bool, bool, bool, int]:
-    """Errors, then causes, then the rest by severity; what is explained comes last.
-
-    A warning about requests counts as a cause: no note on rounded times may stand before it.
+    Findings that stand equal keep their order, but those of one code stay together.
     """
-    row = registry.about(finding.code)
-    cause = bool(finding.explains or row.cause or (row.symptom and row.severity > Severity.NOTE))
-    return (
-        bool(finding.explained_by),
-        finding.severity < Severity.ERROR,
-        not cause,
-        -finding.severity,
+    standings = [_find_standing(finding, registry) for finding in findings]
+    first: dict[tuple[object, ...], int] = {}
+    ranks = [
+        (*(key := (bool(f.explained_by), standing)), first.setdefault((*key, f.code), at), at)
+        for at, (f, standing) in enumerate(zip(findings, standings, strict=True))
+    ]
+    order = [rank[-1] for rank in sorted(ranks)]
+    moved = {at: nth for nth, at in enumerate(order)}
+
+    def relink(finding: Finding) -> Finding:
+        if (root := finding.cause) is None:
+            return finding
+        cause = moved[root]
+        while (above := findings[root].cause) is not None:
+            root = above
+        return replace(
+            finding,
+            cause=cause,
+            impact=finding.impact._replace(harm=standings[root].harm, is_rare=False),
+        )
+
+    return [relink(findings[at]) for at in order]
+
+
+def _find_standing(finding: Finding, registry: Registry) -> Standing:
+    about, impact = registry.about(finding.code), finding.impact
+    harm, is_cause = (
+        find_harm(finding.severity, about, impact),
+        bool(finding.explains or about.cause),
     )
+    return Standing.of(harm, impact.cost_ns, finding.severity, is_cause=is_cause)
 
 
 def _joined(findings: list[Finding]) -> Iterator[Join]:
     places: dict[str, list[int]] = {}
     for at, finding in enumerate(findings):
         places.setdefault(finding.code, []).append(at)
-    for join in (_cycles, _steps, _deadlocks, _stalls, _resets):
+    for join in (_cycles, _steps, _deadlocks, _stalls, _resets, _effects):
         yield from join(findings, places)
 
 
@@ -165,6 +198,18 @@ def _stalls(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[J
     for how, codes in _STALLS.items():
         there = [at for at in seen if findings[at].evidence["waits"][0]["how"] == how]
         yield from ((places[code][0], there) for code in codes if code in places)
+
+
+def _effects(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:
+    """Findings about requests that share an operation with a finding that says more about it."""
+    for effect, causes in _EFFECTS.items():
+        for code in causes if effect in places else ():
+            owners = {
+                n: at for at in reversed(places.get(code, ())) for n in findings[at].operations
+            }
+            for at in places[effect]:
+                if shared := [owners[name] for name in findings[at].operations if name in owners]:
+                    yield min(shared), [at]
 
 
 def _resets(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:

@@ -1,5 +1,6 @@
 """Verdicts and findings as data, and safe formatting of times, counts and untrusted text."""
 
+from spanproof.findings.harm import Harm
 from spanproof.findings.verdicts import (
     FINDINGS_MAX,
     ROWS_MAX,
@@ -10,4 +11,13 @@ from spanproof.findings.verdicts import (
     Verdict,
 )
 
-__all__ = ["FINDINGS_MAX", "ROWS_MAX", "Code", "Finding", "Judgement", "Severity", "Verdict"]
+__all__ = [
+    "FINDINGS_MAX",
+    "ROWS_MAX",
+    "Code",
+    "Finding",
+    "Harm",
+    "Judgement",
+    "Severity",
+    "Verdict",
+]

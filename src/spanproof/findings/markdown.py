@@ -18,7 +18,7 @@ BYTES_MAX: Final = 60_000  # a comment may have 65,536 characters, and a job sum
 _TEXT_MAX: Final = 1000
 _LETTERS: Final = r"[^\W_]+(?:['’-][^\W_]+)*"
 _NUMBER: Final = r"\d+(?:[.,]\d+)*%?"
-_PLAIN: Final = re.compile(rf"""[("]?(?:{_LETTERS}|{_NUMBER}|N\+1|[·…×→])[)"]?[.,;:?]?""")
+_PLAIN: Final = re.compile(rf"""[("]?(?:{_LETTERS}|{_NUMBER}|N\+1|[·…×→%])[)"]?[.,;:?]?""")
 _REFERENCE: Final = re.compile(r"[0-9a-f]{7}|[^\W_]-\d|www\.", re.IGNORECASE)  # commits, GH-12
 _LIST_ITEM: Final = re.compile(r"\d+[.)]")
 

@@ -10,9 +10,10 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, IntEnum
-from typing import Any, Final, NamedTuple, cast
+from typing import Any, Final, Literal, NamedTuple, cast
 
 from spanproof.findings.cases import Cases
+from spanproof.findings.harm import Harm, Impact
 from spanproof.findings.spans import NamedSpan, SourceLine
 
 FINDINGS_MAX: Final = 100  # listed of one code, unless all are asked for
@@ -78,9 +79,17 @@ class Finding:
     - `identity`: internal; the same, where it tells more problems apart than `subject` does.
     - `source`: internal; the line to fix, if that is not the first one that its spans name.
     - `series`: internal; if it joins several statements or routes, a finding for each.
+    - `impact`: internal; what decides its harm. A check lists its minor findings last.
+    - `services`: internal; those at fault, if its spans do not show that.
+    - `calls`: internal; pairs of caller and callee at fault, if its spans do not show them.
+    - `place`: internal; where it happens, for the first line of a report.
+    - `culprit`: internal; the index of the span at fault, if not the first of `services`.
+    - `roles`: internal; a word for each span, where their times do not show the point.
+    - `operations`: internal; names of what its spans do. A cause and its effect share one.
+    - `is_of_worst_case`: internal; whether the figures in its message hold only for its example.
     - `rank`: internal; orders the findings of a check when those of several parts are merged.
     - `cases`: internal; all cases, if `rows` is only an example.
-    - `cause`: internal; the index of its cause among a report's findings, if two checks showed it.
+    - `cause`: internal; the index of its cause among a report's findings, if that is listed.
     """
 
     code: str
@@ -96,6 +105,14 @@ class Finding:
     identity: str = field(default="", repr=False)
     source: SourceLine | None = field(default=None, repr=False)
     series: tuple[Finding, ...] = field(default=(), repr=False)
+    impact: Impact = field(default=Impact(), repr=False)
+    services: tuple[str, ...] = field(default=(), repr=False)
+    calls: tuple[tuple[str, str], ...] = field(default=(), repr=False)
+    place: str = field(default="", repr=False)
+    culprit: int | None = field(default=None, repr=False)
+    roles: tuple[str, ...] = field(default=(), repr=False)
+    operations: frozenset[tuple[str, ...]] = field(default=frozenset(), repr=False)
+    is_of_worst_case: bool = field(default=False, repr=False)
     rank: tuple[Any, ...] = field(default=(), compare=False, repr=False)
     cases: Cases | None = field(default=None, compare=False, repr=False)
     cause: int | None = field(default=None, compare=False, repr=False)
@@ -137,6 +154,15 @@ class Code(NamedTuple):
     - `symptom`: leads the first line of a report that passed, with `{}` for a service.
     - `cause`: internal; its findings are listed before others, unless those are errors.
     - `undecided`: internal; why its check has no answer while it has a finding of this code.
+    - `harm`: internal; by default, a warning is damage and a note is hygiene.
+    - `flag`: internal; the word or two at its spans, by default the second half of the code.
+    - `picture`: internal; what its card draws. "conflict" reads the evidence's `constraints` or
+      `early_ns`, "orphans" its `parent_span_id` and `children`, and "lanes" its `gap_ns`.
+    - `live`: internal; for a server, whether late spans can refute it ("refutable"), traces under
+      way can resolve it ("unsettled"), or a correct sender causes it ("expected").
+    - `absence`: internal; if it only says that a span is not there, what is counted, and what a
+      window assumes of that.
+    - `is_case_of_cause`: internal; whether it adds a case to the fault that explains it.
     """
 
     severity: Severity
@@ -147,10 +173,27 @@ class Code(NamedTuple):
     cause: bool = False
     undecided: str = ""
     symptom: str = ""
+    harm: Harm | None = None
+    flag: str = ""
+    picture: Literal["spans", "lanes", "path", "conflict", "orphans"] = "spans"
+    live: Literal["", "refutable", "unsettled", "expected"] = ""
+    absence: tuple[str, str] | None = None
+    is_case_of_cause: bool = False
+
+
+def find_harm(severity: Severity, about: Code, impact: Impact) -> Harm:
+    """What the finding states, or else what its code does."""
+    if impact.is_rare:
+        return Harm.MINOR
+    if impact.harm:
+        return impact.harm
+    if severity is Severity.ERROR:
+        return Harm.ERROR
+    return about.harm or (Harm.DAMAGE if severity is Severity.WARNING else Harm.HYGIENE)
 
 
 CauseKey = tuple[str, tuple[int, ...], str]
-"""A finding of another check: its code, its `rows`, and its evidence's `edge` or ""."""
+"""A finding: its code, its `rows`, and its evidence's `edge` or ""."""
 
 UNLISTED: Final = Code(Severity.WARNING, "", "", "")
 
@@ -168,7 +211,7 @@ class Judgement:
     - `check`, `counts`: its name, and the exact number of findings by code. They are filled in.
     - `properties`: internal; a judgement for each property, if each has its own verdict.
     - `explains`, `causes`: internal; for codes of other checks, how many findings each of its
-      codes accounts for, and that code for each listed finding.
+      codes accounts for, and the cause of each listed finding.
     - `spans`: internal; the spans that findings refer to, by position.
     """
 
@@ -182,7 +225,7 @@ class Judgement:
     assumed: tuple[str, ...] = ()  # what it took for granted, each with what changes it
     properties: tuple[Judgement, ...] = ()
     explains: dict[str, dict[str, int]] = field(default_factory=dict)
-    causes: dict[CauseKey, str] = field(default_factory=dict, repr=False)
+    causes: dict[CauseKey, CauseKey] = field(default_factory=dict, repr=False)
     spans: dict[int, NamedSpan] = field(default_factory=dict, repr=False)
 
     @staticmethod
@@ -219,7 +262,7 @@ class Judgement:
             covered=total(part.covered for part in parts),
             figures=total(part.figures for part in parts),
             explains=total(part.explains for part in parts),
-            causes={key: code for part in parts for key, code in part.causes.items()},
+            causes={key: cause for part in parts for key, cause in part.causes.items()},
             spans={row: span for part in parts for row, span in part.spans.items()},
             lacking="; ".join(dict.fromkeys(reasons)),
             missing=tuple(dict.fromkeys(name for part in parts for name in part.missing)),

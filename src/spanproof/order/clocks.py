@@ -1,8 +1,9 @@
 """Which spans were timed by one clock, as far as they and their resources tell.
 
 Too many domains only weaken what can be said; one too few would make it false. So equal
-names are one clock, and different names two, unless a span says that its parent is of its
-own process. A bare service name is one clock only by assumption. Source: docs/clocks.md.
+names are one clock, and different names two, unless their resources share another attribute
+of the host, or a span says that its parent is of its own process.
+A bare service name is one clock only by assumption. Source: docs/clocks.md.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from spanproof.order.devices import (
     rank_visitor,
     visitors,
 )
+from spanproof.order.hosts import Host, list_hosts, pair_hosts
 from spanproof.table.identity import Identity
 from spanproof.table.part import Survey
 from spanproof.table.resources import same_resource
@@ -40,12 +42,18 @@ class Clocks(NamedTuple):
     names    all different
     assumed  bool[domains]  named by a service alone, or a device: it may be several clocks
     device   bool[domains]  a visitor's browser or phone; these stand last
+    aliases  the other names of domains that were joined, each with its domain
     """
 
     of: Int32
     names: list[str]
     assumed: Mask
     device: Mask
+    aliases: tuple[tuple[str, int], ...] = ()
+
+    def number_names(self) -> dict[str, int]:
+        """The domain of every name that a user may give."""
+        return {name: number for number, name in enumerate(self.names)} | dict(self.aliases)
 
 
 def clocks_of(identity: Identity, same_clock: Sequence[Sequence[str]] = ()) -> Clocks:
@@ -56,8 +64,9 @@ def clocks_of(identity: Identity, same_clock: Sequence[Sequence[str]] = ()) -> C
     with the address and the process id where they are recorded: by the bare value where no
     other domain has it, else with more. A device has a domain for each session, or trace.
     Domains of a parent and a child of one process (the child's flags say so) are one, named
-    as the first of them; so are those that a group of `same_clock` names, named as it stands
-    there. Raises UsageError for a name that no domain has. O(resources + spans).
+    as the first of them; so are those of one host (hosts.py), and those that a group
+    of `same_clock` names, named as it stands there.
+    Raises UsageError for a name that no domain has. O(resources + spans).
 
     Every part of an input has all domains of the whole that are no devices, with the same numbers.
     It accepts any name in `same_clock` that a device of another part could have.
@@ -68,12 +77,15 @@ def clocks_of(identity: Identity, same_clock: Sequence[Sequence[str]] = ()) -> C
         clocks = _keep(clocks, np.bincount(clocks.of, minlength=len(clocks.names)) > 0)
         child = _find_local_children(identity, clocks.of)
         ends = np.stack([clocks.of[identity.parent[child]], clocks.of[child]], axis=1)
-        clocks = _merged(clocks, np.unique(ends, axis=0) if child.size else ends)
+        hosts = _number_hosts(clocks, ranks, list_hosts(identity))
+        clocks = _merged(
+            clocks, np.concatenate([np.unique(ends, axis=0) if child.size else ends, hosts])
+        )
     else:
         clocks = _of_part(identity, [name for group in same_clock for name in group])
     if not same_clock:
         return clocks
-    numbers = {name: number for number, name in enumerate(clocks.names)}
+    numbers = clocks.number_names()
     pairs = []
     for group in same_clock:
         members = [domain_number(numbers, name) for name in group]
@@ -255,6 +267,16 @@ def _find_local_children(identity: Identity, domain: Integers) -> Int64:
     return child[domain[identity.parent[child]] != domain[child]]
 
 
+def _number_hosts(clocks: Clocks, ranks: _Ranks, hosts: Iterable[Host]) -> Int64:
+    """int64[m, 2]: the domains that are one host."""
+    names, numbers = sorted(ranks, key=ranks.__getitem__), clocks.number_names()
+    own = {
+        name[:2]: numbers.get(text, -1) for name, text in zip(names, _names_of(names), strict=True)
+    }
+    pairs = np.array([[own[a], own[b]] for a, b in pair_hosts(hosts)], np.int64).reshape(-1, 2)
+    return pairs[(pairs >= 0).all(axis=1)]
+
+
 def _merged(clocks: Clocks, pairs: Integers, *, first_named: bool = False) -> Clocks:
     """Domains joined by pairs are one: the lowest number of them names it (of devices, the best
     name), or with `first_named` the first of a pair. Union by number, path halving."""
@@ -284,9 +306,10 @@ def _merged(clocks: Clocks, pairs: Integers, *, first_named: bool = False) -> Cl
     renumber = {old: new for new, old in enumerate(kept)}
     codes = np.array([renumber[old] for old in roots], np.int32)
     named_ones = np.bincount(codes, ~clocks.assumed, len(kept))
-    return Clocks(
-        codes[clocks.of], [title[old] for old in kept], named_ones == 0, clocks.device[kept]
-    )
+    titles = [title[old] for old in kept]
+    numbered = ((name, int(codes[old])) for name, old in clocks.number_names().items())
+    aliases = tuple((name, new) for name, new in numbered if name != titles[new])
+    return Clocks(codes[clocks.of], titles, named_ones == 0, clocks.device[kept], aliases)
 
 
 # -- parts of an input
@@ -312,10 +335,12 @@ class _Seen(NamedTuple):
     ranks: _Ranks
     timers: frozenset[_Timer]
     joined: frozenset[tuple[_Timer, _Timer]]
+    hosts: frozenset[Host]
 
     def plus(self, other: _Seen) -> _Seen:
         ranks = {name: min(r, self.ranks.get(name, r)) for name, r in other.ranks.items()}
-        return _Seen(self.ranks | ranks, self.timers | other.timers, self.joined | other.joined)
+        sets = self.timers | other.timers, self.joined | other.joined, self.hosts | other.hosts
+        return _Seen(self.ranks | ranks, *sets)
 
 
 def _survey(identity: Identity) -> _Seen:
@@ -342,7 +367,7 @@ def _survey(identity: Identity) -> _Seen:
     ends = np.stack([timer[identity.parent[child]], timer[child]], axis=1)
     child = child[np.unique(ends, axis=0, return_index=True)[1]]
     joined = ((describe(identity.parent[row]), describe(row)) for row in child)
-    return _Seen(ranks, frozenset(timers), frozenset(joined))
+    return _Seen(ranks, frozenset(timers), frozenset(joined), list_hosts(identity))
 
 
 CLOCK_NAMES: Final = Survey("names of clocks", _survey, _Seen.plus)
@@ -367,4 +392,5 @@ def _of_part(identity: Identity, wanted: list[str]) -> Clocks:
         [numbers[timer.device if timer.is_device(serving) else timer.name] for timer in pair]
         for pair in seen.joined
     ]
-    return _merged(clocks, np.array(pairs, np.int64).reshape(-1, 2))
+    hosts = _number_hosts(clocks, seen.ranks, seen.hosts)
+    return _merged(clocks, np.concatenate([np.array(pairs, np.int64).reshape(-1, 2), hosts]))

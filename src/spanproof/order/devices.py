@@ -16,21 +16,19 @@ import numpy as np
 
 from spanproof.arrays import Int32, Mask
 from spanproof.order import recorded
+from spanproof.order.hosts import HOST_KEYS
 from spanproof.table import Table, views
 from spanproof.table.identity import Identity
 from spanproof.table.part import Survey
 from spanproof.vocabulary.attributes import (
-    CLOCK_DOMAIN,
     DEVICE,
     SDK_LANGUAGE,
-    SERVICE_INSTANCE_ID,
     SERVICE_NAME,
     VISITOR,
 )
 from spanproof.vocabulary.otlp import SpanKind
 
 _BROWSER_SDK: Final = "webjs"
-_HOSTS: Final = tuple(key for key in CLOCK_DOMAIN if key != SERVICE_INSTANCE_ID)
 # OpenTelemetry's document-load instrumentation, and Sentry's and Elastic's names for the same.
 _PAGE_LOADS: Final = ("documentLoad", "documentFetch", "pageload", "page-load")
 
@@ -79,7 +77,7 @@ def find_signs(identity: Identity) -> tuple[Mask, Mask]:
         if values:
             found |= codes >= 0
     if found.any():
-        hosts = zip(*(table.attribute("resources", key) for key in _HOSTS), strict=True)
+        hosts = zip(*(table.attribute("resources", key) for key in HOST_KEYS), strict=True)
         found &= ~np.array([*map(any, hosts)], np.bool_)[identity.resource]
     sure = browser[identity.resource] if browser.any() else np.zeros(len(table), np.bool_)
     own, texts = recorded.texts(table, SDK_LANGUAGE)  # Zipkin knows no resources

@@ -21,6 +21,7 @@ from spanproof.table.facts import started
 from spanproof.table.identity import Identity
 from spanproof.table.resources import same_resource
 from spanproof.table.schema import TIME_MAX
+from spanproof.table.texts import Texts
 from spanproof.table.views import code_of
 from spanproof.vocabulary.concurrency import (
     MESSAGING_OPERATION,
@@ -28,6 +29,7 @@ from spanproof.vocabulary.concurrency import (
     MESSAGING_OPERATION_OLD,
     WAITING_FOR_LINKS,
 )
+from spanproof.vocabulary.habits import BACKDATED
 from spanproof.vocabulary.otlp import SpanKind
 
 _ASKING: Final = ("receive", "poll")
@@ -111,10 +113,12 @@ def _receiving(table: Table, rows: Int32) -> Mask:
 def dated_back(identity: Identity, parent: Int32, child: Int32) -> Mask:
     """bool[m]: children that learn of their parent while they run, and may start before it.
 
-    A page load below the span that served the page, and a receive below the send.
+    A page load below the span that served the page, a receive below the send, and a span that its
+    instrumentation is known to backdate.
     """
     table = identity.table
     found = page_loads(identity, parent, child)
+    found |= Texts(*table.codes("spans", "name")).take(child).matches(BACKDATED.match)
     sends = table.numbers("spans", "kind") == SpanKind.PRODUCER
     if sends.any():
         sent = np.flatnonzero(sends[parent])

@@ -8,12 +8,15 @@ from dataclasses import replace
 from functools import partial
 
 from spanproof.diagnosis.causes import fold_causes
-from spanproof.findings import Finding, Judgement, Verdict
+from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
+from spanproof.findings.faults import NamedFinding
+from spanproof.findings.harm import RARE_REQUESTS, Rate, Receiver
 from spanproof.findings.spans import NamedSpan
+from spanproof.report.fingerprints import subject
 from spanproof.report.judging import Judged
-from spanproof.report.model import NamedFinding, Report
+from spanproof.report.model import Report
 from spanproof.report.plan import Plan
-from spanproof.report.results import result_of, severity_of
+from spanproof.report.results import find_failing, result_of
 from spanproof.topics.registry import Registry
 
 
@@ -21,25 +24,21 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
     """(the report, its findings with their spans' positions)."""
     judgements: Sequence[Judgement] = judged.judgements
     spans = {position: span for each in judgements for position, span in each.spans.items()}
-    name = partial(_name, spans, plan.registry, with_input=len(judged.inputs) > 1)
+    name = partial(_name, spans, judged.requests, plan.registry, with_input=len(judged.inputs) > 1)
+    has_many = judged.requests.total() >= plan.thresholds[RARE_REQUESTS]
+    judgements = [_mark_minor(each, can_be_rare=has_many) for each in judgements]
     left_out: dict[str, Counter[str]] = {"ignored": Counter(), "known": Counter()}
     if any(plan.known):
         judgements = _leave_out_known(judgements, plan, name, left_out)
     findings, explained = fold_causes(judgements, plan.registry)
     counts = {code: n for each in judgements for code, n in each.counts.items()}
-    severity = {
-        code: severity_of(each, code, plan.registry) for each in judgements for code in each.counts
-    }
-    at_most = {
-        code: max(severity[cause] for cause in by)
-        for code, by in explained.items()
-        if sum(by.values()) >= counts[code]
-    }
+    failing = find_failing(judgements, explained, plan.gate, plan.registry)
     results = tuple(
-        result_of(one, plan.fail_on, at_most, plan.registry)
+        result_of(one, failing, plan.registry)
         for each in judgements
         for one in each.properties or [each]
     )
+    named = tuple(map(name, findings))
     report = Report(
         verdict=Verdict.of([result.verdict for result in results]),
         inputs=judged.inputs,
@@ -47,16 +46,42 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         checks=results,
         counts=counts,
         figures={k: v for judgement in judgements for k, v in judgement.figures.items()},
-        findings=tuple(map(name, findings)),
+        findings=named,
+        cases={
+            (one.code, one.key, f.rows): f.cases
+            for one, f in zip(named, findings, strict=True)
+            if f.cases
+        },
         explained=explained,
         ignored=dict(left_out["ignored"]),
         known=dict(left_out["known"]),
         n_traces=judged.n_traces,
         n_services=judged.n_services,
-        fail_on=plan.fail_on,
+        fail_on=plan.gate.severity,
+        spares_minor=plan.gate.spares_minor,
+        later_codes=plan.gate.later_codes,
+        requests=dict(judged.requests),
+        hides_minor=has_many and not plan.gate.counts_minor,
         registry=Registry(tuple(replace(c, find=None, concerns=None) for c in plan.registry.own)),
     )
     return report, drop_own_evidence(findings, plan.registry)
+
+
+def _mark_minor(judgement: Judgement, *, can_be_rare: bool) -> Judgement:
+    """A minor finding is a note, and comes last. Only all parts together show what is rare."""
+
+    def mark(finding: Finding) -> Finding:
+        impact, n_cases = finding.impact, finding.cases.n if finding.cases else 1
+        if can_be_rare and n_cases < impact.rare_below:
+            impact = impact._replace(is_rare=True)
+        elif impact.harm is not Harm.MINOR:
+            return finding
+        return replace(finding, severity=Severity.NOTE, impact=impact)
+
+    def is_minor(finding: Finding) -> bool:
+        return finding.impact.is_rare or finding.impact.harm is Harm.MINOR
+
+    return replace(judgement, findings=tuple(sorted(map(mark, judgement.findings), key=is_minor)))
 
 
 def drop_own_evidence(findings: list[Finding], registry: Registry) -> list[Finding]:
@@ -67,7 +92,12 @@ def drop_own_evidence(findings: list[Finding], registry: Registry) -> list[Findi
 
 
 def _name(
-    spans: Mapping[int, NamedSpan], registry: Registry, finding: Finding, *, with_input: bool
+    spans: Mapping[int, NamedSpan],
+    requests: Mapping[Receiver, int],
+    registry: Registry,
+    finding: Finding,
+    *,
+    with_input: bool,
 ) -> NamedFinding:
     own, evidence = [spans[position] for position in finding.rows], dict(finding.evidence)
     if path := own[0].input if with_input and own else "":
@@ -75,7 +105,16 @@ def _name(
     stacks = {span.line.span_id: list(span.stack) for span in own if span.stack}
     if stacks and (check := registry.check_of(finding.code)) and check.stacks:
         evidence["stacks"] = stacks
-    return NamedFinding(
+    impact, blamed = (
+        finding.impact,
+        (k for k, s in enumerate(own) if s.line.service in finding.services),
+    )
+    culprit = next(blamed, 0) if finding.culprit is None else finding.culprit
+    series = (
+        replace(one, impact=one.impact._replace(harm=impact.harm, is_rare=impact.is_rare))
+        for one in finding.series
+    )
+    named = NamedFinding(
         code=finding.code,
         severity=finding.severity,
         message=finding.message,
@@ -88,14 +127,28 @@ def _name(
         explained_by=finding.explained_by,
         subject=finding.subject,
         identity=finding.identity,
-        series=tuple(_name(spans, registry, one, with_input=with_input) for one in finding.series),
+        series=tuple(
+            _name(spans, requests, registry, one, with_input=with_input) for one in series
+        ),
+        key=finding.identity or finding.subject,
+        about=registry.about(finding.code),
+        is_own=registry.is_own(finding.code),
+        impact=impact,
+        rate=Rate.of(dict(impact.requests), requests) if impact.requests else None,
+        blamed=finding.services,
+        calls=finding.calls,
+        place=finding.place,
+        culprit=min(culprit, max(len(own) - 1, 0)),
+        roles=finding.roles,
+        is_of_worst_case=finding.is_of_worst_case,
+        positions=finding.rows,
         trace_ids=tuple(span.trace_id for span in own),
         n_cases=finding.cases.n if finding.cases else 1,
         cause=finding.cause,
         source=finding.source or next((span.source for span in own if span.source), None),
         input=path,
-        own_code=registry.about(finding.code) if registry.is_own(finding.code) else None,
     )
+    return named if named.key else replace(named, key=subject(named))
 
 
 def _leave_out_known(
@@ -106,7 +159,7 @@ def _leave_out_known(
 ) -> list[Judgement]:
     """Without the findings that are ignored or known, which are counted in `left_out`.
 
-    What a code explains goes with its last finding.
+    An effect goes with its cause; if it may be unlisted, with the last finding of that code.
     """
     findings, explained = fold_causes(judgements, plan.registry)
     left = Counter({code: n for each in judgements for code, n in each.counts.items()})
@@ -114,23 +167,36 @@ def _leave_out_known(
     partly_known: dict[tuple[object, ...], Finding] = {}
     for code in plan.known.codes & left.keys():
         left_out["ignored"][code], left[code], why_gone[code] = left[code], 0, "ignored"
-    for finding in (f for f in findings if f.code in looked_at and not f.explained_by):
+    why_at = {at: "ignored" for at, f in enumerate(findings) if f.code in plan.known.codes}
+    for at, finding in enumerate(findings):
+        if finding.code not in looked_at or finding.explained_by:
+            continue
         named = name(finding)
-        why = "ignored" if plan.known.ignores(named) else "known" if plan.known.knows(named) else ""
-        if why:
-            gone.add(_key(finding))
-            left_out[why][finding.code] += 1
-            left[finding.code] -= 1
-            why_gone[finding.code] = why
+        if plan.known.ignores(named) or plan.known.knows(named):
+            why_at[at] = "ignored" if plan.known.ignores(named) else "known"
         elif (known := [*map(plan.known.knows, named.series)]) and any(known):
             new = (one for one, is_known in zip(finding.series, known, strict=True) if not is_known)
             partly_known[_key(finding)] = _keep_series(finding, tuple(new))
-    for code, by in explained.items():
-        for cause, n in by.items():
-            if not left[cause] and left[code] >= n:
-                left_out[why_gone.setdefault(code, why_gone.get(cause, "ignored"))][code] += n
+    counted = {code for each in judgements for code in each.explains}  # also where not listed
+    for at, finding in enumerate(findings):
+        cause = at
+        while cause not in why_at and (above := findings[cause].cause) is not None:
+            cause = above
+        if cause in why_at and left[finding.code] and (cause == at or finding.code not in counted):
+            gone.add(_key(finding))
+            left_out[why_at[cause]][finding.code] += 1
+            left[finding.code] -= 1
+            why_gone[finding.code] = why_at[cause]
+    for code in counted & explained.keys():
+        for by, n in explained[code].items():
+            if not left[by] and left[code] >= n:
+                left_out[why_gone.setdefault(code, why_gone.get(by, "ignored"))][code] += n
                 left[code] -= n
-    gone |= {_key(f) for f in findings if f.explained_by and not left[f.explained_by]}
+    gone |= {
+        _key(f)
+        for f in findings
+        if f.code in counted and f.explained_by and not left[f.explained_by]
+    }
 
     def keep_rest(judgement: Judgement) -> Judgement:
         kept = (

@@ -1,36 +1,43 @@
-"""Findings by code, causes first: the order in which every form tells them."""
+"""A report's faults in paragraphs, and its first line: what every form of it shows."""
 
 from __future__ import annotations
 
+import sys
+from collections import Counter
 from typing import Any, Final, NamedTuple
 
-from spanproof.findings import Code, Severity, Verdict
+from spanproof.findings import Code, Harm, Severity, Verdict
 from spanproof.findings.durations import plural
+from spanproof.findings.faults import Fault, NamedFinding, write_help
+from spanproof.findings.harm import Impact
 from spanproof.findings.printable import printable
-from spanproof.report.known import subject
-from spanproof.report.model import CheckResult, NamedFinding, Report
+from spanproof.findings.verdicts import find_harm
+from spanproof.report.model import CheckResult, Report
 from spanproof.report.results import counted
-from spanproof.report.symptoms import is_symptom, symptom
+from spanproof.report.symptoms import describe_symptoms
 
 _HEADLINE_MAX: Final = 200
 _NAMED_MAX: Final = 2  # undecided properties in a headline
-_SYMPTOMS_MAX: Final = 4
 _OF_REQUESTS: Final = ("propagation", "pattern")
 _OF_TRACE_DATA: Final = {"causality", "structure", "skew"}
 
 
 class Group(NamedTuple):
-    """One code with what the report holds of it; `n` is exact, `findings` may be fewer.
+    """Faults of one code and harm that follow each other in a report, or effects of one code.
 
-    `explained_by`: the code of their cause, or "" for those that stand by themselves.
+    `n` findings are counted, and `findings` may be fewer. `explained_by` is the code of their
+    cause, or "". A short report has room for `n_shown` of the faults.
     """
 
     code: str
     about: Code
     severity: Severity
+    harm: Harm
     n: int
     findings: tuple[NamedFinding, ...]
+    faults: tuple[Fault, ...] = ()
     explained_by: str = ""
+    n_shown: int = 0
 
     @property
     def n_left_out(self) -> int:
@@ -38,40 +45,93 @@ class Group(NamedTuple):
 
     @property
     def is_symptom(self) -> bool:
-        return is_symptom(self.code, self.about)
+        return bool(self.about.symptom) and self.harm is not Harm.MINOR
 
 
-def groups(report: Report) -> list[Group]:
-    """Every code that was found, in the order of its first finding; what is explained comes last.
+def groups(report: Report, n_shown_max: int = sys.maxsize) -> list[Group]:
+    """All that was found, worst first; what is explained comes last.
 
-    Properties of a protocol come in the order in which they broke: the first is often the cause.
+    Once a code has `n_shown_max` faults, its further faults join its last group. Unlisted findings
+    do so too.
     """
-    told: dict[tuple[str, str], list[NamedFinding]] = {}
-    for finding in report.findings:
-        told.setdefault((finding.code, finding.explained_by), []).append(finding)
-    n = {(code, cause): many for code, by in report.explained.items() for cause, many in by.items()}
+    runs: list[list[Fault]] = []
+    last: dict[tuple[str, bool], list[Fault]] = {}
+    n_before, n_faults = [], Counter[tuple[str, bool]]()
+    for fault in report.faults:
+        harm = fault.example.harm
+        run = last.get(key := (fault.example.code, harm is Harm.MINOR))
+        follows = run and run is runs[-1] and run[0].example.harm is harm
+        if not run or not (follows or n_faults[key] >= n_shown_max):
+            runs.append(run := [])
+            n_before.append(n_faults[key])
+        last[key] = run
+        run.append(fault)
+        n_faults[key] += 1
+    found = [
+        _make_group(report, run[0].example.code, [f for fault in run for f in fault.own])._replace(
+            faults=tuple(run), n_shown=n_shown_max - n
+        )
+        for run, n in zip(runs, n_before, strict=True)
+    ]
+    effects: dict[tuple[str, str], list[NamedFinding]] = {}
+    for finding in (one for one in report.findings if one.explained_by):
+        effects.setdefault((finding.code, finding.explained_by), []).append(finding)
+    found += (_make_group(report, code, own, cause) for (code, cause), own in effects.items())
+    found = _add_unlisted(report, found)
+    return sorted(found, key=lambda group: (bool(group.explained_by), group.harm))
+
+
+def _make_group(report: Report, code: str, findings: list[NamedFinding], cause: str = "") -> Group:
+    about = report.registry.about(code)
+    severity = max((finding.severity for finding in findings), default=about.severity)
+    harm = findings[0].harm if findings else find_harm(severity, about, Impact())
+    return Group(code, about, severity, harm, len(findings), tuple(findings), explained_by=cause)
+
+
+def _add_unlisted(report: Report, found: list[Group]) -> list[Group]:
+    n = Counter(
+        {(code, cause): n for code, by in report.explained.items() for cause, n in by.items()}
+    )
     for code, many in report.counts.items():
         n[code, ""] = many - sum(report.explained.get(code, {}).values())
-    found = []
-    for code, cause in dict.fromkeys([*told, *(key for key, many in n.items() if many > 0)]):
-        row, findings = report.registry.about(code), tuple(told.get((code, cause), ()))
-        severity = max((f.severity for f in findings), default=row.severity)
-        many = max(n.get((code, cause), 0), len(findings))
-        found.append(Group(code, row, severity, many, findings, cause))
-    return sorted(found, key=lambda g: (bool(g.explained_by), g.severity < Severity.ERROR))
+    last = {}
+    for at, group in enumerate(found):
+        n[group.code, group.explained_by] -= group.n
+        last[group.code, group.explained_by] = at
+    for (code, cause), n_unlisted in (+n).items():
+        if (code, cause) not in last:
+            found.append(_make_group(report, code, [], cause)._replace(n=n_unlisted))
+        else:
+            at = last[code, cause]
+            found[at] = found[at]._replace(n=found[at].n + n_unlisted)
+    return found
 
 
-def causes(report: Report) -> list[Group]:
-    """The groups that nothing explains: what a reader has to look at."""
-    return [group for group in groups(report) if not group.explained_by]
+def causes(report: Report, n_shown_max: int = sys.maxsize) -> list[Group]:
+    """The groups that nothing explains, with the minor ones."""
+    return [group for group in groups(report, n_shown_max) if not group.explained_by]
 
 
-def alike(group: Group) -> list[tuple[NamedFinding, int]]:
-    """Its findings by the services and operations that they concern: the first, and how many."""
-    found: dict[str, list[NamedFinding]] = {}
-    for finding in group.findings:
-        found.setdefault(finding.identity or subject(finding), []).append(finding)
-    return [(findings[0], len(findings)) for findings in found.values()]
+def choose_shown(report: Report, n_shown_max: int) -> list[Group]:
+    """What a reader has to look at."""
+    hidden = Harm.MINOR if report.hides_minor else None
+    return [group for group in causes(report, n_shown_max) if group.harm is not hidden]
+
+
+def count_minor(report: Report) -> str:
+    """ "3 minor findings (pattern.gap, skew.rounded)", if the short forms hide any."""
+    minor = [group for group in causes(report) if group.harm is Harm.MINOR]
+    if not (minor and report.hides_minor):
+        return ""
+    codes = ", ".join(sorted({printable(group.code) for group in minor}))
+    return f"{plural(sum(group.n for group in minor), 'minor finding')} ({codes})"
+
+
+def name_later_codes(report: Report) -> str:
+    """The codes that would fail a check if the baseline were not older than they are."""
+    gate = report.gate._replace(later_codes=frozenset())
+    later = (group for group in causes(report) if group.code in report.gate.later_codes)
+    return ", ".join(sorted({g.code for g in later if gate.stops(g.code, g.severity, g.harm)}))
 
 
 def heading(group: Group) -> str:
@@ -83,18 +143,15 @@ def heading(group: Group) -> str:
 
 def advice(group: Group) -> str:
     """What to do, to stand after "help:"."""
-    todo = group.about.todo
-    own = group.findings[0].advice if group.findings else ""
-    one_sentence = ". " not in todo
-    return own or todo[:1].lower() + (todo[1:].removesuffix(".") if one_sentence else todo[1:])
+    return write_help(group.about, group.findings[0].advice if group.findings else "")
 
 
 def severities(report: Report) -> list[tuple[Severity, int]]:
-    """How many unexplained findings of each severity, worst first; those without any are left
-    out."""
+    """How many unexplained findings each severity has, worst first; minor ones if they fail."""
     n = dict.fromkeys(reversed(Severity), 0)
     for group in causes(report):
-        n[group.severity] += group.n
+        if group.harm is not Harm.MINOR or report.gate.counts_minor:
+            n[group.severity] += group.n
     return [(severity, total) for severity, total in n.items() if total]
 
 
@@ -113,7 +170,8 @@ def headline(report: Report) -> str:
     found = [plural(n, severity.label) for severity, n in grave or every]
     summary = _amounts(report)
     if not found:
-        summary = f"no {'new ' * bool(report.known)}findings in {summary}"
+        amount = "only minor" if report.faults else "no new" if report.known else "no"
+        summary = f"{amount} findings in {summary}"
     elif report.verdict is not Verdict.HOLDS:
         summary = f"{' and '.join(found)} in {summary}"
     unanswered = [printable(r.check) for r in report.checks if r.verdict is Verdict.UNKNOWN]
@@ -135,18 +193,19 @@ def headline(report: Report) -> str:
 
 def symptoms(report: Report) -> str:
     """What happened to the system, if that is to lead: "failed" and "unknown" lead themselves."""
-    found = [group for group in causes(report) if group.is_symptom]
-    if report.verdict is not Verdict.HOLDS or not found:
-        return ""
-    named = [symptom(g.code, g.about, g.findings, g.n_left_out) for g in found[:_SYMPTOMS_MAX]]
-    return "; ".join(named) + ("; …" if len(found) > _SYMPTOMS_MAX else "")
+    is_passed = report.verdict is Verdict.HOLDS
+    return describe_symptoms(report.faults, report.requests) if is_passed else ""
 
 
 def first_line(report: Report) -> tuple[str, str]:
     """(what leads the report, the rest of that line)."""
-    if not (lead := symptoms(report)):
-        return outcome(report), f": {headline(report)}"
-    return lead, f"; {beside_symptoms(report)}"
+    if lead := symptoms(report):
+        return lead, f"; {beside_symptoms(report)}"
+    gate = report.gate
+    failing = [f for f in report.faults if gate.stops(f.example.code, f.severity, f.example.harm)]
+    has_error = any(fault.severity is Severity.ERROR for fault in failing)
+    harm = "" if has_error else describe_symptoms(failing, report.requests)
+    return outcome(report), f": {harm}{'; ' * bool(harm)}{headline(report)}"
 
 
 def beside_symptoms(report: Report) -> str:

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from spanproof.findings import Finding
 from spanproof.findings.printable import shell_line
+from spanproof.page.documents.embedded import Embedded
+from spanproof.page.services import describe_services
+from spanproof.page.standalone import render_page
+from spanproof.page.trace.excerpt import choose_excerpt
+from spanproof.report.banner import describe_faults, describe_outcome
+from spanproof.report.coverage import describe_coverage
 from spanproof.report.model import Report
-from spanproof.report.viewer.coverage import describe_coverage
-from spanproof.report.viewer.documents.embedded import Embedded
-from spanproof.report.viewer.findings import describe_findings
-from spanproof.report.viewer.services import describe_services
-from spanproof.report.viewer.standalone import render_page
-from spanproof.report.viewer.trace.excerpt import choose_excerpt
 
 if TYPE_CHECKING:
     from spanproof.recording import Recording
@@ -33,11 +31,10 @@ def render(report: Report) -> str:
     return render_page(documents.findings.title, report.text(), documents)
 
 
-def describe_report(
-    report: Report, recording: Recording | None = None, findings: Sequence[Finding] = ()
-) -> Embedded:
-    """`findings` are those of `assemble`. The recording may have only some traces of the input."""
-    described, marks, locations = describe_findings(report, recording, findings)
+def describe_report(report: Report, recording: Recording | None = None) -> Embedded:
+    """The recording may have only some traces of the input."""
+    described = describe_faults(report, recording)
+    marks, locations = described.marks, described.locations
     examples = [
         span.trace_id
         for card in described.cards
@@ -48,7 +45,7 @@ def describe_report(
     notes = [] if report.overview else [_NOT_COUNTED]
     paths = [read.path for read in report.inputs if read.path not in _NOT_FILES]
     return Embedded(
-        findings=described,
+        findings=describe_outcome(report, described),
         services=describe_services(report.overview, locations, notes=notes) if has_spans else None,
         coverage=describe_coverage(report),
         excerpt=choose_excerpt(recording, examples, marks) if recording else None,

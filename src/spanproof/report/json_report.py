@@ -10,9 +10,9 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.drawing.json_text import written
+from spanproof.findings.faults import NamedFinding, identify
 from spanproof.findings.spans import SpanLine
-from spanproof.report.known import identify
-from spanproof.report.model import SCHEMA, CheckResult, NamedFinding, Report
+from spanproof.report.model import SCHEMA, CheckResult, Report
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
     from spanproof.recording.inputs import Input
@@ -80,6 +80,7 @@ def _finding(told: NamedFinding) -> dict[str, Any]:
         "code": told.code,
         "check": told.check,
         "severity": told.severity.label,
+        "harm": told.harm.label,
         "message": told.message,
         "identity": identify(told),
         "trace_id": told.trace_id,
@@ -87,6 +88,7 @@ def _finding(told: NamedFinding) -> dict[str, Any]:
         "spans": [_span(span) for span in told.spans],
         "evidence": dict(told.evidence),
         **_some(
+            rate=told.rate and {"affected": told.rate.n_affected, "requests": told.rate.n_requests},
             location=told.source and told.source._asdict(),
             series=[_finding(one) for one in told.series],
             details=list(told.details),

@@ -6,13 +6,14 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
-from operator import or_
+from operator import add, or_
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 import numpy as np
 
 from spanproof.drawing.spans import SpanLines
-from spanproof.findings import FINDINGS_MAX, Judgement
+from spanproof.findings import FINDINGS_MAX, Harm, Judgement
+from spanproof.findings.harm import Receiver
 from spanproof.findings.spans import NamedSpan
 from spanproof.order.clocks import clocks_of
 from spanproof.order.vouched import Vouched
@@ -40,6 +41,7 @@ class Judged(NamedTuple):
     repairs: dict[str, int]
     n_traces: int
     n_services: int
+    requests: Counter[Receiver]  # if the harm of a finding depends on them
 
 
 class _Overview(NamedTuple):
@@ -98,7 +100,9 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
         complete = dict(zip(again, listed, strict=True))
         judgements = [complete.get(each.check, each) for each in judgements]
     judgements = [_restrict(each, plan) for each in judgements]
-    judgements = recording.run(_name_spans(judgements, registry))
+    judgements, requests = recording.run(
+        together([_name_spans(judgements, registry), _count_requests(judgements, registry)])
+    )
     inputs, remarks = recording.inputs, [_ONE_TRACE] if recording.trace else []
     if with_mappings:  # a name may be misspelt
         idle = (m.name for m in recording.mappings if m.name not in overview.used_mappings)
@@ -110,7 +114,8 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
         inputs = tuple(replace(r, facts=of_spans.get(r.path, {}) | r.facts) for r in inputs)
     if remarks and inputs:  # those about the whole recording go with its first input
         inputs = (replace(inputs[0], remarks=(*inputs[0].remarks, *remarks)), *inputs[1:])
-    return Judged(tuple(judgements), inputs, repairs, overview.n_traces, len(overview.services))
+    amounts = overview.n_traces, len(overview.services), requests
+    return Judged(tuple(judgements), inputs, repairs, *amounts)
 
 
 def run_checks(
@@ -135,7 +140,7 @@ def run_checks(
         if recording.how.missing or (is_open and name != "structure"):  # it knows which traces
             from spanproof.report.windows import assume_outside
 
-            return assume_outside(judgement)
+            return assume_outside(judgement, check.codes)
         return judgement
 
     if isinstance(recording, Recording):  # one after another, so that progress can name each
@@ -148,7 +153,7 @@ def run_checks(
 
 
 def _find_clocks(wanted: frozenset[str], recording: Recording) -> frozenset[str]:
-    return wanted.intersection(clocks_of(recording.identity).names)
+    return wanted.intersection(clocks_of(recording.identity).number_names())
 
 
 def _look_over(among: Registry | None, recording: Recording, *, with_mappings: bool) -> _Overview:
@@ -217,6 +222,24 @@ def _name_spans(judgements: list[Judgement], registry: Registry) -> Steps[list[J
         replace(each, spans={position: spans[position] for position in sorted(own)})
         for each, own in zip(judgements, wanted, strict=True)
     ]
+
+
+def _count_requests(judgements: list[Judgement], registry: Registry) -> Steps[Counter[Receiver]]:
+    if not any(
+        f.impact.requests
+        or f.impact.rare_below
+        or Harm.MINOR in (f.impact.harm, registry.about(f.code).harm)
+        for each in judgements
+        for f in each.findings
+    ):
+        return Counter()
+    return (yield from collect(_count_own_requests, add))
+
+
+def _count_own_requests(recording: Recording) -> Counter[Receiver]:
+    from spanproof.calls.rates import count_received
+
+    return count_received(recording.requests)
 
 
 def _name_own_spans(

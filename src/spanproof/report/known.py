@@ -1,92 +1,25 @@
 """Findings that were settled once: ignored by code and service, or known from a baseline.
 
-A fault is known by its code and by the names of what it concerns, never by ids or times: the
-same fault in a later build has the same fingerprint. Its identity is the same again, but tells more
-faults apart. Fingerprints were released first, so they stay as they are for what has stored them.
+A baseline knows a fault by its identity, which is the same in a later build. The baselines of
+earlier releases have only fingerprints, which tell fewer faults apart.
 """
 
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from spanproof.errors import UsageError
+from spanproof.findings.faults import NamedFinding, identify
 from spanproof.guards.reading import read_json
-from spanproof.report.model import NamedFinding
+from spanproof.report.fingerprints import RELEASED_CODES, fingerprint, subject
 from spanproof.topics.registry import BUILT_IN, Registry
 
 SCHEMA: Final = "spanproof.baseline/1"
 _WRITE: Final = "write one with spanproof check --write-baseline FILE"
-# Evidence that names what a finding concerns.
-_NAMING: Final = (
-    "location", "lock", "locks", "channel", "actor", "supervisor", "child", "history", "level",
-    "metric", "program", "monitor",
-)  # fmt: skip
-_SPANS_OF: Final = {"structure.missing_parent": 1}  # it is known by its first child, not by all
-_VARYING: Final = re.compile(
-    r"(?<![^\W_])(?:(?=[a-f-]{0,36}\d)[\da-f-]{8,}|\d+)(?![^\W_])", re.IGNORECASE
-)
-_AMOUNT: Final = re.compile(r"#(?:[.,]#)*(?: (?:[nµm]?s|min|h|d)\b)?")
-
-
-def subject(told: NamedFinding) -> str:
-    """What a finding concerns, without the numbers and ids that differ from run to run."""
-    if told.subject:
-        return told.subject
-    spans = {
-        f"{span.service} · {_VARYING.sub('#', span.name[:200])}"
-        for span in told.spans[: _SPANS_OF.get(told.code)]
-    }
-    named = [
-        _VARYING.sub("#", str(value)[:200])
-        for key in _NAMING
-        if key in told.clues
-        for value in _each(told.clues[key])
-    ]
-    if "metric" in told.clues:
-        named += services(told)
-    return ", ".join([*sorted(spans), *sorted(set(named))]) or _subject_in_message(told)
-
-
-def _subject_in_message(finding: NamedFinding) -> str:
-    from spanproof.report.released_wording import restore_wording
-
-    message = restore_wording(finding.code, finding.message[:1000])
-    return _AMOUNT.sub("#", _VARYING.sub("#", message))
-
-
-def _each(value: Any) -> list[Any]:
-    """The names in a value of the evidence, however they are nested in lists."""
-    return [one for part in value for one in _each(part)] if isinstance(value, list) else [value]
-
-
-def fingerprint(told: NamedFinding) -> str:
-    """The same for the same fault in another run."""
-    return _hash(told.code, subject(told))
-
-
-def identify(finding: NamedFinding) -> str:
-    """The same for the same fault in another run, and different for one with another fix."""
-    return _hash(finding.code, finding.identity or subject(finding))
-
-
-def _hash(code: str, names: str) -> str:
-    import hashlib  # with OpenSSL: 4 ms and 4 MB that a report as text does without
-
-    return hashlib.sha256(f"{code}\0{names}".encode("utf-8", "surrogatepass")).hexdigest()[:16]
-
-
-def services(told: NamedFinding) -> list[str]:
-    """Those of its spans, or of its metric's series."""
-    series = told.clues.get("series")
-    named = (
-        [series["service.name"]] if isinstance(series, dict) and "service.name" in series else []
-    )
-    return [*dict.fromkeys([*(span.service for span in told.spans), *map(str, named)])]
 
 
 class Known(NamedTuple):
@@ -94,6 +27,7 @@ class Known(NamedTuple):
 
     `baseline` has the code of each known fingerprint. Its entries are compared by their
     `identities`; those that a release wrote have none, and their fingerprints are `released`.
+    `later_codes` did not exist when it was written.
     """
 
     codes: frozenset[str]
@@ -101,20 +35,21 @@ class Known(NamedTuple):
     baseline: dict[str, str]
     identities: frozenset[str] = frozenset()
     released: frozenset[str] = frozenset()
+    later_codes: frozenset[str] = frozenset()
 
     @property
     def one_by_one(self) -> set[str]:
         """Codes of which each finding has to be looked at."""
         return {*self.of, *self.baseline.values()} - self.codes
 
-    def ignores(self, told: NamedFinding) -> bool:
+    def ignores(self, finding: NamedFinding) -> bool:
         """A finding that says whose fault it is, is ignored only if each of those services is."""
-        if told.code in self.codes:
+        if finding.code in self.codes:
             return True
-        ignored = self.of.get(told.code, set())
-        if "services" in told.clues:
-            return ignored.issuperset(told.clues["services"])
-        return not ignored.isdisjoint(services(told))
+        ignored = self.of.get(finding.code, set())
+        if finding.blamed:
+            return ignored.issuperset(finding.blamed)
+        return not ignored.isdisjoint(finding.services)
 
     def knows(self, finding: NamedFinding) -> bool:
         """A finding is new if any of its series is."""
@@ -144,25 +79,34 @@ def known(
                 of.setdefault(code, set()).add(service.strip())
             else:
                 everywhere.add(code)
-    entries = [] if baseline is None else _read(Path(baseline))
+    if baseline is None:
+        return Known(frozenset(everywhere), of, {})
+    entries, codes = _read(Path(baseline))
     return Known(
         frozenset(everywhere),
         of,
         {released: code for code, released, _identity in entries},
         frozenset(identity for _code, _released, identity in entries),
         frozenset(released for _code, released, identity in entries if not identity),
+        frozenset(BUILT_IN.list_codes()) - codes,
     )
 
 
-def _read(path: Path) -> list[tuple[str, str, str]]:
-    """(code, fingerprint, identity or "") of each entry."""
+def _read(path: Path) -> tuple[list[tuple[str, str, str]], frozenset[str]]:
+    """(code, fingerprint and identity or "" of each entry; the codes that existed)."""
     content = read_json(str(path), _WRITE)
     with suppress(TypeError, KeyError):
         if content["schema"] == SCHEMA:
-            return [
+            entries = [
                 (str(one["code"]), str(one["fingerprint"]), str(one.get("identity") or ""))
                 for one in content["findings"]
             ]
+            if (codes := content.get("codes")) is None:
+                return entries, RELEASED_CODES
+            if isinstance(codes, list) and all(isinstance(code, str) for code in codes):
+                # An unknown name is damaged, or of a later version, which has all released codes.
+                is_exact = BUILT_IN.list_codes().keys() >= set(codes)
+                return entries, frozenset(codes) if is_exact else RELEASED_CODES.union(codes)
     raise UsageError(f"{path}: not a spanproof baseline", _WRITE)
 
 
@@ -185,10 +129,11 @@ def baseline_of(findings: Iterable[NamedFinding]) -> tuple[str, int]:
 
     findings = list(findings)
     entries = {
-        (one.code, subject(one), fingerprint(one), one.identity or subject(one), identify(one))
+        (one.code, subject(one), fingerprint(one), one.key, identify(one))
         for finding in findings
         for one in finding.series or (finding,)
     }
     fields = "code", "subject", "fingerprint", "names", "identity"
     listed = [dict(zip(fields, one, strict=True)) for one in sorted(entries)]
-    return written({"schema": SCHEMA, "findings": listed}), len(set(map(identify, findings)))
+    content = {"schema": SCHEMA, "findings": listed, "codes": sorted(BUILT_IN.list_codes())}
+    return written(content), len(set(map(identify, findings)))

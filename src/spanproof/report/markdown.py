@@ -11,10 +11,11 @@ from pathlib import Path
 from typing import Final
 
 from spanproof.findings.durations import plural
+from spanproof.findings.faults import NamedFinding
 from spanproof.findings.markdown import BYTES_MAX, code_span, escape_markdown
 from spanproof.report import groups
 from spanproof.report.groups import Group
-from spanproof.report.model import NamedFinding, Report
+from spanproof.report.model import Report
 from spanproof.report.pages import write_explain_command
 from spanproof.report.results import counted
 from spanproof.report.source_lines import find_source
@@ -30,9 +31,9 @@ _DETAILS_MAX: Final = 8
 
 def render(report: Report, *, every: bool = False, source_root: Path | None = None) -> str:
     """At most `BYTES_MAX` bytes. With `every`, it lists as many single findings as fit."""
-    found = groups.groups(report) if every else groups.causes(report)
+    found = groups.groups(report) if every else groups.choose_shown(report, _KINDS_MAX)
     head = "\n\n".join(_write_head(report))
-    foot = "\n\n".join(_write_foot(report, found))
+    foot = "\n\n".join(_write_foot(report, found, every=every))
     room = BYTES_MAX - _size(head) - _size(foot) - _NOTICE_BYTES
     n_listed = max((len(group.findings) for group in found), default=1) if every else _KINDS_MAX
     n_listed = max(min(n_listed, room // 100), 1)
@@ -63,7 +64,9 @@ def _write_head(report: Report) -> Iterator[str]:
         yield "\n".join(shown)
 
 
-def _write_foot(report: Report, found: list[Group]) -> Iterator[str]:
+def _write_foot(report: Report, found: list[Group], *, every: bool) -> Iterator[str]:
+    if not every and (minor := groups.count_minor(report)):
+        yield f"{escape_markdown(minor, _TEXT_MAX)}: `--all` lists them."
     if passed := name_passed(report, found):
         yield escape_markdown(passed[0].upper() + passed[1:], _TEXT_MAX)
     if command := write_explain_command(report, [group.code for group in found]):
@@ -73,7 +76,8 @@ def _write_foot(report: Report, found: list[Group]) -> Iterator[str]:
 def _write_section(group: Group, n_listed: int, root: Path | None, *, every: bool) -> str:
     title = escape_markdown(counted(group.about, group.n), _TEXT_MAX)
     cause = f", explained by {code_span(group.explained_by)}" if group.explained_by else ""
-    kinds = [(one, 1) for one in group.findings] if every else groups.alike(group)
+    kinds = [(one.example, len(one.own)) for one in group.faults[: group.n_shown]]
+    kinds = [(one, 1) for one in group.findings] if every else kinds
     kinds = [(one, 1 if group.n_left_out else n) for one, n in kinds[:n_listed]]
     items = [_write_item(finding, n, root) for finding, n in kinds]
     if n_more := group.n - sum(n for _finding, n in kinds):
@@ -99,6 +103,8 @@ def _write_item(finding: NamedFinding, n_alike: int, root: Path | None) -> str:
 def _write_places(finding: NamedFinding, root: Path | None) -> Iterator[str]:
     if source := find_source(finding, root) or finding.source:
         yield "at " + code_span(str(source), _TEXT_MAX)
+    if finding.rate and finding.rate.n_requests > 1:
+        yield f"affects {finding.rate}"
     for span in finding.spans[:1]:
         names = (
             " · ".join(filter(None, (span.service, span.name))),

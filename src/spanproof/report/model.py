@@ -6,15 +6,17 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from spanproof.findings import Code, Severity, Verdict
+from spanproof.findings import Severity, Verdict
+from spanproof.findings.faults import CasesByFinding, Fault, NamedFinding, group_faults
+from spanproof.findings.harm import Receiver
 from spanproof.findings.printable import escaped
-from spanproof.findings.spans import SourceLine, SpanLine
+from spanproof.report.gate import Gate
 from spanproof.topics.registry import BUILT_IN, Registry
 
 if TYPE_CHECKING:  # they know the order's relations, and with them NumPy
     from spanproof.drawing.waterfall.model import Drawing
+    from spanproof.page.documents.embedded import Embedded
     from spanproof.recording.inputs import Input
-    from spanproof.report.viewer.documents.embedded import Embedded
     from spanproof.topics.speed.critical.overview import Overview
     from spanproof.topics.threads.pictures.model import Picture
 
@@ -32,46 +34,6 @@ class CheckResult:
     reason: str  # why violated or unknown; what was found where it holds
     missing: tuple[str, ...] = ()  # the fields for want of which it is unknown
     assumed: tuple[str, ...] = ()  # what it took for granted, each with what changes it
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class NamedFinding:
-    """A finding with its spans named."""
-
-    code: str
-    severity: Severity
-    message: str
-    trace_id: str
-    spans: tuple[SpanLine, ...]
-    evidence: dict[str, Any]
-    details: tuple[str, ...] = ()  # more sentences
-    advice: str = ""  # what to do, where it says more than the code's
-    explains: dict[str, int] = field(default_factory=dict)  # code → findings that it accounts for
-    explained_by: str = ""  # the code of its cause
-    subject: str = ""  # what it concerns, where its spans are mere examples
-    identity: str = field(default="", repr=False)  # as in `Finding`
-    series: tuple[NamedFinding, ...] = field(default=(), repr=False)  # likewise
-    trace_ids: tuple[str, ...] = field(default=(), compare=False, repr=False)  # of each span
-    n_cases: int = field(default=1, compare=False, repr=False)  # that it stands for
-    cause: int | None = field(default=None, compare=False, repr=False)  # as in `Finding`
-    source: SourceLine | None = field(default=None, compare=False, repr=False)  # of its spans
-    input: str = field(default="", compare=False, repr=False)  # of its first span, among several
-    own_code: Code | None = field(default=None, compare=False, repr=False)  # of a user's check
-
-    @property
-    def check(self) -> str:
-        return self.code.partition(".")[0]
-
-    @property
-    def about(self) -> Code:
-        return self.own_code or BUILT_IN.about(self.code)
-
-    @property
-    def clues(self) -> dict[str, Any]:
-        """The evidence whose keys reports may interpret. A user's keys can mean anything."""
-        if self.own_code is None:
-            return self.evidence
-        return {"input": self.input} if self.input else {}
 
 
 class Pictures:
@@ -113,7 +75,7 @@ class Report:
     checks: tuple[CheckResult, ...]
     counts: dict[str, int]  # code → findings, exact
     figures: dict[str, Any]
-    findings: tuple[NamedFinding, ...]  # errors, causes, the rest; capped per code unless told
+    findings: tuple[NamedFinding, ...]  # by harm, then effects; capped per code unless told
     drawings: tuple[Drawing, ...] = ()
     threads: tuple[Picture, ...] = ()  # deadlocks, locks and races drawn
     n_traces: int = 0  # in all inputs; more than the drawings where not all are drawn
@@ -127,6 +89,20 @@ class Report:
     overview: Overview | None = None  # the operations of the page; filled like `drawings`
     documents: Embedded | None = field(default=None, compare=False)  # all that the page shows
     registry: Registry = field(default=BUILT_IN, compare=False)  # internal; without users' code
+    spares_minor: bool = False  # internal; as in `Gate`
+    later_codes: frozenset[str] = frozenset()  # likewise
+    requests: dict[Receiver, int] = field(default_factory=dict)  # internal; if a finding needs them
+    hides_minor: bool = False  # internal; whether the short forms only count minor findings
+    cases: CasesByFinding = field(default_factory=dict, compare=False)  # internal
+    faults: tuple[Fault, ...] = field(init=False, compare=False)  # internal; of `findings`
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "faults", group_faults(self.findings, self.cases))
+
+    @property
+    def gate(self) -> Gate:
+        """Internal: all that decides which findings fail."""
+        return Gate(self.fail_on, self.spares_minor, self.later_codes)
 
     def text(self, *, every: bool = False, verbose: bool = False) -> str:
         """Return the report as `spanproof check` prints it. `every` corresponds to `--all`."""

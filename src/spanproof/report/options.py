@@ -11,6 +11,7 @@ from spanproof.errors import UsageError, suggestion
 from spanproof.findings import Severity
 from spanproof.recording.assumptions import assumptions, listed, vouched_for
 from spanproof.recording.settings import settings
+from spanproof.report.gate import FAIL_ON, FailOn
 from spanproof.report.known import known
 from spanproof.topics.registry import BUILT_IN, Registry
 from spanproof.vocabulary.thresholds import DEFAULT_THRESHOLDS, Thresholds
@@ -27,7 +28,7 @@ class Settled(NamedTuple):
     same_clock: tuple[tuple[str, ...], ...]
     ignore: list[str]
     only: list[str]
-    fail_on: Severity
+    fail_on: FailOn
     baseline: Path | None
     thresholds: Thresholds
 
@@ -122,11 +123,10 @@ def _groups(value: Any) -> tuple[tuple[str, ...], ...]:
     return vouched_for((), value).same_clock
 
 
-def _severity(value: Any) -> Severity:
-    labels = {severity.label: severity for severity in reversed(Severity)}
-    if not isinstance(value, str) or value not in labels:
-        raise UsageError(f"unknown severity {value!r}", f"choose from {', '.join(labels)}")
-    return labels[value]
+def _fail_on(value: Any) -> FailOn:
+    if not isinstance(value, str) or value not in FAIL_ON:
+        raise UsageError(f"unknown severity {value!r}", f"choose from {', '.join(FAIL_ON)}")
+    return FAIL_ON[value]
 
 
 def _path(value: Any) -> str:
@@ -161,7 +161,7 @@ _KEYS: Final[dict[str, Callable[[Any], Any]]] = {
     "distrust": _checked(assumptions),
     "same-clock": _groups,
     "ignore": _names,
-    "fail-on": _severity,
+    "fail-on": _fail_on,
     "only": _names,
     "baseline": _path,
     "thresholds": _thresholds,

@@ -19,9 +19,9 @@ from spanproof.findings.durations import unread
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import can_look_up
 from spanproof.report.assembly import drop_own_evidence
+from spanproof.report.drawings import along
 from spanproof.report.failures import MISTAKE, concerns
 from spanproof.report.judging import run_checks
-from spanproof.report.page import along
 from spanproof.rules.check import Check
 from spanproof.topics.registry import add_checks
 from spanproof.topics.speed.critical import Until, calls_of, critical_rows

@@ -37,7 +37,7 @@ def draw_recording(
     if any(finding.check in of_threads for finding in findings):
         report = replace(report, threads=drawings_of(recording.executions, findings))
     report = add_overview(recording, report)
-    report = replace(report, documents=describe_report(report, recording, findings))
+    report = replace(report, documents=describe_report(report, recording))
     return _draw_traces(recording, findings, report) if with_drawings else report
 
 
@@ -67,7 +67,7 @@ def draw_examples(
     from spanproof.report.html import describe_report
 
     recording = Recording(build(spans), names=False)
-    report = replace(report, documents=describe_report(report, recording, findings))
+    report = replace(report, documents=describe_report(report, recording))
     if not with_drawings:
         return report
     rows = ((f, recording.find_rows(np.array(f.rows, np.int64))) for f in findings)
@@ -77,7 +77,7 @@ def draw_examples(
 
 def _draw_traces(recording: Recording, findings: Sequence[Finding], report: Report) -> Report:
     from spanproof.drawing.waterfall.bars import Drawer
-    from spanproof.report.page import drawings
+    from spanproof.report.drawings import drawings
 
     drawer = Drawer(recording.order, report.registry.list_codes())
     return replace(report, drawings=drawings(drawer, findings))

@@ -8,9 +8,9 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from spanproof.errors import UsageError
-from spanproof.findings import Severity
 from spanproof.order.vouched import Vouched
 from spanproof.recording.assumptions import Groups, Threads, assumptions, listed, vouched_for
+from spanproof.report.gate import FailOn, Gate
 from spanproof.report.known import Known, known
 from spanproof.report.options import settled
 from spanproof.rules.check import Check
@@ -29,7 +29,7 @@ class Plan:
     usual_clocks: tuple[tuple[str, ...], ...]  # groups that count as far as they occur
     threads: Threads
     thresholds: Thresholds
-    fail_on: Severity
+    gate: Gate
     limit: int | None
     budget: float | None = None  # seconds for each check
     registry: Registry = BUILT_IN
@@ -51,7 +51,7 @@ def make_plan(
     same_clock: Groups,
     model: Literal["constant", "drift"],
     threads: Threads,
-    fail_on: Severity | None,
+    fail_on: FailOn | None,
     limit: int | None,
     budget: float | None = None,
     checks: Check | str | Iterable[Check | str] = (),
@@ -79,7 +79,7 @@ def make_plan(
         usual_clocks=usual.same_clock,
         threads=threads,
         thresholds=usual.thresholds,
-        fail_on=fail_on or usual.fail_on,
+        gate=Gate.of(fail_on or usual.fail_on, left_out.later_codes),
         limit=limit,
         budget=budget,
         registry=registry,

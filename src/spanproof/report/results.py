@@ -3,47 +3,63 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from typing import Any
 
-from spanproof.findings import Code, Judgement, Severity, Verdict
+from spanproof.findings import Code, Harm, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural, unread
+from spanproof.findings.harm import Impact
+from spanproof.findings.verdicts import find_harm
+from spanproof.report.gate import Gate
 from spanproof.report.model import CheckResult, Report
-from spanproof.topics.registry import BUILT_IN, Registry
+from spanproof.topics.registry import Registry
 
 
-def verdict_of(
-    judgement: Judgement,
-    fail_on: Severity = Severity.ERROR,
-    at_most: Mapping[str, Severity] | None = None,
-    registry: Registry = BUILT_IN,
-) -> Verdict:
-    """Violated by a finding of at least that severity; else unknown if anything was lacking.
+def find_failing(
+    judgements: Sequence[Judgement],
+    explained: Mapping[str, Mapping[str, int]],
+    gate: Gate,
+    registry: Registry,
+) -> set[str]:
+    """The codes that fail their checks. One that is explained whole fails only with a cause."""
+    counts = {code: n for each in judgements for code, n in each.counts.items()}
+    stopped = {
+        code
+        for each in judgements
+        for code in each.counts
+        if gate.stops(code, *_find_worst(each, code, registry))
+    }
 
-    Codes that are explained whole weigh `at_most` as much as their causes.
+    def fails(code: str) -> bool:
+        by = explained.get(code, {})
+        return code in stopped and (sum(by.values()) < counts[code] or any(map(fails, by)))
+
+    return set(filter(fails, counts))
+
+
+def _find_worst(judgement: Judgement, code: str, registry: Registry) -> tuple[Severity, Harm]:
+    """Of the code's findings; where the worst may be unlisted, what the code says.
+
+    A user's check lists its worst first, and every check lists its minor findings last.
     """
-    for code in judgement.counts:
-        severity = severity_of(judgement, code, registry)
-        if min(severity, (at_most or {}).get(code, Severity.ERROR)) >= fail_on:
-            return Verdict.VIOLATED
+    about, listed = registry.about(code), [f for f in judgement.findings if f.code == code]
+    harms = [find_harm(finding.severity, about, finding.impact) for finding in listed]
+    harm = min(harms, default=find_harm(about.severity, about, Impact()))
+    has_worst = len(listed) == judgement.counts[code] or registry.is_own(code) or harm is Harm.MINOR
+    return max(f.severity for f in listed) if listed and has_worst else about.severity, harm
+
+
+def verdict_of(judgement: Judgement, failing: AbstractSet[str]) -> Verdict:
+    """Violated by a finding of these codes; else unknown if anything was lacking."""
+    if not failing.isdisjoint(judgement.counts):
+        return Verdict.VIOLATED
     partial = judgement.lacking or judgement.covered.get("left_out")
     return Verdict.UNKNOWN if partial else Verdict.HOLDS
 
 
-def severity_of(judgement: Judgement, code: str, registry: Registry) -> Severity:
-    """The worst of the code's findings; where not all are listed, what the code says.
-
-    A user's check lists its worst first.
-    """
-    listed = [finding.severity for finding in judgement.findings if finding.code == code]
-    has_worst = len(listed) == judgement.counts[code] or (listed and registry.is_own(code))
-    return max(listed) if has_worst else registry.about(code).severity
-
-
-def result_of(
-    judgement: Judgement, fail_on: Severity, at_most: Mapping[str, Severity], registry: Registry
-) -> CheckResult:
-    verdict = verdict_of(judgement, fail_on, at_most, registry)
+def result_of(judgement: Judgement, failing: AbstractSet[str], registry: Registry) -> CheckResult:
+    verdict = verdict_of(judgement, failing)
     titles = [counted(registry.about(code), n) for code, n in sorted(judgement.counts.items())]
     match verdict:
         case Verdict.VIOLATED:

@@ -6,9 +6,9 @@ import os
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Literal, Unpack
+from typing import TYPE_CHECKING, Final, Literal, Unpack
 
-from spanproof.findings import FINDINGS_MAX, Severity, Verdict
+from spanproof.findings import FINDINGS_MAX, Harm, Severity, Verdict
 from spanproof.recording import Recording, Source
 from spanproof.recording.assumptions import NOTHING_KNOWN, Groups, Threads
 from spanproof.report import pictures
@@ -22,6 +22,8 @@ from spanproof.scale.options import ScalingOptions, split_options
 
 if TYPE_CHECKING:
     from spanproof.scale.parted import Parted
+
+_TIMELESS: Final = (Harm.FAILURE, Harm.HYGIENE, Harm.MINOR)
 
 
 def check(
@@ -37,7 +39,7 @@ def check(
     same_clock: Groups = (),
     model: Literal["constant", "drift"] = "constant",
     threads: Threads = NOTHING_KNOWN,
-    fail_on: Severity | None = None,
+    fail_on: Severity | Literal["bug"] | None = None,
     limit: int | None = FINDINGS_MAX,
     draw: bool | Literal["html"] = False,
     budget: float | None = None,
@@ -56,7 +58,8 @@ def check(
     - `same_clock`: names that belong to one clock ("web,db"), or a list of such groups.
     - `model`: with "drift", clocks may gain or lose up to 500 ppm.
     - `threads`: what you know about the recorded threads.
-    - `fail_on`: the lowest severity that fails a check. The default is error.
+    - `fail_on`: the lowest severity that fails a check. The default is error. With "bug", every
+      finding fails that is not minor.
     - `limit`: how many findings of each code are listed, or None for all. Counts are not limited.
     - `draw`: fill the report's `drawings`, and prepare `html()`. With "html", only the latter.
     - `budget`: the seconds that each check may take. One that takes longer is stopped, and unknown.
@@ -95,7 +98,7 @@ def follow_plan(
     recording = apply_plan(plan, recording)  # type: ignore[type-var] # either kind stays itself
     report, findings = assemble(plan, judge(plan, recording))
     # Other findings either say where time goes, or cast doubt on the times and the parents.
-    harmless = all(c.startswith(("status.", "convention.")) for c, n in report.counts.items() if n)
+    harmless = all(finding.harm in _TIMELESS for finding in report.findings)
     has_spans = any(read.spans for read in report.inputs)
     if report.verdict is Verdict.HOLDS and harmless and has_spans and not plan.checks:
         n_spans = sum(read.spans for read in report.inputs)

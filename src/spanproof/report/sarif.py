@@ -18,11 +18,12 @@ from urllib.parse import quote
 
 from spanproof.drawing.json_text import plain, written
 from spanproof.findings import Severity, Verdict
+from spanproof.findings.faults import NamedFinding, identify
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SpanLine
+from spanproof.report.fingerprints import fingerprint
 from spanproof.report.groups import groups
-from spanproof.report.known import fingerprint, identify
-from spanproof.report.model import NamedFinding, Report
+from spanproof.report.model import Report
 from spanproof.report.pages import page
 from spanproof.report.source_lines import find_source
 from spanproof.topics.registry import Registry
@@ -158,6 +159,7 @@ def _result(told: NamedFinding, report: Report, rule: int, root: Path | None) ->
             "primaryLocationLineHash": f"{fingerprint(told)}:1",
         },
         "properties": {
+            "harm": told.harm.label,
             "traceId": told.trace_id,
             "evidence": plain(told.evidence),
             **({"explains": told.explains} if told.explains else {}),

@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
+from spanproof.findings.faults import NamedFinding
 from spanproof.findings.spans import SourceLine
-from spanproof.report.model import NamedFinding
 
 _INSTALLED: Final = frozenset({"site-packages", "node_modules"})
 

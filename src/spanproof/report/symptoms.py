@@ -1,54 +1,65 @@
-"""What happened to the user's system, in a few words: it leads a report in which nothing failed."""
+"""What happened to the user's system, in a few words: it leads a report without errors."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from typing import Final
 
-from spanproof.findings import Code
-from spanproof.findings.durations import plural
+from spanproof.findings import Harm
+from spanproof.findings.faults import Fault, NamedFinding
+from spanproof.findings.harm import Rate, Receiver, unite
 from spanproof.findings.printable import printable
-from spanproof.report.model import NamedFinding
 
-_ORIGIN: Final = "status.origin"
-_NAME_MAX: Final = 40
-
-
-def is_symptom(code: str, about: Code) -> bool:
-    return code == _ORIGIN or bool(about.symptom)
+_NAME_MAX: Final = 50
+_SYMPTOMS_MAX: Final = 4
 
 
-def symptom(code: str, about: Code, findings: Sequence[NamedFinding], n_unlisted: int) -> str:
-    """ "8 calls to cart fail", "N+1 calls in web and 2 more services"."""
-    if code == _ORIGIN:
-        return _failures(findings, n_unlisted)
-    services = dict.fromkeys(map(_name_service, findings))
-    first, *others = [printable(name, _NAME_MAX) or "a service" for name in services or [""]]
-    if len(others) == 1:
-        first += f" and {others[0]}"
-    elif others:
-        first += f" and {len(others):,} more services"
-    return about.symptom.format(first)
+def describe_symptoms(faults: Sequence[Fault], requests: Mapping[Receiver, int]) -> str:
+    """ "3 % of 2,400 requests fail in calls to cart; N+1 calls in web", worst first."""
+    by_code: dict[str, list[NamedFinding]] = {}
+    for fault in faults:
+        example = fault.example
+        if example.about.symptom and example.harm is not Harm.MINOR:
+            alike = by_code.setdefault(example.code, [])
+            if not alike or alike[0].harm is example.harm:
+                alike += fault.own
+    named = [
+        _describe(findings, requests, is_first=not nth)
+        for nth, findings in enumerate([*by_code.values()][:_SYMPTOMS_MAX])
+    ]
+    return "; ".join(named) + ("; …" if len(by_code) > _SYMPTOMS_MAX else "")
 
 
-def _name_service(finding: NamedFinding) -> str:
-    first = finding.spans[0].service if finding.own_code and finding.spans else ""
-    return str(finding.clues.get("service", first))
+def _describe(
+    findings: list[NamedFinding], requests: Mapping[Receiver, int], *, is_first: bool
+) -> str:
+    worst, places = findings[0], _name_places(findings)
+    affected = [dict(finding.impact.requests) for finding in findings]
+    if worst.harm is Harm.FAILURE and not any(affected):
+        return f"requests fail in {places}"
+    if worst.harm is Harm.FAILURE:  # each request counts for one finding
+        rate = Rate.of(sum(map(Counter, affected), Counter()), requests)
+        is_one = rate.n_affected == 1 and "%" not in str(rate)
+        return f"{rate} fail{'s' * is_one} in {places}"
+    symptom, united = worst.about.symptom.format(places), unite(affected)
+    rate, services = Rate.of(united, requests), {receiver[0] for receiver, _route in united}
+    # A request that passes through two services would count twice.
+    has_rate = is_first and all(affected) and len(services) == 1 and rate.n_requests > 1
+    return f"{symptom}, in {rate}" if has_rate else symptom
 
 
-def _failures(origins: Sequence[NamedFinding], n_unlisted: int) -> str:
-    places: dict[str, int] = {}
-    for evidence in (origin.evidence for origin in origins):
-        callee, services = evidence["callee"], evidence["callers"]
-        place = f"to {callee}" if callee else f"in {services[0]}" if services[0] else ""
-        place = printable(place, _NAME_MAX)
-        places[place] = places.get(place, 0) + evidence["spans"]
-    n, first = sum(places.values()) + n_unlisted, next(iter(places), "")
-    noun = "call" if any(place.startswith("to ") for place in places) else "span"
-    amount, fail = (
-        ("at least " if n_unlisted else "") + plural(n, noun),
-        "fail" if n > 1 else "fails",
-    )
-    if not first or places[first] == n:
-        return " ".join(filter(None, (amount, first, fail)))
-    return f"{amount} fail, {places[first]:,} of them {first}"
+def _name_places(findings: list[NamedFinding]) -> str:
+    by_service: dict[str, str] = {}
+    for finding in findings:
+        place = finding.place or next(iter(finding.services), "")
+        by_service.setdefault(place.removeprefix("calls to "), place)
+    first, *others = [printable(name, _NAME_MAX) or "a service" for name in by_service.values()]
+    if len(others) > 1:
+        return f"{first} and {len(others):,} more services"
+    if first.startswith("calls to ") and others:
+        is_call = others[0].startswith("calls to ")
+        return (
+            f"{first} and {others[0].removeprefix('calls to ') if is_call else f'in {others[0]}'}"
+        )
+    return " and ".join([first, *others])

@@ -12,23 +12,25 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.drawing.styles import SEVERITY_STYLE, VERDICT_STYLE
-from spanproof.findings import Severity, Verdict
+from spanproof.findings import Harm, Severity, Verdict
 from spanproof.findings.durations import count, duration, plural
+from spanproof.findings.faults import NamedFinding
 from spanproof.findings.printable import label, printable, words
 from spanproof.findings.spans import SpanLine
 from spanproof.report.groups import (
     Group,
     advice,
-    alike,
-    causes,
+    choose_shown,
+    count_minor,
     first_line,
     groups,
     heading,
     met,
+    name_later_codes,
     partly_checked,
     symptoms,
 )
-from spanproof.report.model import CheckResult, NamedFinding, Report
+from spanproof.report.model import CheckResult, Report
 from spanproof.report.pages import write_explain_command
 from spanproof.report.results import counted
 from spanproof.report.source_lines import describe_location
@@ -42,7 +44,7 @@ _SPANS_MAX: Final = 8  # named per finding; a cycle may have thousands
 _TRACES_MAX: Final = 4  # likewise
 _MESSAGE_MAX: Final = 1000
 _SERIES_MAX: Final = 5  # lines of details of a finding that joins several series
-_KINDS_MAX: Final = 3  # findings in a paragraph, beside the one that heads it
+_SHOWN_MAX: Final = 4  # faults of one code
 
 
 class Line:
@@ -100,7 +102,7 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
     yield Line(0, (lead, warning if symptoms(report) else VERDICT_STYLE[report.verdict]), rest)
     if most_time := report.most_time():
         yield Line(0, f"most time: {most_time}; details: spanproof critical-path FILE")
-    told = groups(report) if every else causes(report)
+    told = groups(report) if every else choose_shown(report, _SHOWN_MAX)
     read = (_input(one) if verbose else _unread(one) for one in report.inputs)
     blocks = [
         [line for lines in read for line in lines],
@@ -113,11 +115,12 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
         yield from (Line(0), *block)
     if n_blocks:
         yield Line(0)
-    yield from _foot(report, told, verbose=verbose)
+    yield from _foot(report, told, every=every, verbose=verbose)
 
 
 def _head(group: Group, said: str) -> Line:
-    severity = (group.severity.label, "bold " + SEVERITY_STYLE[group.severity])
+    colour = Severity.ERROR if group.harm is Harm.FAILURE else group.severity
+    severity = (group.severity.label, "bold " + SEVERITY_STYLE[colour])
     return Line(
         0, severity, (f" {printable(group.code)}", "bold"), f": {printable(said, _MESSAGE_MAX)}"
     )
@@ -130,11 +133,13 @@ def _help(group: Group) -> Iterator[Line]:
 
 def _paragraph(group: Group, *, verbose: bool) -> Iterator[Line]:
     """The cause, one example, how sure it is, and what to do."""
-    said, kinds = heading(group), alike(group)
+    said, kinds = heading(group), [(one.example, len(one.own)) for one in group.faults]
     yield _head(group, said)
     first = group.findings[0] if group.findings else None
     led = first is not None and said == first.message  # by its first finding, not by a number
-    shown = kinds[: 1 if first and "cone" in first.clues else _KINDS_MAX + led]
+    shown = kinds[
+        : 1 if first and "cone" in first.clues else min(group.n_shown, _SHOWN_MAX - 1 + led)
+    ]
     exact = not group.n_left_out
     for nth, (told, n) in enumerate(shown):
         like = f" (and {n - 1:,} like it)" if n > 1 and exact else ""
@@ -226,11 +231,13 @@ def name_passed(report: Report, shown: list[Group]) -> str:
     return f"{word}: {', '.join(map(printable, passed))}" if passed else ""
 
 
-def _foot(report: Report, told: list[Group], *, verbose: bool) -> Iterator[Line]:
+def _foot(report: Report, told: list[Group], *, every: bool, verbose: bool) -> Iterator[Line]:
     """What stayed undecided and why, what was left out on request, what passed."""
     yield from _list_remarks(report)
     yield from () if verbose else _list_unknown(report)
     yield from _list_limits(report)
+    if not every and (minor := count_minor(report)):
+        yield Line(0, (f"{minor}: --all lists them", "dim"))
     command = write_explain_command(report, [group.code for group in told])
     parts = ("" if verbose else name_passed(report, told), command and f"details: {command}")
     if any(parts):
@@ -261,6 +268,8 @@ def _list_limits(report: Report) -> Iterator[Line]:
             yield Line(
                 0, f"{why}: " + ", ".join(f"{n:,} {printable(c)}" for c, n in counts.items())
             )
+    if later := name_later_codes(report):
+        yield Line(0, f"newer than the baseline, so not failing until you write it again: {later}")
     partial_checks, why_partial = partly_checked(report)
     if partial_checks:
         yield Line(0, f"partly checked: {', '.join(partial_checks)}: {why_partial}")
@@ -327,6 +336,8 @@ def _where(told: NamedFinding, indent: int, more: str, *, spans: bool) -> Iterat
     source = told.clues.get("input")
     if isinstance(source, str):
         place += f" in {printable(source)}"
+    if told.rate and told.rate.n_requests > 1:
+        place = f"in {told.rate}; {place}"
     if place := (place + more).strip():
         yield Line(indent, (place, "dim"))
     if frontier := told.clues.get("cone_frontier"):

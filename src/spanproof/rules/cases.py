@@ -32,6 +32,7 @@ class Description(NamedTuple):
     facts: Facts
     key: tuple[str, ...] = ()
     subject: tuple[str, ...] = ()
+    operations: frozenset[tuple[str, ...]] = frozenset()
 
 
 Describe = Callable[[Requests, Operation, Facts], Description]
@@ -90,7 +91,7 @@ def tally_rows(
     gather: Callable[[Int32], Cases],
     *,
     sizes: Sequence[Numbers] = (),
-    **counts: Numbers,
+    **counts: Any,
 ) -> Tally:
     """As `tally`, of rows with the columns of `identify_spans` and a key, "group".
 
@@ -125,8 +126,9 @@ def describe_cases(found: Tally, own: Describe, *others: tuple[int, Describe]) -
         own_answers, languages = zip(
             *(answers[nth, k] for k in range(len(describers))), strict=True
         )
-        facts, keys, subjects = zip(*own_answers, strict=True)
+        facts, keys, subjects, operations = zip(*own_answers, strict=True)
         worst = Example(sum(keys, ()), one.worst.rows, reduce(or_, facts), sum(subjects, ()))
+        worst = worst._replace(operations=reduce(or_, operations))
         named.append({worst.name: one._replace(worst=worst, language=languages[0])})
     return add_tallies(named)
 

@@ -113,7 +113,9 @@ def _normalise_code(name: str, code: object, row: object) -> Code:
     for key in ("many", "symptom"):
         if re.search("[{}]", cleaned[key].replace("{}", "", 1)):
             raise UsageError(f"{key} of {code} may have one {{}}, and no other braces")
-    return row._replace(**cleaned)
+    return Code(
+        row.severity, cause=row.cause, picture="lanes" if row.symptom else "spans", **cleaned
+    )
 
 
 def _clean(what: str, text: object) -> str:

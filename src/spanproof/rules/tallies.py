@@ -8,6 +8,7 @@ a dictionary code, so the sum of any parts' tallies is exactly the tally of the 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce
@@ -18,10 +19,12 @@ import numpy as np
 from spanproof.arrays import Int32, Integers, Mask, Numbers
 from spanproof.calls.keys import find_keys
 from spanproof.calls.operation import Operation
+from spanproof.calls.rates import count_affected
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
 from spanproof.findings import ROWS_MAX, Code, Finding
 from spanproof.findings.cases import CaseColumns, Cases, add_cases
+from spanproof.findings.harm import Impact, Receiver, unite
 from spanproof.findings.spans import SourceLine
 from spanproof.table.grouping import Groups, number_keys
 
@@ -36,7 +39,8 @@ class Example(NamedTuple):
 
     `key` and `route` make the identity of its finding. `subject` makes the fingerprint, in a rule
     that was released with other names (calls/released.py). `source` is the line to fix. A rule
-    gives its spans as rows. In a tally they are positions.
+    gives its spans as rows. In a tally they are positions. `culprit`, `roles` and `operations` are
+    those of `Finding`.
     """
 
     key: tuple[str, ...]
@@ -45,6 +49,9 @@ class Example(NamedTuple):
     subject: tuple[str, ...] = ()
     route: str = ""
     source: SourceLine | None = None
+    culprit: int = 0
+    roles: Sequence[str] = ()
+    operations: frozenset[tuple[str, ...]] = frozenset()
 
     @property
     def name(self) -> tuple[str, ...]:
@@ -57,7 +64,8 @@ class Total(NamedTuple):
 
     `rank` orders worst cases, and ends with the position of the span where the fix
     belongs. `language` is that of this span's SDK. `cases` are what a page counts and marks.
-    `partners` are keys of other groups that belong to the same finding.
+    `partners` are keys of other groups that belong to the same finding. `requests` are those with a
+    case, if the rule can count them. `n_expected` of the cases do no harm.
     """
 
     n_cases: int
@@ -68,6 +76,8 @@ class Total(NamedTuple):
     language: str
     cases: Cases
     partners: frozenset[str] = frozenset()
+    requests: Counter[tuple[Receiver, str]] = Counter()  # noqa: RUF012 - never changed
+    n_expected: int = 0
 
     def plus(self, other: Total) -> Total:
         worse = max(self, other, key=lambda total: (total.rank, total.worst.rows))
@@ -77,6 +87,8 @@ class Total(NamedTuple):
             cost_ns=self.cost_ns + other.cost_ns,
             cases=add_cases((self.cases, other.cases)),
             partners=self.partners | other.partners,
+            requests=self.requests + other.requests,
+            n_expected=self.n_expected + other.n_expected,
         )
 
     def finding(
@@ -90,6 +102,10 @@ class Total(NamedTuple):
         """With the worst case's spans and facts; known in later runs by its group's names."""
         cost = {"cost_ns": self.cost_ns} if self.cost_ns else {}
         worst = self.worst
+        roles = dict(zip(worst.rows, worst.roles, strict=False))
+        impact = more.pop("impact", Impact())._replace(
+            cost_ns=self.cost_ns, requests=tuple(sorted(self.requests.items()))
+        )
         return Finding.of(
             codes,
             code,
@@ -100,6 +116,11 @@ class Total(NamedTuple):
             identity=re.sub(_IPV6, "#", join_names(worst.name)),
             source=worst.source,
             cases=self.cases,
+            impact=impact,
+            place=worst.facts.get("service", ""),
+            culprit=worst.culprit,
+            roles=tuple(roles.values()),
+            operations=worst.operations,
             **more,
         )
 
@@ -112,21 +133,33 @@ def join_names(names: Iterable[str]) -> str:
     return _ADDRESS.sub("#", " ".join(names)).strip()
 
 
-def join_routes(found: Tally, describe: Callable[[Total], Finding]) -> Iterator[Finding]:
-    """A finding for each key. If several routes have it, each is one of its series."""
+def join_routes(
+    found: Tally, describe: Callable[[Total], Finding], n_names: int | None = None
+) -> Iterator[Finding]:
+    """A finding for each key, or for its first `n_names`. Each of several routes is a series."""
     by_key: dict[tuple[str, ...], list[Total]] = {}
     for total in found.values():
-        by_key.setdefault(total.worst.key, []).append(total)
+        by_key.setdefault(total.worst.key[:n_names], []).append(total)
     for totals in by_key.values():
-        finding = describe(reduce(Total.plus, totals))
+        finding = describe(
+            reduce(Total.plus, totals)._replace(requests=unite(t.requests for t in totals))
+        )
         if len(totals) > 1:
             totals.sort(key=lambda total: total.rank, reverse=True)
             routes = [total.worst.route for total in totals[:_ROUTES_MAX]]
             routes += [f"{len(totals) - _ROUTES_MAX:,} more"] * (len(totals) > _ROUTES_MAX)
             detail = f"It occurs in {len(totals):,} routes: {', '.join(routes)}."
             series = tuple(map(describe, totals))
-            finding = replace(finding, details=(*finding.details, detail), series=series)
+            finding = join_series(finding, series, detail)
         yield finding
+
+
+def join_series(finding: Finding, series: Sequence[Finding], *details: str) -> Finding:
+    """The finding that stands for these, with more details."""
+    operations = frozenset().union(*(one.operations for one in series))
+    return replace(
+        finding, details=(*finding.details, *details), series=tuple(series), operations=operations
+    )
 
 
 def number_operations(requests: Requests, rows: Int32) -> Int32:
@@ -139,7 +172,8 @@ def describe_call(caller: Operation, server: Operation, facts: dict[str, Any]) -
     """A case that is known by the calling service and the operation that it called."""
     key = caller.service, server.service, server.key
     subject = caller.released.service, *server.released
-    return Example(key, [caller.row, server.row], facts, subject, server.request)
+    rows, operations = [caller.row, server.row], frozenset({("answer", *key)})
+    return Example(key, rows, facts, subject, server.request, operations=operations)
 
 
 def tally(
@@ -178,6 +212,7 @@ def tally(
         lambda members: Cases.of(columns.take(members)),
         n_spans=n_spans,
         cost_ns=cost_ns,
+        count_requests=lambda members: count_affected(requests, spans[members]),
     )
 
 
@@ -198,17 +233,18 @@ def sum_cases(
     n_cases: Numbers | None = None,
     n_spans: Numbers | None = None,
     cost_ns: Numbers | None = None,
+    count_requests: Callable[[Int32], Counter[tuple[Receiver, str]]] = lambda _members: Counter(),
 ) -> Tally:
     """Of grouped cases, each of which may stand for `n_cases`. `describe` also gives a language.
 
-    `gather` is given the members of a group.
+    `gather` and `count_requests` are given the members of a group.
     """
     if not len(groups):
         return {}
     cases = groups.sizes.tolist() if n_cases is None else _sum_exactly(groups, n_cases)
     spans = cases if n_spans is None else _sum_exactly(groups, n_spans)
     costs = [0] * len(groups) if cost_ns is None else _sum_exactly(groups, cost_ns)
-    totals = (
+    totals = [
         Total(
             cases[k],
             spans[k],
@@ -218,8 +254,14 @@ def sum_cases(
             gather(groups.members(k)),
         )
         for k, case in enumerate(find_worst(groups, ranks).tolist())
-    )
-    return add_tallies({total.worst.name: total} for total in totals)
+    ]
+    members: dict[tuple[str, ...], list[Int32]] = {}
+    for k, total in enumerate(totals):
+        members.setdefault(total.worst.name, []).append(groups.members(k))
+    return {
+        name: total._replace(requests=count_requests(np.concatenate(members[name])))
+        for name, total in add_tallies({total.worst.name: total} for total in totals).items()
+    }
 
 
 def find_worst(groups: Groups, ranks: Sequence[Numbers | Mask]) -> Int32:

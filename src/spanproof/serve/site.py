@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from spanproof.report.viewer import assets
+from spanproof.page import assets
 from spanproof.serve import prometheus
 from spanproof.serve.announcing import to_json
 from spanproof.serve.status import Status

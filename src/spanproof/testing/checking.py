@@ -12,7 +12,7 @@ from opentelemetry.trace import SpanContext
 
 from spanproof.errors import SpanproofError
 from spanproof.findings import Verdict
-from spanproof.report.known import subject
+from spanproof.report.fingerprints import subject
 from spanproof.testing.blind_spots import explain_absence, is_tracing_off, list_losses
 from spanproof.testing.capture import Capture, Capturing
 from spanproof.testing.completion import complete_traces
@@ -122,7 +122,7 @@ class Checking:
             n_foreign=capture.n_foreign,
             n_known=sum(report.known.values()),
             findings=[
-                [one.severity.label, one.code, one.identity or subject(one), subject(one)]
+                [one.severity.label, one.code, one.key, subject(one)]
                 for finding in report.findings
                 for one in finding.series or (finding,)
                 if not finding.explained_by

@@ -11,9 +11,10 @@ from typing import Final
 
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
+from spanproof.findings.faults import NamedFinding
 from spanproof.findings.printable import printable
-from spanproof.report.groups import Group, advice, alike, causes, headline
-from spanproof.report.model import NamedFinding, Report
+from spanproof.report.groups import Group, advice, choose_shown, headline
+from spanproof.report.model import Report
 from spanproof.runtime.places import USER, rank_file
 from spanproof.testing.spans import CapturedSpan
 
@@ -24,11 +25,13 @@ _MESSAGE_MAX: Final = 1000
 
 def describe_report(report: Report, spans: Sequence[CapturedSpan], root: Path) -> str:
     """Return why the report did not pass. The first line is what pytest's summary shows."""
-    groups = sorted(causes(report), key=lambda group: not _has_failed(report, group))
+    groups = sorted(
+        choose_shown(report, _FINDINGS_MAX), key=lambda group: not _has_failed(report, group)
+    )
     reasons = [r.reason for r in report.checks if r.verdict is Verdict.UNKNOWN]
     reasons = list(dict.fromkeys([*report.inputs[0].left_out, *reasons]))
     if report.verdict is Verdict.VIOLATED:
-        lines = [f"spanproof: {', '.join(g.code for g in groups)}: {headline(report)}"]
+        lines = [f"spanproof: {', '.join({g.code: 0 for g in groups})}: {headline(report)}"]
     else:
         lines = ["spanproof: unknown: the spans of this test could not be checked in full"]
     lines += list_findings(groups, spans, root)
@@ -37,7 +40,10 @@ def describe_report(report: Report, spans: Sequence[CapturedSpan], root: Path) -
 
 
 def _has_failed(report: Report, group: Group) -> bool:
-    return group.severity >= report.fail_on or group.code == "pattern.n_plus_one"
+    return (
+        report.gate.stops(group.code, group.severity, group.harm)
+        or group.code == "pattern.n_plus_one"
+    )
 
 
 def list_findings(
@@ -47,15 +53,15 @@ def list_findings(
     by_id = {f"{span.context.span_id:016x}": span for span in spans}
     for group in groups:
         yield ""
-        kinds = alike(group)
-        for finding, n in kinds[:_FINDINGS_MAX]:
+        shown = group.faults[: min(group.n_shown, _FINDINGS_MAX)]
+        for finding, n in ((fault.example, len(fault.own)) for fault in shown):
             message = printable(finding.message, _MESSAGE_MAX)
             more = f" (and {n - 1:,} like it)" if n > 1 else ""
             yield f"{finding.severity.label} {printable(group.code)}: {message}{more}"
             yield from (f"  {printable(line, _MESSAGE_MAX)}" for line in finding.details)
             yield from _list_places(finding, by_id, root)
-        if len(kinds) > _FINDINGS_MAX:
-            yield f"  … {len(kinds) - _FINDINGS_MAX:,} more"
+        if n_more := len(group.faults) - len(shown):
+            yield f"  … {n_more:,} more"
         if todo := advice(group):
             yield f"  help: {printable(todo, _MESSAGE_MAX)}"
 

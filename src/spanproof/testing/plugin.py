@@ -37,8 +37,9 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     add("--spanproof", action="store_true", help="check the spans of all tests, marked or not")
     add(
         "--spanproof-fail-on",
-        choices=("note", "warning", "error"),
-        help="the lowest severity that fails a test (default: warnings, and N+1 calls)",
+        choices=("note", "bug", "warning", "error"),
+        help="the lowest severity that fails a test; bug: every finding that is not minor "
+        "(default: warnings, and N+1 calls)",
     )
     add("--spanproof-baseline", metavar="FILE", help="leave out the known findings in FILE")
     add(

@@ -21,6 +21,7 @@ from spanproof.findings import Severity, Verdict
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, listed
 from spanproof.recording.settings import FILE, PYPROJECT, settings
+from spanproof.report.gate import FAIL_ON, FailOn
 from spanproof.report.groups import causes
 from spanproof.report.model import Report
 from spanproof.report.plan import Plan, make_plan
@@ -32,7 +33,6 @@ from spanproof.topics.requests.n_plus_one import CALLS, MANY
 
 _N_PLUS_ONE: Final = "pattern.n_plus_one"
 _NAMELESS: Final = "convention.unknown_service"
-_SEVERITIES: Final = {severity.label: severity for severity in Severity}
 DEFAULTS: Final[dict[str, Any]] = {
     "only": (),
     "ignore": (),
@@ -158,12 +158,12 @@ def _has_right_type(key: str, value: object) -> bool:
     return True  # `make_plan` checks the others
 
 
-def _parse(severity: object) -> Severity | None:
+def _parse(severity: object) -> FailOn | None:
     if severity is None or isinstance(severity, Severity):
         return severity
-    if isinstance(severity, str) and severity in _SEVERITIES:
-        return _SEVERITIES[severity]
-    raise UsageError(f"fail_on cannot be {severity!r:.40}", f"choose from {', '.join(_SEVERITIES)}")
+    if isinstance(severity, str) and severity in FAIL_ON:
+        return FAIL_ON[severity]
+    raise UsageError(f"fail_on cannot be {severity!r:.40}", f"choose from {', '.join(FAIL_ON)}")
 
 
 def _find_settings(root: Path) -> str | Literal[False]:

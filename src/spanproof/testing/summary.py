@@ -11,10 +11,10 @@ import pytest
 from spanproof.errors import SpanproofError, UsageError
 from spanproof.findings import Severity
 from spanproof.findings.durations import plural
+from spanproof.findings.faults import NamedFinding
 from spanproof.findings.printable import printable
 from spanproof.recording.output import written
 from spanproof.report.known import baseline_of, refuse_other_file
-from spanproof.report.model import NamedFinding
 from spanproof.testing.outcomes import TEST_FAILED, Outcome
 from spanproof.testing.plugin import NAME
 from spanproof.testing.policy import Policies
@@ -89,7 +89,7 @@ class Summary:
                 code=code,
                 severity=Severity[severity.upper()],
                 subject=subject,
-                identity=identity,
+                key=identity,
                 message="",
                 trace_id="",
                 spans=(),

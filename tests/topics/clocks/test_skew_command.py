@@ -220,7 +220,10 @@ def test_a_step_of_a_clock_is_in_the_evidence():
     assert step["after_ns"] < step["before_ns"]
     low, high = step["size_ns"]
     assert low <= 2_000_000_000 <= high
-    assert "; one step of the clock of host-1, 1.997 s to 2.003 s forward, would" in found.message
+    assert (
+        "; one step of the clock of svc-host-1 (host-1), 1.997 s to 2.003 s forward, would"
+        in found.message
+    )
     assert found.details[0].startswith("That would be between 2026-05-28T20:26:40.6")
     assert found.details[0].endswith("A step of host-0, 1.987 s to 2.013 s back, fits as well.")
 

@@ -66,6 +66,7 @@ def tallies(world):
         for code in CODES
         if code != "status.origin"
         for name, tally in recording.run(apply_rule(load_rule(code), LOW)).found.items()
+        if name != "first"  # no tally
     }
 
 

@@ -91,7 +91,8 @@ def calls(n, servers, draw_length, gap_ms, seed):
 def test_the_size_of_a_saturated_pool_is_found(servers):
     world = calls(400, servers, lambda draw: draw.gauss(1000, 30), 900 / servers, servers)
     (finding,) = world.findings("pattern")
-    assert finding.evidence["servers"] == servers
+    # With 20, the service times vary too much to exclude 19 and 21.
+    assert finding.evidence["servers"] == (servers if servers < 20 else None)
 
 
 @pytest.mark.parametrize("gap_ms", [1, 10, 50])

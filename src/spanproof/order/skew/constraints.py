@@ -25,6 +25,8 @@ from spanproof.table.facts import latest_ns, parent_cycles, started
 from spanproof.table.identity import MISSING, Identity
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.table import offsets
+from spanproof.table.texts import Texts
+from spanproof.vocabulary.habits import SCHEDULES
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
 if TYPE_CHECKING:
@@ -268,11 +270,15 @@ def _of_kind(
 
 
 def _synchronous(table: Table, above: Int32, child: Int32) -> Mask:
-    """bool: pairs of a CLIENT that reports no error and the SERVER it called."""
+    """bool: pairs of a CLIENT that reports no error and the SERVER that it waited for."""
     kind = table.numbers("spans", "kind")
     failed = table.numbers("spans", "status_code") == StatusCode.ERROR
     client = (kind == SpanKind.CLIENT) & ~failed
-    return client[above] & ((kind == SpanKind.SERVER) & ~followers(table))[child]
+    called = client[above] & ((kind == SpanKind.SERVER) & ~followers(table))[child]
+    called[called] = ~Texts(*table.codes("spans", "name")).take(above[called]).matches(
+        SCHEDULES.match
+    )
+    return called
 
 
 def _single(cause: Int32, effect: Int32, doubt: Mask) -> tuple[Int32, Int32, Mask]:

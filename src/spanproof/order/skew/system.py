@@ -93,7 +93,7 @@ def system_of(
         found = read_as_rounded(found)
     n_spans = np.bincount(clocks.of, minlength=len(clocks.names))
     weight = np.where(clocks.device, 0, n_spans)
-    zero = _reference(clocks.names, weight, reference)
+    zero = _reference(clocks, weight, reference)
     coarsest = np.ones(n_spans.size, np.int64)
     if found.resolution.any():
         np.maximum.at(coarsest, clocks.of, found.resolution)
@@ -135,11 +135,11 @@ def _with_cut_starts(found: Constraints) -> Constraints:
     return found.read_to(resolution)
 
 
-def _reference(names: list[str], n_spans: Integers, named: str | None) -> int:
+def _reference(clocks: Clocks, n_spans: Integers, named: str | None) -> int:
     """Number of the reference: the first of those with the most spans unless named."""
     if named is None:
-        return int(np.argmax(n_spans)) if names else 0
-    return domain_number({name: number for number, name in enumerate(names)}, named)
+        return int(np.argmax(n_spans)) if clocks.names else 0
+    return domain_number(clocks.number_names(), named)
 
 
 def _origin(table: Table, domain_of: Int32, reference: int, found: Constraints) -> int:

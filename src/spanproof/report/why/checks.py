@@ -11,7 +11,7 @@ from typing import Final, Literal
 import numpy as np
 
 from spanproof.diagnosis.why.findings import NewFinding
-from spanproof.findings import FINDINGS_MAX, Finding, Judgement
+from spanproof.findings import FINDINGS_MAX, Finding, Harm, Judgement
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN
 from spanproof.report.failures import concerns
@@ -71,7 +71,7 @@ def _index_findings(
     for finding in (f for each in judgements for f in each.findings if f.rows):
         code, service = finding.code, identity.service_names[identity.service[finding.rows[0]]]
         is_ignored = code in plan.known.codes or service in plan.known.of.get(code, ())
-        if not is_ignored and not finding.explained_by:
+        if not is_ignored and not finding.explained_by and finding.impact.harm is not Harm.MINOR:
             findings.setdefault((next(filter(code.startswith, _ONE_FAULT), code), service), finding)
     return findings
 

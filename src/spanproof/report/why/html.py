@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from spanproof.diagnosis.why.model import Diagnosis
+from spanproof.page.documents.embedded import Embedded
+from spanproof.page.standalone import render_page
+from spanproof.page.trace.excerpt import choose_excerpt
+from spanproof.page.why import describe_why
 from spanproof.recording import Recording
-from spanproof.report.viewer.documents.embedded import Embedded
-from spanproof.report.viewer.standalone import render_page
-from spanproof.report.viewer.trace.excerpt import choose_excerpt
-from spanproof.report.viewer.why import describe_why
 from spanproof.table.mixed import Mixed
 
 

@@ -20,10 +20,10 @@ from spanproof.errors import LimitError, UsageError
 from spanproof.findings.durations import moment
 from spanproof.formats.filter import Filter
 from spanproof.formats.moments import DAY_NS, parse_duration, parse_moment
+from spanproof.page.trace.selection import find_spans, select_traces
 from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import expand, is_backend, plainly_paths
 from spanproof.report.plan import Plan
-from spanproof.report.viewer.trace.selection import find_spans, select_traces
 from spanproof.report.why.checks import find_new, read_plan
 from spanproof.report.why.result import WhyReport
 from spanproof.table.mixed import Mixed

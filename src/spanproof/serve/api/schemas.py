@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import msgspec
 
-from spanproof.report.viewer.documents import findings, search, services, trace, why
+from spanproof.page.documents import findings, search, services, trace, why
 from spanproof.serve.api.summary import KINDS
 from spanproof.serve.judge.findings import StoredFinding
 from spanproof.serve.status import Status

@@ -10,12 +10,13 @@ import msgspec
 from msgspec.structs import replace
 
 from spanproof.findings import Severity
+from spanproof.page.documents.findings import Card
 from spanproof.report.known import Known
-from spanproof.report.viewer.documents.findings import Card
 from spanproof.serve.judge.case_store import Batch, CaseStore
 from spanproof.serve.judge.cases import parse_ids
 from spanproof.serve.judge.identities import Identities
 from spanproof.serve.judge.sightings import NO_EVIDENCE, Portrait, Sighting
+from spanproof.serve.judge.standings import StandingStore
 
 SCHEMA: Final = """
 CREATE TABLE portraits (
@@ -45,6 +46,7 @@ class CardStore:
         self._changed: set[str] = set()
         self._known = Known(frozenset(), {}, {})
         self.cases = CaseStore(connection, self._changed)
+        self.standings = StandingStore(connection)
 
     def replace(
         self,
@@ -67,11 +69,14 @@ class CardStore:
         self._connection.executemany(
             "UPDATE portraits SET is_refuted = 1 WHERE fingerprint = ? AND trace = ?", withdrawn
         )
+        shown = []
         for fault, one in sightings.items():
             is_of_trace, location = one.is_of_trace and not of_histories, one.portrait.location
             self.cases.add(Batch(window, part, fault, is_of_trace, _encode(location), fresh[fault]))
             if fresh[fault].size or not one.cases.size:  # otherwise only the context shows it
                 self.add_portrait(window, part, one.portrait, arrivals[""])
+                shown.append(one.fault)
+        self.standings.replace(window, part, shown)
 
     def add_portrait(self, window: int, part: str, portrait: Portrait, arrival: int) -> None:
         card = portrait.card
@@ -120,6 +125,7 @@ class CardStore:
         for (fault,) in self._execute(query, (n_faults_max,)).fetchall():
             self._forget(fault)
         self.cases.compact()
+        self.standings.compact()
 
     def _is_ignored(self, fault: str, code: str, services: list[str]) -> bool:
         known = self._known
@@ -140,6 +146,8 @@ class CardStore:
         arrival, is_refuted, data = row
         portrait = msgspec.json.decode(data, type=Portrait)
         card = self._drop_example(portrait) if is_refuted else portrait.card
+        if card.n_cases != n_cases:
+            card = replace(card, rate="")  # it is that of one window
         if card.n_cases != n_cases and (n_findings < n_cases or card.explains):
             card = replace(card, message=f"In its latest batch: {card.message}")
         card = replace(card, n_cases=n_cases, n_instances=max(card.n_instances, n_findings))
@@ -152,6 +160,7 @@ class CardStore:
             self._is_ignored(fault, card.code, portrait.ignored_in), _encode(portrait.ignored_in),
             portrait.any_case, _encode(portrait.location), _encode(times), _encode(card),
         )  # fmt: skip
+        self.standings.update(fault, n_cases)
         self._execute("REPLACE INTO cards VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", values)
 
     def _count_findings(self, fault: str) -> tuple[int, int | None]:
@@ -178,5 +187,6 @@ class CardStore:
 
     def _forget(self, fault: str) -> None:
         self.cases.forget(fault)
+        self.standings.forget(fault)
         self._execute("DELETE FROM portraits WHERE fingerprint = ?", (fault,))
         self._execute("DELETE FROM cards WHERE fingerprint = ?", (fault,))

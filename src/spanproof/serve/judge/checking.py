@@ -6,17 +6,15 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from spanproof.findings.faults import Fault, NamedFinding
 from spanproof.recording import Recording
 from spanproof.report.assembly import assemble
 from spanproof.report.failures import concerns
 from spanproof.report.judging import apply_plan, judge
-from spanproof.report.model import NamedFinding
-from spanproof.report.viewer.faults.grouping import Fault, group_faults
 from spanproof.serve.judge.contributions import identify_fault
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.table import Table
 
-_RETRIED: Final = "structure.exported_twice"  # exporters must send again what got no answer
 _FINDINGS_MAX: Final = 10**9  # without a limit, a race would be listed under each code that fits
 _COARSE_SPANS_MIN: Final = 20  # fewer do not show whether times were rounded to milliseconds
 
@@ -68,15 +66,20 @@ def run_checks(
         ),
     )
     judged = judge(plan, apply_plan(plan, recording))
-    report, originals = assemble(plan, judged)
+    report, _originals = assemble(plan, judged)
     unknown += dict.fromkeys(
         (each.check, one.lacking)
         for each in judged.judgements
         for one in each.properties or [each]
         if one.lacking
     )
-    findings = [finding for finding in report.findings if finding.code != _RETRIED]
-    return Answer(findings, unknown, group_faults(report.findings, originals, assign))
+    findings = [finding for finding in report.findings if finding.about.live != "expected"]
+    faults: dict[str, Fault] = {}
+    for fault in report.faults:  # the store may know several of them as one
+        stored = faults.setdefault(key := assign(fault.example), Fault([], [], fault.cases, key))
+        stored.own.extend(fault.own)
+        stored.explained.extend(fault.explained)
+    return Answer(findings, unknown, list(faults.values()))
 
 
 def _may_be_rounded(spans: Table) -> bool:

@@ -10,16 +10,14 @@ from typing import Final
 
 import msgspec
 
+from spanproof.findings.faults import NamedFinding, identify
 from spanproof.findings.printable import printable
-from spanproof.report.known import fingerprint, identify, services
-from spanproof.report.model import NamedFinding
+from spanproof.report.fingerprints import fingerprint
 from spanproof.serve.judge.findings import Description, Example
 
 _TEXT_MAX: Final = 2000
 _NAME_MAX: Final = 200
 _LISTED_MAX: Final = 40
-# Late spans can refute these, and one trace suffices to find them again.
-_OF_ABSENCE: Final = ("status.origin", "status.mismatch", "pattern.gap")
 _OF_PROCESS: Final = ("location", "lock", "locks", "channel")
 _PROCESS: Final = re.compile(r"#\d+(?: of .*)?\Z", re.DOTALL)  # as in "revenue#4 of checkout"
 
@@ -81,11 +79,11 @@ def list_contributions(
 
 def is_of_trace(finding: NamedFinding) -> bool:
     """For the checks of traces: whether checking its trace again replaces it."""
-    return not _is_group(finding) or finding.code in _OF_ABSENCE
+    return not _is_group(finding) or finding.about.live == "refutable"
 
 
 def _is_group(finding: NamedFinding) -> bool:
-    if finding.own_code:
+    if finding.is_own:
         return not finding.spans
     return bool(finding.subject) or finding.check == "skew"
 
@@ -122,7 +120,7 @@ def _describe(finding: NamedFinding) -> Description:
         finding.severity.label,
         printable(finding.message, _TEXT_MAX),
         printable(finding.advice or finding.about.todo, _TEXT_MAX),
-        [name[:_NAME_MAX] for name in services(finding)[:_LISTED_MAX]],
+        [name[:_NAME_MAX] for name in finding.services[:_LISTED_MAX]],
         Example(finding.trace_id, span_ids) if finding.trace_id else None,
         identify(finding),
         printable(str(finding.source or ""), _TEXT_MAX),

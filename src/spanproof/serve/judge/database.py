@@ -12,8 +12,9 @@ from typing import Final
 
 import msgspec
 
+from spanproof.findings import Harm
 from spanproof.report.known import Known
-from spanproof.serve.judge import identities
+from spanproof.serve.judge import identities, standings
 from spanproof.serve.judge.card_store import CardStore
 from spanproof.serve.judge.contributions import Contribution
 from spanproof.serve.judge.findings import (
@@ -22,6 +23,7 @@ from spanproof.serve.judge.findings import (
     Example,
     StoredFinding,
     locate_database,
+    rank_findings,
     read_version,
 )
 from spanproof.serve.judge.upgrading import add_cards
@@ -66,7 +68,7 @@ class Database:
             self._execute("PRAGMA synchronous = NORMAL")  # what a power cut loses is done again
             if not version:
                 self._connection.executescript(_SCHEMA)
-            self._connection.executescript(identities.SCHEMA)
+            self._connection.executescript(identities.SCHEMA + standings.SCHEMA)
             if version < SCHEMA_VERSION:
                 add_cards(self._connection)
         except BaseException:
@@ -136,18 +138,17 @@ class Database:
             self._changed.add(one.fingerprint)
 
     def commit(self, state: bytes) -> list[StoredFinding]:
-        """Commit the changes with this state. Return the faults that are to be announced."""
+        """Commit the changes with this state. Return the faults that are to be announced.
+
+        One that was minor when it was new is announced again once it is no longer.
+        """
         findings = [self._update_finding(fingerprint) for fingerprint in sorted(self._changed)]
         self.cards.update(self._changed)
+        findings += map(self._read_finding, sorted(self.cards.standings.changed - self._changed))
         self._changed.clear()
-        announce = "INSERT OR IGNORE INTO announced VALUES (?)"
-        new = [
-            finding
-            for finding in findings
-            if finding
-            and not finding.explained
-            and self._execute(announce, (finding.fingerprint,)).rowcount
-        ]
+        self.cards.standings.changed.clear()
+        standing = [finding for finding in findings if finding and not finding.explained]
+        new = list(filter(self._mark_announced, rank_findings(standing, self._connection)))
         self._execute("REPLACE INTO state VALUES (0, ?)", (state,))
         self._connection.commit()
         return new
@@ -181,6 +182,25 @@ class Database:
         self.cards.compact((fingerprint for (fingerprint,) in dropped), FAULTS_MAX)
         self.identities.compact()
         return len(dropped)
+
+    def _read_finding(self, fingerprint: str) -> StoredFinding | None:
+        query = "SELECT finding FROM findings WHERE fingerprint = ?"
+        row = self._execute(query, (fingerprint,)).fetchone()
+        return msgspec.json.decode(row[0], type=StoredFinding) if row else None
+
+    def _mark_announced(self, finding: StoredFinding) -> bool:
+        """Whether it has to be announced."""
+        insert, as_minor = (
+            "INSERT OR IGNORE INTO announced VALUES (?)",
+            (f"minor {finding.fingerprint}",),
+        )
+        is_new = bool(self._execute(insert, (finding.fingerprint,)).rowcount)
+        if finding.harm != Harm.MINOR.label:
+            delete = "DELETE FROM announced WHERE fingerprint = ?"
+            return bool(self._execute(delete, as_minor).rowcount) or is_new
+        if is_new:
+            self._execute(insert, as_minor)
+        return is_new
 
     def _is_elsewhere(self, one: Contribution, window: int) -> bool:
         query = "SELECT 1 FROM contributions {} WHERE fingerprint = ?1 AND window != ?2 {}"

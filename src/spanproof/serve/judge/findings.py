@@ -11,6 +11,7 @@ import msgspec
 
 from spanproof.errors import UsageError
 from spanproof.findings import Severity
+from spanproof.serve.judge.standings import Ranking
 
 SCHEMA_VERSION: Final = 2
 
@@ -39,6 +40,7 @@ class StoredFinding(msgspec.Struct, frozen=True):
     `count` is what `check` would count. `first_seen` and `last_seen` are arrival times in ns since
     the epoch. `explained` says that other findings account for every occurrence. `identity` and
     `location`, as `file:line`, are those of its latest occurrence, or "" if they were not stored.
+    `harm` is that of all occurrences.
     """
 
     fingerprint: str
@@ -54,6 +56,7 @@ class StoredFinding(msgspec.Struct, frozen=True):
     explained: bool
     identity: str = ""
     location: str = ""
+    harm: str = ""
 
 
 def locate_database(directory: Path) -> Path:
@@ -78,17 +81,25 @@ def read_findings(directory: Path) -> list[StoredFinding]:
         return []
     try:
         with closing(sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True)) as database:
+            database.execute("BEGIN")
             if not read_version(database, path):
                 return []
             rows = database.execute("SELECT finding FROM findings").fetchall()
-        findings = [msgspec.json.decode(row[0], type=StoredFinding) for row in rows]
+            findings = [msgspec.json.decode(row[0], type=StoredFinding) for row in rows]
+            return rank_findings(findings, database)
     except (sqlite3.Error, msgspec.DecodeError) as error:
         raise UsageError(
             f"cannot read {path}: {error}", f"delete {path.parent} to check the stored spans again"
         ) from None
-    return sorted(findings, key=_rank)
 
 
-def _rank(finding: StoredFinding) -> tuple[bool, int, int, str]:
-    severity = Severity[finding.severity.upper()]
-    return finding.explained, -severity, finding.first_seen, finding.fingerprint
+def rank_findings(
+    findings: list[StoredFinding], database: sqlite3.Connection
+) -> list[StoredFinding]:
+    """Worst first, each with its harm."""
+    ranking, ranked = Ranking(database), []
+    for one in findings:
+        rank = ranking.rank(one.fingerprint, one.code, Severity[one.severity.upper()])
+        order = one.explained, rank, one.first_seen, one.fingerprint
+        ranked.append((order, msgspec.structs.replace(one, harm=rank.harm.label)))
+    return [finding for _order, finding in sorted(ranked)]

@@ -10,8 +10,9 @@ from __future__ import annotations
 import sqlite3
 from typing import Final
 
-from spanproof.report.known import Known, fingerprint, identify
-from spanproof.report.model import NamedFinding
+from spanproof.findings.faults import NamedFinding, identify
+from spanproof.report.fingerprints import fingerprint
+from spanproof.report.known import Known
 from spanproof.serve.judge.contributions import identify_fault
 
 _IDENTITIES_MAX: Final = 100_000

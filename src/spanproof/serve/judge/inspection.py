@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from itertools import chain
 from typing import Final
 
+from spanproof.findings.faults import NamedFinding
+from spanproof.findings.harm import RARE_REQUESTS
 from spanproof.findings.histogram import find_extent
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording import Recording
-from spanproof.report.model import NamedFinding
 from spanproof.serve.api.catalog import Catalog
+from spanproof.serve.judge.cases import CASE, are_among, parse_ids
 from spanproof.serve.judge.checking import (
     Answer,
     choose_checks,
@@ -25,12 +27,11 @@ from spanproof.serve.judge.pending import Entry
 from spanproof.serve.judge.sightings import Sighting, list_sightings
 from spanproof.serve.judge.state import State
 from spanproof.serve.judge.window import WEIGHT_MAX, count_spans
+from spanproof.table.hashes import id_words
 from spanproof.vocabulary.windows import Missing
 
 TRACES: Final = "traces"
 HISTORIES: Final = "histories"
-_MISSING_PARENT: Final = "structure.missing_parent"
-_CONFLICTS: Final = ("skew.contradiction", "skew.impossible")
 _DOUBTED: Final = "their parents are missing, but may have been evicted or may be on their way"
 _TOO_FAST: Final = (
     "spans arrive faster than this check can follow; help: run spanproof check on the store"
@@ -51,6 +52,14 @@ _History = tuple[Answer, dict[str, Sighting]]
 
 class EvictedError(Exception):
     """Records of the window were evicted while they were fetched."""
+
+
+def _count_requests(recording: Recording, trace_ids: Iterable[str]) -> int:
+    """Those of these traces, and not of their context."""
+    if not len(recording.spans):
+        return 0
+    traces = id_words(recording.spans, "spans", "trace_id").view(CASE["trace"]).reshape(-1)
+    return int(are_among(traces[recording.requests.list_entries()], parse_ids(trace_ids)).sum())
 
 
 class Inspection:
@@ -82,7 +91,7 @@ class Inspection:
         early = {entry.key.hex(): entry.is_early for entry in entries}
         findings, n_doubted = [], 0
         for finding in self._withhold_conflicts(answer.findings, is_full=is_full):
-            if finding.code == _MISSING_PARENT and (
+            if finding.about.absence and (
                 early.get(finding.trace_id) or self._may_be_evicted(finding, arrivals)
             ):
                 n_doubted += len(finding.spans) * (finding.trace_id in arrivals)
@@ -90,6 +99,9 @@ class Inspection:
                 findings.append(finding)
         sightings = list_sightings(answer.faults, findings, recording, arrivals[""])
         self._database.cards.replace(window.number, TRACES, sightings, arrivals)
+        n_many = self._options.plan.thresholds[RARE_REQUESTS]
+        n_requests = _count_requests(recording, arrivals)
+        self._database.cards.standings.count_requests(window.number, n_requests, n_many)
         self._database.withdraw(filter(None, arrivals), window.number)
         contributions = list_contributions(findings, arrivals, assign)
         self._database.replace(window.number, TRACES, contributions, arrivals[""])
@@ -144,7 +156,7 @@ class Inspection:
         The first traces of a new run do not show yet that it is one, with clocks of its own.
         """
         window = self._state.window
-        others = [finding for finding in findings if finding.code not in _CONFLICTS]
+        others = [finding for finding in findings if finding.about.live != "unsettled"]
         if len(others) == len(findings):
             window.conflict_since, window.is_withholding = None, False
             return findings

@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Final, NamedTuple
 
 import msgspec
 import numpy as np
 
 from spanproof.arrays import Numbers
+from spanproof.findings import Finding
+from spanproof.findings.faults import Fault, NamedFinding
+from spanproof.page.documents.findings import Card, Location
+from spanproof.page.documents.pictures import Diagram
+from spanproof.page.faults.cards import choose_faults, describe_any_case, draw_card, outline_card
+from spanproof.page.faults.cases import CaseRows, find_cases, locate_fault
+from spanproof.page.faults.diagrams import assign_pictures, draw_diagram
+from spanproof.page.faults.ignoring import choose_services
+from spanproof.page.faults.spans import RecordedSpans
 from spanproof.recording import Recording
-from spanproof.report.model import NamedFinding
-from spanproof.report.viewer.documents.findings import Card, Location
-from spanproof.report.viewer.documents.pictures import Diagram
-from spanproof.report.viewer.faults.cards import describe_any_case, draw_card, outline_card
-from spanproof.report.viewer.faults.cases import CaseRows, find_cases, locate_fault
-from spanproof.report.viewer.faults.diagrams import assign_pictures, draw_diagram
-from spanproof.report.viewer.faults.grouping import Fault, choose_faults
-from spanproof.report.viewer.faults.ignoring import choose_services
-from spanproof.report.viewer.faults.spans import RecordedSpans
 from spanproof.serve.judge.cases import CASE
 from spanproof.serve.judge.contributions import is_of_trace
 from spanproof.table import Table
@@ -47,6 +46,7 @@ class Sighting(NamedTuple):
     portrait: Portrait
     cases: Numbers
     is_of_trace: bool
+    fault: Fault
 
 
 def list_sightings(
@@ -55,7 +55,7 @@ def list_sightings(
     """By fault, of the `kept` findings. A case without a time gets that of `arrival`."""
     ids = set(map(id, kept))
     faults = [
-        replace(f, own=own) for f in faults if (own := [w for w in f.own if id(w.named) in ids])
+        f._replace(own=own) for f in faults if (own := [one for one in f.own if id(one) in ids])
     ]
     if not faults:
         return {}
@@ -73,13 +73,24 @@ def list_sightings(
             Portrait(card, describe_any_case(fault.example), location, choose_services(fault.own)),
             _identify_cases(rows, recording.spans, arrival),
             is_of_trace(fault.example),
+            fault,
         )
     return sightings
 
 
 def _draw_threads(faults: Sequence[Fault], recording: Recording) -> dict[str, Diagram]:
-    examples = (fault.own[0].original for fault in faults if fault.example.check in _OF_THREADS)
-    if not (findings := list(filter(None, examples))):
+    findings = [
+        Finding(
+            code=one.code,
+            severity=one.severity,
+            message=one.message,
+            rows=one.positions,
+            evidence=one.evidence,
+        )
+        for fault in faults
+        if (one := fault.example).check in _OF_THREADS
+    ]
+    if not findings:
         return {}
     pictures, _others = assign_pictures(drawings_of(recording.executions, findings), faults)
     return {fault: draw_diagram(picture) for fault, picture in pictures.items()}

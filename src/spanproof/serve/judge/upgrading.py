@@ -10,17 +10,17 @@ import msgspec
 import numpy as np
 
 from spanproof.findings import Severity
+from spanproof.findings.faults import Fault, NamedFinding
 from spanproof.findings.spans import SpanLine
-from spanproof.report.model import NamedFinding
-from spanproof.report.viewer.faults.cards import describe_any_case, outline_card
-from spanproof.report.viewer.faults.cases import locate_fault
-from spanproof.report.viewer.faults.grouping import Fault, Witness
-from spanproof.report.viewer.faults.ignoring import choose_services
-from spanproof.serve.judge import card_store, case_store
+from spanproof.page.faults.cards import describe_any_case, outline_card
+from spanproof.page.faults.cases import locate_fault
+from spanproof.page.faults.ignoring import choose_services
+from spanproof.serve.judge import card_store, case_store, standings
 from spanproof.serve.judge.cases import CASE
 from spanproof.serve.judge.findings import Description, StoredFinding
 from spanproof.serve.judge.identities import Identities
 from spanproof.serve.judge.sightings import NO_EVIDENCE, Portrait
+from spanproof.topics.registry import BUILT_IN
 
 _BEFORE_ALL: Final = -1  # a window that is never checked again
 _SCHEMA: Final = f"""
@@ -30,6 +30,7 @@ ALTER TABLE findings ADD COLUMN n_unexplained INTEGER;
 CREATE INDEX explained ON findings (n_unexplained) WHERE n_unexplained = 0;
 {case_store.SCHEMA}
 {card_store.SCHEMA}
+{standings.SCHEMA}
 PRAGMA user_version = 2;
 """
 
@@ -81,12 +82,14 @@ def _portray(stored: StoredFinding, *, is_group: bool) -> Portrait:
         message=stored.message,
         trace_id=trace_id,
         spans=tuple(spans),
-        evidence={"services": stored.services, "callers": stored.services},
+        evidence={},
+        about=BUILT_IN.about(stored.code),
+        blamed=tuple(stored.services),
         details=(NO_EVIDENCE,),
         advice=stored.advice,
         subject=stored.fingerprint if is_group else "",
     )
-    fault = Fault(stored.fingerprint, [Witness(finding)])
+    fault = Fault([finding], [], {}, stored.fingerprint)
     location = locate_fault(fault, None, None)
     card = msgspec.structs.replace(outline_card(fault), services=location.services)
     return Portrait(card, describe_any_case(finding), location, choose_services(fault.own))

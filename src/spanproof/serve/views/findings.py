@@ -5,24 +5,24 @@ from __future__ import annotations
 import sqlite3
 import threading
 import weakref
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from functools import partial
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 import msgspec
 import numpy as np
 
 from spanproof.arrays import Numbers
 from spanproof.errors import UsageError
-from spanproof.findings import Severity
+from spanproof.findings import Harm, Severity
 from spanproof.findings.durations import moment
+from spanproof.findings.faults import name_flag
 from spanproof.findings.histogram import Histogram
 from spanproof.findings.printable import printable
-from spanproof.report.viewer.documents.findings import Card, Findings, Location, Mark
-from spanproof.report.viewer.faults.marks import name_flag, name_level, rank_harm
-from spanproof.report.viewer.faults.timelines import add_timeline
+from spanproof.page.documents.findings import Card, Findings, Location, Mark, name_harm, name_level
+from spanproof.page.faults.timelines import add_timeline
 from spanproof.serve.judge.cases import CASE, CaseIndex, are_among, parse_ids, spell_ids
 from spanproof.serve.judge.findings import (
     SCHEMA_VERSION,
@@ -30,15 +30,17 @@ from spanproof.serve.judge.findings import (
     locate_database,
     read_version,
 )
+from spanproof.serve.judge.standings import Ranking
 from spanproof.serve.status import Status
 from spanproof.serve.views.findings_outcome import Listing, describe_outcome
+from spanproof.topics.registry import BUILT_IN
 
 T = TypeVar("T")
 CARDS_MAX: Final = 100
 CARD_BYTES_MAX: Final = 1 << 20  # of all cards, but for the last
 LISTED_MAX: Final = 100_000  # cases whose traces one search gets
 _TIME_MAX: Final = 2**63 - 1
-_WORST_FIRST: Final = "ORDER BY severity DESC, first_seen, fingerprint"
+_OLDEST_FIRST: Final = "ORDER BY first_seen, fingerprint"
 
 
 class StoredFaults:
@@ -127,10 +129,10 @@ class StoredFaults:
                 by_fault.setdefault(fault, []).append(cases[fits])
         query = (
             "SELECT fingerprint, code, severity, any_case FROM cards "  # noqa: S608 - constants
-            f"WHERE fingerprint {among} AND NOT is_ignored {_WORST_FIRST}"
+            f"WHERE fingerprint {among} AND NOT is_ignored {_OLDEST_FIRST}"
         )
         rows = database.execute(query, (msgspec.json.encode(list(by_fault)).decode(),))
-        for row in sorted(rows, key=lambda row: (-row[2], rank_harm(row[1]))):
+        for row in _sort_worst_first(rows, database):
             yield row, np.concatenate(by_fault[row[0]])
 
     def _find_marks(self, trace_id: str, database: sqlite3.Connection) -> list[Mark]:
@@ -148,7 +150,9 @@ class StoredFaults:
                 cases["other_span"][cases["other_trace"] == trace],
             )
             level, span_ids = name_level(Severity(severity)), list(dict.fromkeys(spell_ids(spans)))
-            marks.append(Mark(fault, code, level, name_flag(code), message, span_ids))
+            marks.append(
+                Mark(fault, code, level, name_flag(code, BUILT_IN.about(code)), message, span_ids)
+            )
         return marks
 
     def _find_faults(self, traces: Numbers, database: sqlite3.Connection) -> dict[str, list[str]]:
@@ -166,36 +170,44 @@ def _clip(since_ns: int | None, until_ns: int | None) -> tuple[int, int]:
     return since, until
 
 
+def _sort_worst_first(rows: Iterable[Any], database: sqlite3.Connection) -> list[Any]:
+    """Each row begins with a fault's id, code and severity."""
+    ranking = Ranking(database)
+    return sorted(rows, key=lambda row: ranking.rank(row[0], row[1], Severity(row[2])))
+
+
 def _list_cards(database: sqlite3.Connection) -> Listing:
     """If they are too many, the first of each code, and then the worst that were seen last."""
-    execute = database.execute
-    counts = dict(execute("SELECT code, count(*) FROM cards WHERE is_ignored = 0 GROUP BY code"))
+    execute, ranking = database.execute, Ranking(database)
     query = (
-        "SELECT -severity, -last_seen, rowid FROM cards WHERE is_ignored = 0 AND code = ? "
-        "ORDER BY severity DESC, last_seen DESC LIMIT ?"
+        "SELECT fingerprint, code, severity, first_seen, last_seen FROM cards WHERE is_ignored = 0"
     )
-    ranks = [
-        (k > 0, *row) for code in counts for k, row in enumerate(execute(query, (code, CARDS_MAX)))
-    ]
+    every = sorted(
+        (rank.standing, -last_seen, (rank, first_seen, fault), code)
+        for fault, code, severity, first_seen, last_seen in execute(query).fetchall()
+        for rank in [ranking.rank(fault, code, Severity(severity))]
+    )
+    firsts = {code: order for *_worst, order, code in reversed(every)}
     period = execute("SELECT first, last FROM period WHERE first").fetchone()
     cards, n_bytes = {}, 0
-    for *_rank, number in sorted(ranks)[:CARDS_MAX]:
-        severity, *order, times, data = execute(
-            "SELECT -severity, first_seen, fingerprint, times, card FROM cards WHERE rowid = ?",
-            (number,),
-        ).fetchone()
+    for *_worst, order, _code in sorted(every, key=lambda one: firsts[one[3]] != one[2])[
+        :CARDS_MAX
+    ]:
+        query = "SELECT times, card FROM cards WHERE fingerprint = ?"
+        times, data = execute(query, (order[2],)).fetchone()
         card = msgspec.json.decode(data, type=Card)
+        card = msgspec.structs.replace(card, harm=name_harm(order[0].harm))
         notes = _describe_gaps(card.id, 0, database)
-        card = add_timeline(card, msgspec.json.decode(times, type=Histogram), period, notes)
-        magnitude = len(str(card.n_cases))  # exact counts would reorder the cards at each update
-        cards[severity, rank_harm(card.code), -magnitude, card.first_seen_us or 0, *order] = card
+        cards[order] = add_timeline(card, msgspec.json.decode(times, type=Histogram), period, notes)
         if (n_bytes := n_bytes + len(data)) > CARD_BYTES_MAX:
             break
     return Listing(
         [cards[order] for order in sorted(cards)],
-        sum(counts.values()),
+        len(every),
         execute("SELECT count(*) FROM cards WHERE is_ignored = 1").fetchone()[0],
         execute("SELECT count(*) FROM findings WHERE n_unexplained = 0").fetchone()[0],
+        n_minor=sum(standing.harm is Harm.MINOR for standing, *_rest in every),
+        hides_minor=ranking.has_many_requests,
     )
 
 
@@ -261,14 +273,14 @@ def _list_locations(period: tuple[int, int], database: sqlite3.Connection) -> li
     """Cases that were dropped count by their extent, and those without spans by their arrival."""
     since, until = period
     rows = database.execute(
-        "SELECT fingerprint, location, CASE WHEN size IS NULL "  # noqa: S608 - constants
+        "SELECT fingerprint, code, severity, location, CASE WHEN size IS NULL "  # noqa: S608 - constants
         "THEN last_seen >= ?1 AND first_seen <= ?2 "
         "ELSE dropped_last >= ?1 AND dropped_first <= ?2 END "
-        f"FROM cards LEFT JOIN totals USING (fingerprint) WHERE NOT is_ignored {_WORST_FIRST}",
+        f"FROM cards LEFT JOIN totals USING (fingerprint) WHERE NOT is_ignored {_OLDEST_FIRST}",
         period,
     )
     locations = []
-    for fault, newest, has_unlisted in rows:
+    for fault, _code, _severity, newest, has_unlisted in _sort_worst_first(rows, database):
         seen = dict.fromkeys([newest] if has_unlisted else [])
         for number, first, last, data in _find_batches(fault, period, database):
             if data not in seen and (

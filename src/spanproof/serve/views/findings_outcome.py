@@ -7,9 +7,8 @@ from typing import Final, NamedTuple
 
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.printable import label, printable
-from spanproof.report.viewer.documents.findings import Card, Caveat, Findings
-from spanproof.report.viewer.documents.pictures import Tone
-from spanproof.report.viewer.faults.marks import MESSAGE_MAX, rank_harm
+from spanproof.page.documents.findings import MESSAGE_MAX, Card, Caveat, Findings
+from spanproof.page.documents.pictures import Tone
 from spanproof.serve.status import Status
 
 _LAG_S_MAX: Final = 10
@@ -26,6 +25,8 @@ class Listing(NamedTuple):
     n_ignored: int = 0
     n_explained: int = 0
     problem: str = ""  # why they cannot be read
+    n_minor: int = 0  # of `n_faults`
+    hides_minor: bool = False
 
 
 def describe_outcome(listing: Listing, status: Status) -> Findings:
@@ -36,14 +37,15 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
     )
     n_spans = checking.spans_checked if checking else 0
     tone: Tone = "passed"
-    if listing.cards:
-        tone = "error" if listing.cards[0].severity == "error" else "warning"
+    serious = [card for card in listing.cards if card.harm != "minor"]
+    if serious:
+        tone = "error" if serious[0].severity == "error" else "warning"
     elif not has_data:
         tone = "plain"
     elif not n_spans or any(row[0] != "plain" for row in rows):
         tone = "unknown"
     title, summary = _write_title(listing, status), _write_summary(status)
-    if checking and (lead := _choose_lead(listing.cards)):
+    if checking and (lead := _choose_lead(serious)):
         title, summary = printable(lead.message), f"{title}. {summary}"
     return Findings(
         tone=tone,
@@ -53,22 +55,25 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
         cards=listing.cards,
         left_out=_describe_left_out(listing),
         is_empty=not has_data,
+        hides_minor=listing.hides_minor,
     )
 
 
 def _choose_lead(cards: list[Card]) -> Card | None:
-    """An error; or else, of the faults that were seen last, failed calls before all others."""
+    """An error; or else the worst of the faults that were seen last."""
     since_us = max((card.last_seen_us or 0 for card in cards), default=0) - _RECENT_US
 
-    def rank(card: Card) -> tuple[bool, bool, int]:
-        return card.severity != "error", (card.last_seen_us or 0) < since_us, rank_harm(card.code)
+    def rank(card: Card) -> tuple[bool, bool]:
+        return card.severity != "error", (card.last_seen_us or 0) < since_us
 
     return min(cards, key=rank, default=None)
 
 
 def _write_title(listing: Listing, status: Status) -> str:
     checking = status.checking
-    amount = plural(listing.n_faults, "finding") if listing.n_faults else "No findings"
+    amount = "Only minor findings" if listing.n_minor else "No findings"
+    if n := listing.n_faults - listing.n_minor:
+        amount = plural(n, "finding")
     if listing.problem:
         return "The findings cannot be read"
     if checking is None:

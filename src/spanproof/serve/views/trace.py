@@ -17,8 +17,8 @@ from spanproof.findings.durations import unread
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.formats.otlp.outline import read_outline, select_items
 from spanproof.formats.store.reader import StoreReader
+from spanproof.page.documents.findings import Mark
 from spanproof.recording import Recording
-from spanproof.report.viewer.documents.findings import Mark
 from spanproof.serve.api.parameters import parse_trace_id
 from spanproof.serve.api.traces import FETCH_BYTES_MAX
 from spanproof.serve.decoding import decode_messages, explain_failure
@@ -101,8 +101,8 @@ class TraceRoute:
         return notes
 
     def _describe(self, recording: Recording, trace_id: bytes, notes: list[str]) -> Response:
+        from spanproof.page.trace.document import describe_traces
         from spanproof.report.judging import apply_plan
-        from spanproof.report.viewer.trace.document import describe_traces
 
         if self._plan:
             recording = apply_plan(self._plan.allow_absent_clocks(), recording)

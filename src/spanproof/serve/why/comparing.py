@@ -14,9 +14,9 @@ from spanproof.diagnosis.why.headline import write_time_of_day
 from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.findings.durations import plural, unread
 from spanproof.formats.store.reader import StoreReader
-from spanproof.report.viewer.documents.why import Why
-from spanproof.report.viewer.standalone import content_policy
-from spanproof.report.viewer.why import describe_why
+from spanproof.page.documents.why import Why
+from spanproof.page.standalone import content_policy
+from spanproof.page.why import describe_why
 from spanproof.report.why.result import WhyReport
 from spanproof.report.why.run import compare_intervals
 from spanproof.serve.decoding import decode_messages, explain_failure

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Severity
+from spanproof.findings import Code, Harm, Severity
 
 CODES: Final[dict[str, Code]] = {
     "causality.reversed_edge": Code(
@@ -14,6 +14,9 @@ CODES: Final[dict[str, Code]] = {
         "paths from these times are wrong.",
         "Run spanproof skew on the same file.",
         many="{} spans start before their parent or linked span",
+        harm=Harm.BROKEN_TRACE,
+        flag="starts early",
+        picture="conflict",
     ),
     "causality.cycle": Code(
         Severity.ERROR,
@@ -35,5 +38,6 @@ CODES: Final[dict[str, Code]] = {
         "These vector clocks make a child and its parent look concurrent.",
         "Pass the clock along with the context and merge it on receipt; give a restarted process "
         "a new node name.",
+        harm=Harm.BROKEN_TRACE,
     ),
 }

@@ -15,8 +15,9 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask, is_among
-from spanproof.findings import Finding
+from spanproof.findings import Finding, Harm
 from spanproof.findings.cases import CaseColumns, Cases
+from spanproof.findings.harm import Impact
 from spanproof.findings.verdicts import CauseKey
 from spanproof.order.relations import Relation
 from spanproof.order.skew.constraints import find_worst_reversed
@@ -26,6 +27,7 @@ from spanproof.topics.clocks import conflicts, offsets
 from spanproof.topics.clocks.adjusted import Moved
 from spanproof.topics.clocks.blame import beyond_replicas, off_first
 from spanproof.topics.clocks.codes import CODES
+from spanproof.topics.clocks.late_ends import are_late_ends
 from spanproof.topics.clocks.scene import Scene
 
 REVERSED: Final = "causality.reversed_edge"
@@ -45,6 +47,7 @@ class Cause(NamedTuple):
     rows: Integers
     tell: Callable[[], Finding]
     n: int = 1
+    is_habit: bool = False  # of an instrumentation, and no fault of a clock
 
 
 class Causes:
@@ -74,7 +77,9 @@ class Causes:
             start[found.effect] < start[found.cause] if moved else self._wrong
         )
         causes = sorted([*self._off(), *self._conflicts()], key=self._rank)
-        self._causes = [*self._adjusted(moved), *causes, *self._visitors(), *self._rounded()]
+        causes = [*self._adjusted(moved), *causes, *self._visitors(), *self._rounded()]
+        is_cut = limit is not None and sum(cause.n for cause in causes) > limit
+        self._causes = sorted(causes, key=lambda cause: is_cut and cause.is_habit)
 
     def _rank(self, cause: Cause) -> tuple[bool, int, str]:
         """Of warnings the largest first; shared names last, since they prove the least.
@@ -91,17 +96,21 @@ class Causes:
 
     # -- what there is to tell
 
-    @property
-    def findings(self) -> list[Finding]:
+    @cached_property
+    def findings(self) -> dict[int, Finding]:
+        """By the number of their cause."""
         told: Counter[str] = Counter()
-        found = []
-        for cause in self._causes:
+        found = {}
+        for nth, cause in enumerate(self._causes):
             told[cause.code] += 1
             if self._limit is None or told[cause.code] <= self._limit:
                 finding, n = cause.tell(), self._count(cause, self._reversed)
                 rows = tuple(self._positions[list(finding.rows)].tolist())
                 explains, cases = {REVERSED: n} if n else {}, self._list_cases(cause, finding)
-                found.append(replace(finding, rows=rows, explains=explains, cases=cases))
+                impact = Impact(Harm.MINOR if cause.is_habit else None)
+                found[nth] = replace(
+                    finding, rows=rows, explains=explains, cases=cases, impact=impact
+                )
         return found
 
     def _list_cases(self, cause: Cause, finding: Finding) -> Cases | None:
@@ -116,9 +125,7 @@ class Causes:
         identity, is_end = found.identity, found.kind[rows] == Relation.SYNC_END
         before, after = found.cause[rows], found.effect[rows]
         child, parent = np.where(is_end, (before, after), (after, before))
-        blamed = tuple(
-            self._service_numbers.get(s, -1) for s in finding.evidence.get("services", ())
-        )
+        blamed = tuple(self._service_numbers.get(s, -1) for s in finding.services)
         of_child, of_parent = (is_among(identity.service[s], blamed) for s in (child, parent))
         span, other = np.where(of_parent & ~of_child, (parent, child), (child, parent))
         columns = CaseColumns(self._start[other], self._positions[span], self._positions[other])
@@ -163,8 +170,8 @@ class Causes:
         return {code: many for code, many in n.items() if many}
 
     @property
-    def by_edge(self) -> dict[CauseKey, str]:
-        """The code that accounts for each of the `limit` worst reversed edges, if one does."""
+    def by_edge(self) -> dict[CauseKey, CauseKey]:
+        """The finding that accounts for each of the `limit` worst reversed edges, if one does."""
         found, owner = self._found, np.full(len(self._found), -1, np.int32)
         for nth, cause in enumerate(self._causes):
             owner[cause.rows] = nth
@@ -175,8 +182,9 @@ class Causes:
         rows = rows[owner[rows] >= 0]
         ends = (self._positions[of[rows]].tolist() for of in (found.effect, found.cause))
         edges = np.where(found.kind[rows] == Relation.LINK_START, "link", "parent").tolist()
+        listed = {nth: finding.rows for nth, finding in self.findings.items()}
         return {
-            (REVERSED, spans, edge): self._causes[nth].code
+            (REVERSED, spans, edge): (self._causes[nth].code, listed.get(nth, ()), "")
             for spans, edge, nth in zip(
                 zip(*ends, strict=True), edges, owner[rows].tolist(), strict=True
             )
@@ -197,19 +205,23 @@ class Causes:
             match conflict.why:
                 case Why.READ_APART:
                     for part in self._by_services(self._taken(rows)):
-                        yield Cause(
-                            "skew.explained", part, partial(offsets.read_apart, scene, part)
-                        )
+                        tell = partial(offsets.read_apart, scene, part)
+                        yield Cause("skew.explained", part, tell, is_habit=True)
                 case Why.SHARED:
                     rows = self._taken(rows)
                     tell = partial(conflicts.shared, scene, conflict, rows)
                     if rows.size or conflict.proof or conflict.cycle:
-                        yield Cause("skew.shared_name", rows, tell)
+                        is_habit = self._rests_on_late_ends(conflict, rows)
+                        yield Cause("skew.shared_name", rows, tell, is_habit=is_habit)
                 case Why.CYCLE:
                     rows = self._taken(rows if conflict.step else rows[found.slack_ns[rows] < 0])
                     code = conflicts.code_of(conflict)
                     if self._one_run or conflict.proof or code != conflicts.IMPOSSIBLE:
-                        yield Cause(code, rows, partial(conflicts.cycle, scene, conflict, rows))
+                        tell = partial(conflicts.cycle, scene, conflict, rows)
+                        is_habit = code != conflicts.IMPOSSIBLE and self._rests_on_late_ends(
+                            conflict, rows
+                        )
+                        yield Cause(code, rows, tell, is_habit=is_habit)
                 case Why.ONE_CLOCK:
                     yield from self._one_clock(conflict)
                     assumed.append(self._taken(rows))
@@ -221,7 +233,16 @@ class Causes:
         whose = found.identity.service[np.where(ends, found.cause[rows], found.effect[rows])]
         for part in self._parts(rows, 2 * whose + ends):
             code = conflicts.IMPOSSIBLE if found.definite[part[0]] else conflicts.CONTRADICTION
-            yield Cause(code, part, partial(conflicts.assumed, scene, part))
+            is_habit = found.kind[part[0]] == Relation.SYNC_END and are_late_ends(found, part)
+            yield Cause(code, part, partial(conflicts.assumed, scene, part), is_habit=is_habit)
+
+    def _rests_on_late_ends(self, conflict: Conflict, rows: Integers) -> bool:
+        found, edges = self._found, conflict.cycle.constraints if conflict.cycle else ()
+        proof = [*(self._scene.edge(row) for row in conflict.proof), *edges]
+        clocks = [int(found.domain[edge.cause]) for edge in proof]
+        return any(edge.kind is Relation.SYNC_END for edge in proof) and are_late_ends(
+            found, rows, clocks, has_step=conflict.step is not None
+        )
 
     def _one_clock(self, conflict: Conflict) -> Iterator[Cause]:
         """A link whose end is violated is violated at its start too, and is told once."""
@@ -266,7 +287,9 @@ class Causes:
         ):
             blamed = int(clock[min(turn[found.source[part[0]]], turn[found.target[part[0]]])])
             tell = partial(offsets.off, self._scene, reconciled, blamed, part)
-            yield Cause("skew.explained", part, tell)
+            are_ends = (found.kind[part[found.slack_ns[part] < 0]] == Relation.SYNC_END).all()
+            is_habit = bool(are_ends) and are_late_ends(found, part)
+            yield Cause("skew.explained", part, tell, is_habit=is_habit)
 
     def _visitors(self) -> Iterator[Cause]:
         """A cause for each service whose visitors' clocks are off."""

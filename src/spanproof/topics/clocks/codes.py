@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Severity
+from spanproof.findings import Code, Harm, Severity
 
 CODES: Final[dict[str, Code]] = {
     "skew.impossible": Code(
@@ -15,6 +15,9 @@ CODES: Final[dict[str, Code]] = {
         "Look for times set by hand, a clock that was stepped, a wrong parent or link, or two "
         "machines with one host name.",
         many="{} spans are in an order that no clock offset or drift explains",
+        flag="impossible time",
+        picture="conflict",
+        live="unsettled",
     ),
     "skew.contradiction": Code(
         Severity.WARNING,
@@ -23,6 +26,10 @@ CODES: Final[dict[str, Code]] = {
         "spans begin, or clocks do not drift. The assumption is dropped, and the verdict rests on "
         "what is definite.",
         "If the assumption holds in your system, add --trust KIND; if not, --distrust KIND.",
+        harm=Harm.BROKEN_TRACE,
+        flag="times conflict",
+        picture="conflict",
+        live="unsettled",
     ),
     "skew.explained": Code(
         Severity.WARNING,
@@ -31,6 +38,9 @@ CODES: Final[dict[str, Code]] = {
         "offset.",
         "Synchronise the clocks (NTP, PTP); spanproof skew shows every offset.",
         cause=True,
+        harm=Harm.BROKEN_TRACE,
+        flag="clock offset",
+        picture="conflict",
     ),
     "skew.rounded": Code(
         Severity.NOTE,
@@ -38,6 +48,9 @@ CODES: Final[dict[str, Code]] = {
         "A start that is rounded down can precede its parent's start even if the clocks agree.",
         "Ignore differences below that unit.",
         cause=True,
+        harm=Harm.MINOR,
+        flag="rounded time",
+        picture="conflict",
     ),
     "skew.adjusted": Code(
         Severity.WARNING,
@@ -45,6 +58,8 @@ CODES: Final[dict[str, Code]] = {
         "Moved times hide a clock offset, and latencies between hosts are then guesses.",
         "Export the raw spans.",
         cause=True,
+        harm=Harm.BROKEN_TRACE,
+        picture="conflict",
     ),
     "skew.shared_name": Code(
         Severity.WARNING,
@@ -54,5 +69,8 @@ CODES: Final[dict[str, Code]] = {
         "Set host.name or service.instance.id in the resource; if it is one machine, add "
         "--trust service-clock.",
         cause=True,
+        harm=Harm.BROKEN_TRACE,
+        flag="several clocks",
+        picture="conflict",
     ),
 }

@@ -64,8 +64,9 @@ def cycle(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
     proof, step, code = conflict.cycle, conflict.step, code_of(conflict)
     assert proof is not None
     trust = scene.vouched.trust
-    message = sentences.no_fit(proof)
-    details, advice = [f"{sentences.why_not(proof, scene.names, trust)}."], ""
+    named = scene.name_clocks(proof)
+    message = sentences.no_fit(named)
+    details, advice = [f"{sentences.why_not(named, scene.names, trust)}."], ""
     evidence: dict[str, Any] = {"violations": scene.by_kind(rows)}
     if conflict.proof:
         details = [f"{scene.early(conflict.proof[0])}, on one clock."]
@@ -84,7 +85,8 @@ def cycle(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
             )
     if step is not None:
         evidence["step"] = step_data(step)
-        message += f"; one {sentences.stepped(step, scene.effects(rows))}"
+        whose = dict(zip(proof.domains, named.domains, strict=True)).get(step.domain, step.domain)
+        message += f"; one {sentences.stepped(replace(step, domain=whose), scene.effects(rows))}"
         details.insert(0, sentences.when(step))
         clocks = sentences.either([one.domain for one in (step, *step.also)])
         advice = f"look for a step in the NTP log of {clocks}"

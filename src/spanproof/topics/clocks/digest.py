@@ -180,7 +180,7 @@ def digest_part(request: Request, part: Recording, inbox: Columns | None = None)
     )
     dropped = int(part.spans.numbers("spans", "dropped_links_count").sum(dtype=np.int64))
     joined = [name for group in part.vouched.same_clock for name in group]
-    occurring = clocks_of(part.identity).names if joined else ()
+    occurring = clocks_of(part.identity).number_names() if joined else {}
     devices = describe_devices(found, traits, part)
     digest = Digest(
         request=request,

@@ -106,7 +106,7 @@ def add_findings(
     unknown = any(one.n_unknown for one in by)
     return replace(
         covered,
-        findings=tuple(causes.findings),
+        findings=tuple(causes.findings.values()),
         counts=causes.counts,
         figures={"skew.violations": causes.how},
         lacking="times were moved by an unknown amount" * unknown

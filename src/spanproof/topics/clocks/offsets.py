@@ -192,4 +192,5 @@ def adjusted(scene: Scene, moved: Moved) -> Finding:
         if moved.tool == JAEGER
         else "check the original file instead",
         subject=moved.tool,
+        services=tuple(services),
     )

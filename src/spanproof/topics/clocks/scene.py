@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -11,7 +12,7 @@ from spanproof.arrays import Integers
 from spanproof.findings import Finding
 from spanproof.order.names import Names
 from spanproof.order.relations import Relation
-from spanproof.order.skew import Constraint
+from spanproof.order.skew import Constraint, Cycle
 from spanproof.order.skew.system import System
 from spanproof.topics.clocks import sentences
 from spanproof.topics.clocks.codes import CODES
@@ -47,13 +48,16 @@ class Scene:
         return self.names.service(span) or "a service without a name"
 
     def clock(self, span: int) -> str:
-        """The clock that timed a span, with the span's service if that is not its name."""
+        """The span's service, with the name of its clock if that is another."""
         name, service = self.clocks.names[self.clocks.of[span]], self.names.service(span)
-        return (
-            name
-            if name == service or name.startswith(f"{service} ") or not service
-            else f"{name} ({service})"
-        )
+        if name == service or name.startswith(f"{service} ") or not service:
+            return name
+        return f"{service} ({name})"
+
+    def name_clocks(self, cycle: Cycle) -> Cycle:
+        """The same cycle, with its clocks named by their services."""
+        names = tuple(self.clock(edge.cause) for edge in cycle.constraints)
+        return replace(cycle, domains=names)
 
     def by_kind(self, rows: Integers) -> dict[str, int]:
         of_row = self.found.kind[rows]
@@ -95,4 +99,5 @@ class Scene:
         told = {"constraints": [constraint_data(edge, self.names) for edge in edges], **evidence}
         if absent := missing(self.found.left_out):
             told["missing"] = absent
-        return Finding.of(CODES, code, message, rows, told, **more)
+        services = tuple(evidence.get("services", ()))
+        return Finding.of(CODES, code, message, rows, told, services=services, **more)

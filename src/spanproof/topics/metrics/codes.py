@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Severity
+from spanproof.findings import Code, Harm, Severity
 
 CODES: Final[dict[str, Code]] = {
     "metric.counted_twice": Code(
@@ -27,6 +27,7 @@ CODES: Final[dict[str, Code]] = {
         "A backend that trusts start times sees a negative rate. Counts between the last point and "
         "the restart are silently lost.",
         "Set a new start time at every reset.",
+        harm=Harm.BROKEN_TRACE,
     ),
     "metric.miscounted": Code(
         Severity.ERROR,

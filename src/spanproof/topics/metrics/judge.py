@@ -25,6 +25,7 @@ from spanproof.topics.metrics.codes import CODES
 from spanproof.topics.metrics.distributions import Histograms
 from spanproof.topics.metrics.labels import Labels
 from spanproof.topics.metrics.streams import Stream, kinds_of, streams
+from spanproof.vocabulary.attributes import SERVICE_NAME
 from spanproof.vocabulary.metrics import Temporality
 
 _COUNTED_TWICE: Final = "metric.counted_twice"
@@ -135,7 +136,9 @@ def _finding(labels: Labels, stream: Stream, code: str, places: tuple[int, ...],
     }
     if code == _SILENT_RESET:
         evidence["source"] = labels.source(stream.batch, row)
-    finding = Finding.of(CODES, code, f"{name}: {_sentence(code, told)}{more}", (), evidence)
+    services = tuple(str(value) for key, value in evidence["series"].items() if key == SERVICE_NAME)
+    message = f"{name}: {_sentence(code, told)}{more}"
+    finding = Finding.of(CODES, code, message, (), evidence, services=services)
     if len(told) > 1 and stream.temporality and not all(one["start_unix_ns"] for one in told):
         # They may have counted different stretches.
         return replace(finding, severity=min(finding.severity, Severity.WARNING))

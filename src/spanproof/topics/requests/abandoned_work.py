@@ -13,6 +13,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask, is_among
+from spanproof.calls.costs import are_long_polls
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import find_attempts
 from spanproof.calls.requests import Requests
@@ -23,7 +24,7 @@ from spanproof.rules.searches import Rule, describe_each
 from spanproof.rules.tallies import Example, Tally, Total, describe_call, number_operations, tally
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.wording import advise, name_place
+from spanproof.topics.requests.wording import advise, name_place, name_timeout
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
@@ -71,7 +72,13 @@ def tally_abandoned(part: Recording) -> Tally:
             "callee_ns": int(worked[case]),
             "completed": int(completed[case]),
         }
-        return describe_call(caller, server, facts)._replace(rows=[caller.row, server.row, *pairs])
+        rows = [caller.row, server.row, *pairs]
+        roles = ["caller", "callee"] * (len(rows) // 2)
+        example = describe_call(caller, server, facts)
+        timeout = name_timeout(caller.service, attributes.name.at(caller.row), server.service)
+        return example._replace(
+            rows=rows, culprit=1, roles=roles, operations=example.operations | {timeout}
+        )
 
     keys = requests.service.codes[callers], number_operations(requests, servers)
     return tally(
@@ -111,6 +118,7 @@ def _find_abandoned(requests: Requests, limits: Thresholds) -> tuple[Int32, Int6
     least = np.maximum(limits[TIME] * MS, limits[SHARE] * waited).clip(1)
     remote = is_client[callers] | (requests.process[callers] != requests.process[servers])
     chosen = (worked - waited >= least) & remote
+    chosen[chosen] = ~are_long_polls(requests, servers[chosen])
     chosen[chosen] = ~_are_answered(requests, callers[chosen], servers[chosen])
     return servers[chosen], worked[chosen]
 
@@ -146,7 +154,13 @@ def _describe(total: Total) -> Finding:
         f"and the callee worked for {roughly(facts['callee_ns'])}."
     )
     return total.finding(
-        CODES, "pattern.abandoned_work", message, {"calls": n}, details=(detail,), advice=advice
+        CODES,
+        "pattern.abandoned_work",
+        message,
+        {"calls": n},
+        details=(detail,),
+        advice=advice,
+        is_of_worst_case=True,
     )
 
 

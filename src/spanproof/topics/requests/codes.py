@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Severity
+from spanproof.findings import Code, Harm, Severity
 
 CODES: Final[dict[str, Code]] = {
     "pattern.retry_storm": Code(
@@ -16,6 +16,7 @@ CODES: Final[dict[str, Code]] = {
         "Retries add load to a service that is failing already, and can keep it from recovering.",
         "Retry in one layer only, a few times, with exponential backoff and jitter.",
         symptom="a retry storm in {}",
+        picture="lanes",
     ),
     "pattern.abandoned_work": Code(
         Severity.WARNING,
@@ -23,6 +24,7 @@ CODES: Final[dict[str, Code]] = {
         "The answer is never read, and a write may take effect although its caller saw a failure.",
         "Pass the deadline on and stop work when it expires; make retried writes idempotent.",
         symptom="abandoned work in {}",
+        picture="lanes",
     ),
     "pattern.n_plus_one": Code(
         Severity.NOTE,
@@ -30,6 +32,9 @@ CODES: Final[dict[str, Code]] = {
         "Each call costs a round trip, so the request gets slower as the list grows.",
         "Handle all items in one call.",
         symptom="N+1 calls in {}",
+        harm=Harm.TIME_LOST,
+        flag="N+1",
+        picture="lanes",
     ),
     "pattern.queue": Code(
         Severity.NOTE,
@@ -38,6 +43,8 @@ CODES: Final[dict[str, Code]] = {
         "it worse.",
         "Look for a lock or pool of that size, and enlarge it or hold it for less time.",
         symptom="queueing in {}",
+        harm=Harm.TIME_LOST,
+        picture="lanes",
     ),
     "pattern.gap": Code(
         Severity.NOTE,
@@ -45,6 +52,9 @@ CODES: Final[dict[str, Code]] = {
         "The trace cannot show why the request is slow.",
         "Add a span around the code that runs in the gap, or profile it.",
         symptom="unexplained time in {}",
+        harm=Harm.TIME_LOST,
+        picture="lanes",
+        live="refutable",
     ),
     "pattern.serial_calls": Code(
         Severity.NOTE,
@@ -52,6 +62,8 @@ CODES: Final[dict[str, Code]] = {
         "Reads that do not depend on each other need only as long as the slowest.",
         "If the calls are independent, make them at the same time.",
         symptom="serial reads in {}",
+        harm=Harm.TIME_LOST,
+        picture="lanes",
     ),
     "propagation.lost": Code(
         Severity.WARNING,
@@ -59,6 +71,9 @@ CODES: Final[dict[str, Code]] = {
         "The request's trace does not show this work, and sampling keeps or drops each half alone.",
         "Pass the trace context on to the thread, the callee or the message.",
         symptom="lost trace context in {}",
+        harm=Harm.BROKEN_TRACE,
+        flag="context lost",
+        picture="lanes",
     ),
     "propagation.leaked": Code(
         Severity.WARNING,
@@ -66,6 +81,9 @@ CODES: Final[dict[str, Code]] = {
         "The trace grows without end, and its requests share one sampling decision and baggage.",
         "Restore the previous context when the span ends, also after an exception.",
         symptom="leaked trace context in {}",
+        harm=Harm.BROKEN_TRACE,
+        flag="context leaked",
+        picture="lanes",
     ),
     "convention.unknown_service": Code(
         Severity.NOTE,
@@ -84,6 +102,7 @@ CODES: Final[dict[str, Code]] = {
         "a remote call has spans of kind INTERNAL",
         "Service graphs and request metrics are made from CLIENT and SERVER spans.",
         "Give the caller's span the kind CLIENT, and the callee's SERVER.",
+        picture="lanes",
     ),
     "status.mismatch": Code(
         Severity.NOTE,
@@ -91,6 +110,10 @@ CODES: Final[dict[str, Code]] = {
         "One side counts a failure that the other does not, so their error rates differ.",
         "Check the proxies and middleware between the two.",
         symptom="client and server disagree on calls to {}",
+        harm=Harm.DAMAGE,
+        flag="status differs",
+        picture="lanes",
+        live="refutable",
     ),
     "status.origin": Code(
         Severity.NOTE,
@@ -98,5 +121,10 @@ CODES: Final[dict[str, Code]] = {
         "Callers pass an error up the trace; the deepest span that reports it is nearest to the "
         "cause.",
         "Start with the logs of that service at that time.",
+        symptom="handled errors in {}",
+        harm=Harm.FAILURE,
+        flag="error origin",
+        picture="path",
+        live="refutable",
     ),
 }

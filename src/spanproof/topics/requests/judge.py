@@ -12,8 +12,9 @@ from importlib import import_module
 from typing import Any
 
 from spanproof.calls.services import Service, StableNames
-from spanproof.findings import Finding, Judgement
-from spanproof.findings.verdicts import total
+from spanproof.findings import Finding, Harm, Judgement
+from spanproof.findings.harm import RARE_CASES, RARE_REQUESTS
+from spanproof.findings.verdicts import find_harm, total
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect, together
 from spanproof.rules.searches import Rule, apply_rule
@@ -31,12 +32,17 @@ def load_rule(code: str) -> Rule:
 
 def list_thresholds() -> dict[str, Threshold[Any]]:
     """Those of all rules, by name."""
-    every = (*(one for code in CODES for one in load_rule(code).thresholds), STRETCH_SPANS)
+    every = (
+        *(one for code in CODES for one in load_rule(code).thresholds),
+        RARE_CASES,
+        RARE_REQUESTS,
+        STRETCH_SPANS,
+    )
     return {threshold.name: threshold for threshold in every}
 
 
 def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[Judgement]:
-    """Warnings first, then by cost; at most `limit` findings of a code."""
+    """Worst first, and what may be minor last; at most `limit` findings of a code."""
     covered, limits, services = yield from collect(_look_over, _merge_overviews)
     if check == "status":  # it needs neither kinds nor times
         covered = {"spans": covered["spans"]}
@@ -47,11 +53,17 @@ def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[
     findings = (_rename(finding, names) for result in results for finding in result.findings)
     return Judgement.of(
         check,
-        sorted(findings, key=lambda one: (-one.severity, -one.evidence.get("cost_ns", 0))),
+        sorted(findings, key=_rank),
         limit,
         covered=total([covered, *(result.covered for result in results)]),
         lacking="; ".join(result.lacking for result in results if result.lacking),
     )
+
+
+def _rank(finding: Finding) -> tuple[bool, bool, Harm, int]:
+    impact, n_cases = finding.impact, finding.cases.n if finding.cases else 1
+    harm = find_harm(finding.severity, CODES[finding.code], impact)
+    return harm is Harm.MINOR, n_cases < impact.rare_below, harm, -impact.cost_ns
 
 
 def _rename(finding: Finding, names: StableNames) -> Finding:

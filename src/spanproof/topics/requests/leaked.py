@@ -9,7 +9,9 @@ The model makes each such request one of its own. This rule reports the leak.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
@@ -148,7 +150,11 @@ def _describe(how: str, total: Total) -> Finding:
     by_language = _NEW_TRACE if how == "chain" else _RESTORE
     advice = by_language.get(total.language, by_language[""])
     evidence = {"how": how, "spans": n}
-    return total.finding(CODES, "propagation.leaked", message, evidence, advice=advice)
+    total = total._replace(requests=Counter())  # its cases are the parents, not those that join
+    finding = total.finding(CODES, "propagation.leaked", message, evidence, advice=advice)
+    return replace(
+        finding, culprit=1, roles=("parent", *["in its trace"] * (len(finding.rows) - 1))
+    )
 
 
 RULE: Final = Rule(

@@ -48,6 +48,8 @@ def tally_mismatches(part: Recording) -> Tally:
             describe_call(caller, server, facts),
             f"{status[server.row]} {status[caller.row]}",
         )
+        roles = f"received {status[caller.row]}", f"sent {status[server.row]}"
+        call = call._replace(culprit=1, roles=roles)
         return call._replace(key=(*call.key, both), subject=(*call.subject, both))
 
     keys = requests.service.codes[callers], number_operations(requests, servers)

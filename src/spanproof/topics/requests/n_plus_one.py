@@ -13,7 +13,6 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
 from functools import cache
 from typing import Any, Final
 
@@ -31,9 +30,10 @@ from spanproof.calls.timeline import Timeline
 from spanproof.findings import ROWS_MAX, Finding
 from spanproof.findings.cases import add_cases
 from spanproof.findings.durations import plural, roughly
+from spanproof.findings.harm import unite
 from spanproof.recording import Recording
 from spanproof.rules.searches import Rule
-from spanproof.rules.tallies import Example, Tally, Total, tally
+from spanproof.rules.tallies import Example, Tally, Total, join_series, tally
 from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.wording import advise, describe_cost, name_place
@@ -120,7 +120,8 @@ def tally_series(part: Recording) -> Tally:
         subject = *released.name_span(requests, entry), *released.name_call(requests, int(calls[0]))
         rows = [entry if requests.entry[entry] == request.row else request.row, *calls[:ROWS_MAX]]
         key = request.service, keys.spell(case)
-        return Example(key, rows, facts, subject, route.at(case), call.source)
+        example = Example(key, rows, facts, subject, route.at(case), call.source, culprit=1)
+        return example._replace(operations=frozenset({call.in_route}))
 
     route = name_requests(requests, entries)
     number = number_keys(requests.service.codes[entries], keys.number, route.codes)
@@ -339,6 +340,7 @@ def _describe_loop(series: list[Total]) -> Finding:
     busiest = {one.worst.route: one for one in sorted(series, key=lambda one: one.n_cases)}
     whole = lead._replace(
         n_cases=sum(one.n_cases for one in busiest.values()),
+        requests=unite(one.requests for one in series),
         n_spans=sum(one.n_spans for one in series),
         cost_ns=sum(one.cost_ns for one in series),
         cases=add_cases(
@@ -348,11 +350,8 @@ def _describe_loop(series: list[Total]) -> Finding:
     noun = "statement" if lead.worst.facts["shape"] == "statement" else "call"
     more = ((len({one.worst.key for one in series}) - 1, noun), (len(busiest) - 1, "route"))
     finding = _describe(whole, " and ".join(plural(n, f"more {word}") for n, word in more if n))
-    return replace(
-        finding,
-        details=(*finding.details, *(_describe_other(one, lead) for one in others)),
-        series=tuple(map(_describe, sorted(series, key=lambda one: one.rank, reverse=True))),
-    )
+    each = map(_describe, sorted(series, key=lambda one: one.rank, reverse=True))
+    return join_series(finding, [*each], *(_describe_other(one, lead) for one in others))
 
 
 def _describe_other(series: Total, lead: Total) -> str:
@@ -389,7 +388,13 @@ def _describe(total: Total, more: str = "") -> Finding:
     if sources := facts.get("other_sources"):
         details += (f"Some of them are made at {', '.join(sources)}.",)
     return total.finding(
-        CODES, "pattern.n_plus_one", message, evidence, details=details, advice=advice
+        CODES,
+        "pattern.n_plus_one",
+        message,
+        evidence,
+        details=details,
+        advice=advice,
+        is_of_worst_case=True,
     )
 
 

@@ -9,6 +9,7 @@ run at one URL has no pauses.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -192,9 +193,9 @@ def _describe(total: Total) -> Finding:
     message = (
         f"{facts['attempts']:,} attempts for one call: {what}{describe_cost(total, 'such storm')}"
     )
-    return total.finding(
-        CODES, "pattern.retry_storm", message, {"storms": total.n_cases}, advice=advice
-    )
+    evidence, culprit = {"storms": total.n_cases}, int(facts["how"] == "tight")
+    finding = total.finding(CODES, "pattern.retry_storm", message, evidence, advice=advice)
+    return replace(finding, culprit=culprit, is_of_worst_case=True)
 
 
 RULE: Final = Rule({"storms": tally_storms}, describe_each(_describe), (NESTED, TIGHT, PAUSE))

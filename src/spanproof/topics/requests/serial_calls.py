@@ -84,7 +84,16 @@ def tally_serial(part: Recording) -> Tally:
             "saving_ns": int(saving[run]),
         }
         rows = [span.row, *runs.members(run)[:ROWS_MAX]]
-        return Example((span.service, span.key), rows, facts, span.released, span.request)
+        roles = ["", *(f"read {nth}" for nth in range(1, len(rows)))]
+        return Example(
+            (span.service, span.key),
+            rows,
+            facts,
+            span.released,
+            span.request,
+            culprit=1,
+            roles=roles,
+        )
 
     cost = saving * are_on_critical_path(requests, runs.last)
     return tally(
@@ -108,7 +117,12 @@ def _describe(total: Total) -> Finding:
         message += f" (seen in {total.n_cases:,} requests)"
     advice = advise("make independent calls at the same time", _CONCURRENCY, total)
     return total.finding(
-        CODES, "pattern.serial_calls", message, {"requests": total.n_cases}, advice=advice
+        CODES,
+        "pattern.serial_calls",
+        message,
+        {"requests": total.n_cases},
+        advice=advice,
+        is_of_worst_case=True,
     )
 
 

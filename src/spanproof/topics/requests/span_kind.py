@@ -56,7 +56,13 @@ def tally_kinds(part: Recording) -> Tally:
             "missing_kinds": [kind for kind, missing in wrong.items() if missing],
         }
         subject = caller.released.service, callee.released.service
-        return Example((caller.service, callee.service), [caller.row, callee.row], facts, subject)
+        rows_shown = [caller.row, callee.row]
+        roles = [
+            SpanKind(requests.kind[row]).name if 0 <= requests.kind[row] <= max(SpanKind) else ""
+            for row in rows_shown
+        ]
+        example = Example((caller.service, callee.service), rows_shown, facts, subject)
+        return example._replace(culprit=int(wrong["SERVER"]), roles=roles)
 
     faulty = np.where(internal[rows], rows, parent)
     marked = faulty, np.where(internal[rows], parent, rows)

@@ -14,6 +14,11 @@ def name_place(total: Total) -> str:
     return " · ".join(filter(None, (facts["service"], facts["operation"]))) or "a span"
 
 
+def name_timeout(caller: str, name: str, callee: str) -> tuple[str, ...]:
+    """The operation of calls that ran out of time, which two rules know."""
+    return "timeout", caller, name, callee
+
+
 def describe_cost(total: Total, noun: str) -> str:
     """The time on critical paths, and how many cases there are."""
     cases = f" over {plural(total.n_cases, noun)}" if total.n_cases > 1 else ""

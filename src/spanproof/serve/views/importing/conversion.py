@@ -28,7 +28,7 @@ from spanproof.formats.recognition import UTF8_BOM
 from spanproof.formats.source import allowance, source_of
 from spanproof.formats.store.input import read_stored
 from spanproof.formats.store.segments import MAGIC
-from spanproof.report.viewer.documents.search import Imported
+from spanproof.page.documents.search import Imported
 from spanproof.serve.judge.window import WEIGHT_MAX
 from spanproof.serve.limits import Limits
 from spanproof.serve.views.importing.ids import make_storable

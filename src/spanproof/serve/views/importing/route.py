@@ -7,7 +7,7 @@ from collections import deque
 from typing import Final, NamedTuple
 
 from spanproof.findings.printable import printable
-from spanproof.report.viewer.documents.search import Imported
+from spanproof.page.documents.search import Imported
 from spanproof.serve.api.parameters import read_text
 from spanproof.serve.protocol import Receiver
 from spanproof.serve.replies import RefusalError

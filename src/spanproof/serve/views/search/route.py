@@ -17,7 +17,7 @@ from spanproof.errors import TraceError, UsageError
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.formats.store.reader import StoreReader
-from spanproof.report.viewer.documents.search import Hit, Hits
+from spanproof.page.documents.search import Hit, Hits
 from spanproof.serve.api.budget import Deadline
 from spanproof.serve.api.matching import match_times
 from spanproof.serve.api.parameters import Search, read_view_search

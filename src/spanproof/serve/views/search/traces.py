@@ -9,8 +9,8 @@ import numpy as np
 from spanproof.errors import TraceError, UsageError
 from spanproof.formats.otlp.outline import select_items
 from spanproof.formats.store.reader import StoreReader
+from spanproof.page.documents.search import TraceSummary
 from spanproof.recording import Recording
-from spanproof.report.viewer.documents.search import TraceSummary
 from spanproof.serve.api.parameters import read_trace_ids
 from spanproof.serve.api.traces import decode_requests
 from spanproof.serve.decoding import explain_failure

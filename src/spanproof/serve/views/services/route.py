@@ -11,7 +11,7 @@ from spanproof.errors import TraceError, UsageError
 from spanproof.findings.printable import printable
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.timestamps import go_duration_ns
-from spanproof.report.viewer.documents.findings import Location
+from spanproof.page.documents.findings import Location
 from spanproof.serve.api.matching import TIME_END
 from spanproof.serve.api.parameters import Parameters, read_text, read_view_search
 from spanproof.serve.web import Request, Response, error_response, json_response
@@ -54,7 +54,7 @@ class ServicesRoute:
         self._cached: dict[tuple[Question, int, int], Summary] = {}
 
     def answer(self, request: Request) -> Response:
-        from spanproof.report.viewer.services import describe_services  # slow to import
+        from spanproof.page.services import describe_services  # slow to import
 
         try:
             summary = self._summarize(read_question(request.query))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Severity
+from spanproof.findings import Code, Harm, Severity
 
 CODES: Final[dict[str, Code]] = {
     "log.before_span": Code(
@@ -13,6 +13,7 @@ CODES: Final[dict[str, Code]] = {
         "One clock timed both, and the span existed before the record named it. Sorted by time, "
         "the record comes too early.",
         "Check the record's time source, unit and time zone, and whether the clock was set back.",
+        harm=Harm.BROKEN_TRACE,
     ),
     "log.out_of_order": Code(
         Severity.NOTE,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Severity
+from spanproof.findings import Code, Harm, Severity
 
 CODES: Final[dict[str, Code]] = {
     "structure.self_parent": Code(
@@ -29,6 +29,10 @@ CODES: Final[dict[str, Code]] = {
         "Pass the files of all services together, and check for sampling, dropped batches and "
         "open spans.",
         many="{} parent spans are missing",
+        harm=Harm.BROKEN_TRACE,
+        flag="parent missing",
+        picture="orphans",
+        absence=("missing parent", "outside the window"),
     ),
     "structure.duplicate_span_id": Code(
         Severity.WARNING,
@@ -36,6 +40,7 @@ CODES: Final[dict[str, Code]] = {
         "spanproof has to guess which of these spans is the parent of each child.",
         "Look for forked processes that share a random seed, or spans exported twice with changes.",
         many="{} span ids are each shared by different spans",
+        harm=Harm.BROKEN_TRACE,
     ),
     "structure.end_before_start": Code(
         Severity.WARNING,
@@ -43,6 +48,8 @@ CODES: Final[dict[str, Code]] = {
         "Its duration is negative: a clock was set back, or the times were set by hand.",
         "Take durations from a monotonic clock, and check the code that sets these times.",
         many="{} spans end before they start",
+        harm=Harm.BROKEN_TRACE,
+        is_case_of_cause=True,
     ),
     "structure.invalid_id": Code(
         Severity.WARNING,
@@ -50,6 +57,7 @@ CODES: Final[dict[str, Code]] = {
         "Other tools drop such spans, and their children cannot be matched to them reliably.",
         "Check the exporter or converter: ids are 16 and 8 random bytes, not all zero.",
         many="{} spans have an id that is zero, missing, or of the wrong length",
+        harm=Harm.BROKEN_TRACE,
     ),
     "structure.exported_twice": Code(
         Severity.WARNING,
@@ -57,6 +65,8 @@ CODES: Final[dict[str, Code]] = {
         "Copies double the counts, rates and storage of every tool that does not remove them.",
         "Look for two span processors, two Collector pipelines to one backend, or export timeouts.",
         cause=True,
+        harm=Harm.BROKEN_TRACE,
+        live="expected",
     ),
     "structure.time_unit": Code(
         Severity.WARNING,
@@ -64,6 +74,7 @@ CODES: Final[dict[str, Code]] = {
         "Other tools show these spans in January 1970, or drop them as too old.",
         "Check the unit wherever start and end times are set by hand or converted.",
         cause=True,
+        harm=Harm.BROKEN_TRACE,
     ),
     "structure.cut_trace_id": Code(
         Severity.WARNING,
@@ -71,6 +82,7 @@ CODES: Final[dict[str, Code]] = {
         "Other tools show two traces, and spans without their parent.",
         "Switch on 128-bit trace ids there and in its caller's propagator, or use W3C traceparent.",
         cause=True,
+        harm=Harm.BROKEN_TRACE,
     ),
     "structure.self_link": Code(
         Severity.NOTE,

@@ -10,8 +10,11 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
-from spanproof.findings import Finding, Judgement
+import numpy as np
+
+from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.durations import plural, unread
+from spanproof.findings.harm import Impact
 from spanproof.order.names import Names
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
@@ -19,6 +22,7 @@ from spanproof.recording.totals import count_covered
 from spanproof.topics.causality.structure import orphans, shapes
 from spanproof.topics.causality.structure.codes import CODES
 from spanproof.topics.causality.structure.repairs import Repairs, count_repairs, repair_findings
+from spanproof.vocabulary.habits import LONG_POLL
 
 
 class _Digest(NamedTuple):
@@ -67,12 +71,18 @@ def _digest(limit: int | None, recording: Recording) -> _Digest:
         if code == orphans.CODE and rows.size and recording.unsettled:
             excused = orphans.find_excused(recording, rows)
             rows, n_excused = rows[~excused], int(excused.sum())
+        is_minor = np.zeros(rows.size, np.bool_)
         if rows.size:
             counts[code] = int(rows.size)
-        for row in rows[:limit].tolist():
+            if code == orphans.CODE:  # a long poll outlasts the recording, and so does its caller
+                is_minor = recording.call_attributes.name.take(rows).matches(LONG_POLL.search)
+        for at in np.argsort(is_minor, kind="stable")[:limit].tolist():
+            row, impact = int(rows[at]), Impact(Harm.MINOR if is_minor[at] else None)
             message, involved, evidence, size = describe(row)
-            finding = Finding.of(CODES, code, message, involved, evidence)
-            findings.append(finding.within(positions, nth, -size, int(positions[row])))
+            finding = Finding.of(CODES, code, message, involved, evidence, impact=impact)
+            findings.append(
+                finding.within(positions, nth, bool(is_minor[at]), -size, int(positions[row]))
+            )
             first_children += involved[:1] if code == orphans.CODE else ()
     return _Digest(
         Judgement(

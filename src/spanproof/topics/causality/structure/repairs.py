@@ -110,6 +110,7 @@ def _finding(
         tuple(spans[name][1] for name in ranked[:_NAMED_MAX]),
         {"spans": sum(n for n, _first in spans.values()), "services": services, **evidence},
         details=details,
+        services=tuple(services),
         subject=" ".join(sorted(services)),
     )
 

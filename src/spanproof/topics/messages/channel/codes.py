@@ -38,6 +38,7 @@ CODES: Final[dict[str, Code]] = {
         "a receiver waits, but all senders have ended",
         "The receiver will wait forever, and keeps its resources.",
         "Close the channel when the last sender ends, or wait with a time-out.",
+        absence=("waiting receiver", "served by a task outside the window"),
     ),
     "channel.abandoned_sender": Code(
         Severity.WARNING,
@@ -45,6 +46,7 @@ CODES: Final[dict[str, Code]] = {
         "The channel has no capacity for the message. The sender will wait forever, and keeps its "
         "resources.",
         "Cancel the senders, or close the channel, when the last receiver ends.",
+        absence=("waiting sender", "served by a task outside the window"),
     ),
     "channel.growth": Code(
         Severity.WARNING,

@@ -9,6 +9,7 @@ services, or from a message's producer to its consumer. Each search has a module
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from spanproof.findings import Finding
@@ -75,7 +76,8 @@ def _describe(total: Total) -> Finding:
         )
     by_language = _ADVICE["proxy" if facts.get("proxy") else how]
     advice = by_language.get(total.language, by_language[""])
-    return total.finding(CODES, "propagation.lost", message, {"roots": n}, advice=advice)
+    finding = total.finding(CODES, "propagation.lost", message, {"roots": n}, advice=advice)
+    return replace(finding, culprit=1, roles=("", *["new trace"] * (len(finding.rows) - 1)))
 
 
 RULE: Final = Rule(

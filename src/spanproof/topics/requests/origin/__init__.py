@@ -4,7 +4,8 @@
     └ CLIENT GET /cart        ━━━━━━━━━ ✗       the origin: connection refused
 
 Calls that did not reach one callee are one finding, whoever called; other errors are one for each
-caller, callee and message. O(spans + attributes).
+caller, callee and message, or line that raised them. What became of them decides their harm
+(outcomes.py). O(spans + attributes).
 """
 
 from __future__ import annotations
@@ -21,16 +22,25 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.calls.errors import Logged, find_logged, merge_logged
-from spanproof.calls.reasons import alike, is_address, without_numbers, without_particulars
-from spanproof.findings import Finding
+from spanproof.calls.reasons import (
+    alike,
+    is_address,
+    without_files,
+    without_numbers,
+    without_particulars,
+)
+from spanproof.findings import Finding, Harm
 from spanproof.findings.cases import add_cases
 from spanproof.findings.durations import moment, plural
+from spanproof.findings.harm import RARE_CASES, Impact, Receiver
 from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
 from spanproof.rules.searches import Across, Rule
+from spanproof.rules.tallies import join_series
 from spanproof.table.grouping import rows_where
 from spanproof.topics.requests.codes import CODES
+from spanproof.topics.requests.origin.outcomes import OUTCOMES
 from spanproof.topics.requests.origin.search import (
     Failure,
     Origin,
@@ -41,12 +51,17 @@ from spanproof.topics.requests.origin.search import (
     find_services_at,
     list_origins,
 )
+from spanproof.topics.requests.wording import name_timeout
 from spanproof.vocabulary.thresholds import Thresholds
 
 _MESSAGE_MAX: Final = 120
 _NAMED_MAX: Final = 3
 _PLACE_MAX: Final = 100  # characters of a frame's file, and of its function
 _METHOD: Final = re.compile(r"^[\w.]+/")
+_STATUS_ONLY: Final = re.compile(
+    r"(?i)\W*(?:(?:HTTP|g?RPC status|status|code|error|internal server|exception|\d+)\W*)*"
+)
+_TIMEOUT: Final = re.compile(r"(?i)time[ d-]{0,2}out|deadline")
 _GROUPS_MAX: Final = 20  # in the evidence
 _HOPS_MAX: Final = 3  # links between parts that are followed with a pass each
 
@@ -86,7 +101,9 @@ def _digest(seeds: Int64, logged: Logged, part: Recording) -> _Digest:
     rows = part.find_rows(seeds)
     above = find_above(linked.identity, failed, rows[rows >= 0])
     return _Digest(
-        add_origins({}, list_origins(part.requests, rows_where(failed & ~above), logged)),
+        add_origins(
+            {}, list_origins(part.requests, failed[:n], rows_where(failed & ~above), logged)
+        ),
         set(linked.positions[n:][above[n:]].tolist()),
     )
 
@@ -124,12 +141,62 @@ def _find_services(addresses: frozenset[str], part: Recording) -> set[tuple[str,
     return find_services_at(addresses, part.requests)
 
 
-def list_causes(found: Mapping[str, Origins], _limits: Thresholds) -> Iterator[Finding]:
-    """The most frequent first."""
+def list_causes(found: Mapping[str, Origins], limits: Thresholds) -> Iterator[Finding]:
+    """The most frequent first. A cause that several operations have is one finding."""
     causes: dict[tuple[str, ...], list[Origin]] = {}
     for one in sorted(found["origins"].values(), key=lambda one: one.earliest):
-        causes.setdefault(_key(one.failure), []).append(one)
-    return map(_describe, sorted(causes.values(), key=lambda own: -sum(one.n_spans for one in own)))
+        causes.setdefault(_mask_files(_key(one.failure)), []).append(one)
+    shared: dict[tuple[object, ...], list[list[Origin]]] = {}
+    for key, cause in causes.items():
+        shared.setdefault(_find_shared_key(cause[0]) or key, []).append(cause)
+    for series in sorted(shared.values(), key=lambda own: -sum(o.n_spans for c in own for o in c)):
+        whole = sorted((one for cause in series for one in cause), key=lambda one: one.earliest)
+        finding = _describe(whole, limits)
+        if len(series) > 1:
+            finding = join_series(finding, [_describe(cause, limits) for cause in series])
+        yield finding
+
+
+def _mask_files(key: tuple[str, ...]) -> tuple[str, ...]:
+    return *key[:2], *map(without_files, key[2:])
+
+
+def _find_shared_key(origin: Origin) -> tuple[object, ...]:
+    """What an error that is no call's shares with those of other operations, if anything.
+
+    That is the line that raised it and its type, or else a message that says more than a status.
+    """
+    from spanproof.calls.stack_traces import find_application_frame
+
+    service, _operation, callee, message, _reason = origin.failure
+    if callee:
+        return ()
+    text = without_files(without_particulars(message))
+    if frame := origin.stack_trace and find_application_frame(origin.stack_trace):
+        kind, colon, _rest = text.partition(":")
+        return service, frame, kind if colon else text
+    return () if _STATUS_ONLY.fullmatch(message[:_MESSAGE_MAX]) else (service, None, text)
+
+
+def _assess(cause: list[Origin], limits: Thresholds) -> tuple[Impact, list[str]]:
+    """(the impact of the worst of its errors, sentences on what became of them)."""
+    n_by_harm = sum((one.n_by_harm for one in cause), Counter[int]())
+    harm, requests = Harm(min(n_by_harm)), Counter[tuple[Receiver, str]]()
+    for one in cause:
+        own = Counter({key: n for (kind, key), n in one.requests.items() if kind == harm})
+        # A failed request counts for one origin, but one that succeeds may have handled several.
+        requests = requests + own if harm is Harm.FAILURE else requests | own
+    rare_below, n_others = 0, n_by_harm.total() - n_by_harm[harm]
+    if harm is Harm.HYGIENE:
+        rare_below = limits[RARE_CASES] + n_others
+    elif harm is Harm.FAILURE and all(one.is_lone for one in cause):
+        rare_below = min(2, limits[RARE_CASES]) + n_others
+    details = [*filter(None, OUTCOMES[min(one.worst for one in cause)[3]][1:])]
+    if n_others and harm is Harm.FAILURE:
+        details.append(
+            f"{n_others:,} of them {'are' if n_others > 1 else 'is'} handled or expected."
+        )
+    return Impact(harm, requests=tuple(sorted(requests.items())), rare_below=rare_below), details
 
 
 def _key(failure: Failure) -> tuple[str, ...]:
@@ -144,9 +211,11 @@ def _key(failure: Failure) -> tuple[str, ...]:
     )
 
 
-def _describe(cause: list[Origin]) -> Finding:
+def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
     """Of origins in the order in which they began."""
-    (first_ns, first), n = cause[0].earliest, sum(one.n_spans for one in cause)
+    first_ns, n = cause[0].earliest[0], sum(one.n_spans for one in cause)
+    worst = min(cause, key=lambda one: one.worst)
+    impact, outcome = _assess(cause, limits)
     callers = [*dict.fromkeys(one.failure.service for one in cause)]
     operations = [*dict.fromkeys(one.failure.operation for one in cause)]
     # A host's name says more than an interface's.
@@ -179,9 +248,9 @@ def _describe(cause: list[Origin]) -> Finding:
             for one in cause[:_GROUPS_MAX]
         ],
     }
-    details, advice, source = [f"Called by {who}."] * several, "", None
-    if cause[0].stack_trace:
-        detail, advice, facts = _describe_stack_trace(cause[0].stack_trace)
+    details, advice, source = [f"Called by {who}."] * several + outcome, "", None
+    if worst.stack_trace:
+        detail, advice, facts = _describe_stack_trace(worst.stack_trace)
         details.append(detail)
         evidence |= facts
         if frame := facts.get("frame"):
@@ -192,14 +261,22 @@ def _describe(cause: list[Origin]) -> Finding:
         CODES,
         "status.origin",
         f"{message}: {summary}" if summary else message,
-        (first,),
+        worst.worst[2:3],
         evidence,
         details=tuple(details),
         advice=advice,
         subject=_identify(cause[0].released),
-        identity=_identify(cause[0].failure),
+        identity=without_files(_identify(cause[0].failure)),
         source=source,
         cases=add_cases(one.cases for one in cause),
+        impact=impact,
+        operations=frozenset(
+            name_timeout(one.failure.service, one.failure.operation, callee)
+            for one in cause
+            if impact.harm is Harm.HYGIENE and _TIMEOUT.search(one.failure.message[:1000])
+        ),
+        place=f"calls to {callee}" if callee else callers[0],
+        calls=tuple((caller, callee) for caller in callers if callee),
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import re
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
@@ -11,16 +11,19 @@ import numpy as np
 from spanproof.arrays import Int32, Integers, Mask
 from spanproof.calls.errors import Logged, read_callees, read_errors, select_logged
 from spanproof.calls.operation import Operation
-from spanproof.calls.reasons import reason_of, without_particulars
+from spanproof.calls.rates import count_affected
+from spanproof.calls.reasons import reason_of, released_reason_of, without_particulars
 from spanproof.calls.requests import Requests
+from spanproof.findings import Harm
 from spanproof.findings.cases import CaseColumns, Cases, add_cases
+from spanproof.findings.harm import Receiver
 from spanproof.table.facts import has_start
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.identity import Identity
 from spanproof.table.texts import Texts, combine_texts
+from spanproof.topics.requests.origin.outcomes import CANCELLED, find_outcomes
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
-_CANCEL: Final = re.compile("cancel", re.IGNORECASE)
 _FEW: Final = 64  # spans that are followed upwards one by one
 
 
@@ -38,8 +41,11 @@ class Origin(NamedTuple):
     """Errors of one operation that are alike, as plain data that adds up over parts.
 
     `failure` is that of the first span of the input, and `released` the same as fingerprints have
-    it. `earliest` is (start, position) of the span that starts first, whose `stack_trace` it has,
-    and `is_timed` says whether that start is a time.
+    it. `earliest` is (start, position) of the span that starts first, and `is_timed` says whether
+    that start is a time. `worst` is (harm, start, position, outcome) of the first span with the
+    worst harm, whose `stack_trace` it has. `n_by_harm` counts the spans, and `requests` the
+    requests that fail or handle the error. With `is_lone`, each span that fails its root is a call
+    that is that root.
     """
 
     failure: Failure
@@ -51,6 +57,10 @@ class Origin(NamedTuple):
     is_timed: bool
     stack_trace: str
     cases: Cases
+    worst: tuple[int, int, int, int]
+    n_by_harm: Counter[int]
+    requests: Counter[tuple[int, tuple[Receiver, str]]]
+    is_lone: bool
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -64,7 +74,11 @@ class Origin(NamedTuple):
             earliest=early.earliest,
             last_ns=max(self.last_ns, other.last_ns),
             is_timed=early.is_timed,
-            stack_trace=early.stack_trace,
+            stack_trace=min(self, other, key=lambda origin: origin.worst).stack_trace,
+            worst=min(self.worst, other.worst),
+            n_by_harm=self.n_by_harm + other.n_by_harm,
+            requests=self.requests + other.requests,
+            is_lone=self.is_lone and other.is_lone,
             cases=add_cases((self.cases, other.cases)),
         )
 
@@ -94,7 +108,7 @@ def find_failures(requests: Requests) -> Mask:
     if failed.any():
         failed &= ~(requests.under(failed) & requests.attributes.sends_status)
     rows = rows_where(failed & requests.timed)
-    rows = rows[Texts(*table.codes("spans", "status_message")).take(rows).matches(_CANCEL.search)]
+    rows = rows[Texts(*table.codes("spans", "status_message")).take(rows).matches(CANCELLED.search)]
     if rows.size:
         entry = requests.entry[rows]
         caller = requests.parent[entry]
@@ -140,7 +154,7 @@ def find_callers(identity: Identity) -> Int32:
     return parent
 
 
-def list_origins(requests: Requests, rows: Int32, logged: Logged) -> Iterator[Origin]:
+def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) -> Iterator[Origin]:
     """Those rows by service, operation, callee and message; messages lose their numbers and ids."""
     if not rows.size:
         return
@@ -161,6 +175,7 @@ def list_origins(requests: Requests, rows: Int32, logged: Logged) -> Iterator[Or
     )
     service = requests.service.codes[rows]
     alike = Groups.by(np.arange(rows.size), service, name.codes, errors.callee.codes, *kinds)
+    outcomes = find_outcomes(requests, failed, rows, errors.message)
     for own in map(alike.members, range(len(alike))):
         at, first = int(own[0]), int(own[start[own].argmin()])
         span = Operation(requests, rows[at])
@@ -171,10 +186,17 @@ def list_origins(requests: Requests, rows: Int32, logged: Logged) -> Iterator[Or
                 name.at(at),
                 read.callee.at(at),
                 text := read.message.at(at),
-                reason_of(text) * is_call,
+                find_reason(text) * is_call,
             )
-            for service, read in ((span.service, errors), (span.released.service, released))
+            for service, read, find_reason in (
+                (span.service, errors, reason_of),
+                (span.released.service, released, released_reason_of),
+            )
         )
+        harm, roots = outcomes.harm[own], outcomes.failed_root[own]
+        worst = int(own[np.lexsort((start[own], harm))[0]])
+        handling = rows[own[harm == Harm.HYGIENE]]
+        affected = ((Harm.FAILURE, roots[roots >= 0]), (Harm.HYGIENE, handling))
         yield Origin(
             failure=failure,
             released=as_released,
@@ -183,8 +205,23 @@ def list_origins(requests: Requests, rows: Int32, logged: Logged) -> Iterator[Or
             earliest=(int(start[first]), int(positions[first])),
             last_ns=int(start[own].max()),
             is_timed=bool(timed[first]),
-            stack_trace=errors.stack_trace.at(first),
+            stack_trace=errors.stack_trace.at(worst),
             cases=Cases.of(CaseColumns(start, positions, positions).take(own)),
+            worst=(
+                int(outcomes.harm[worst]),
+                int(start[worst]),
+                int(positions[worst]),
+                int(outcomes.outcome[worst]),
+            ),
+            n_by_harm=Counter(harm.tolist()),
+            requests=Counter(
+                {
+                    (int(kind), receiver): n
+                    for kind, entries in affected
+                    for receiver, n in count_affected(requests, entries).items()
+                }
+            ),
+            is_lone=bool(outcomes.is_lone_call[own[harm == Harm.FAILURE]].all()),
         )
 
 

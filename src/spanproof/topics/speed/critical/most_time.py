@@ -20,6 +20,7 @@ from spanproof.recording.steps import Steps, gather, keep_first
 from spanproof.table.hashes import hash_columns, id_words
 from spanproof.topics.speed.critical.text import name, share
 from spanproof.topics.speed.critical.totals import totals_of
+from spanproof.vocabulary.habits import LONG_POLL
 
 SAMPLE_SPANS: Final = 50_000  # expected in a sample, at least
 SAMPLE_TRACES: Final = 200
@@ -28,7 +29,8 @@ SAMPLE_TRACES: Final = 200
 def analyse_most_time(n_spans: int, n_traces: int) -> Steps[str]:
     """ "62.0 % in checkout · SELECT orders (2.1 s over 14 requests)", for an input of this size.
 
-    It is "" where no time passed, or where the sample does not fit in an engine's memory.
+    It is "" where no time passed, where a long poll took most, or where the sample does not fit in
+    an engine's memory.
     """
     every = max(min(n_spans // SAMPLE_SPANS, n_traces // SAMPLE_TRACES), 1)
     select, work = partial(_select_sample, every), partial(find_most_time, every)
@@ -52,6 +54,8 @@ def find_most_time(every: int, recording: Recording) -> str:
         return ""
     own = totals.exclusive_ns
     top = min(range(len(own)), key=lambda i: (-own[i], totals.operations[i]))
+    if LONG_POLL.search(totals.operations[top][1]):
+        return ""
     amount = f"{duration(own[top])} over {plural(totals.n_traces[top], 'request')}"
     amount += f", in a sample of 1 trace in {every:,}" if every > 1 else ""
     return f"{share(own[top], totals.total_ns)} in {name(totals.operations[top])} ({amount})"

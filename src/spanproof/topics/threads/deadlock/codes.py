@@ -13,12 +13,14 @@ CODES: Final[dict[str, Code]] = {
         "None of them can continue, whatever other threads do. Threads that need their locks hang "
         "too.",
         "Look at the lines where they wait, and follow the advice of each finding.",
+        flag="deadlock",
     ),
     "deadlock.predicted": Code(
         Severity.ERROR,
         "potential deadlock: these threads block each other under another schedule",
         "This run finished by luck. The evidence contains a schedule that ends in the deadlock.",
         "Take these locks in the same order everywhere, or guard both places with one more lock.",
+        flag="possible deadlock",
     ),
     "deadlock.lock_order": Code(
         Severity.WARNING,

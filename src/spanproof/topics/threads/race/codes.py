@@ -13,12 +13,14 @@ CODES: Final[dict[str, Code]] = {
         "In another schedule the accesses happen at the same moment. The result then depends "
         "on timing.",
         "Hold one lock around both accesses, or pass the value by a message, join or event.",
+        flag="data race",
     ),
     "race.sync_preserving": Code(
         Severity.ERROR,
         "data race: two accesses collide in another schedule with the same lock order",
         "This run separated them by luck: the threads happened to take unrelated locks in between.",
         "Hold one lock around both accesses.",
+        flag="data race",
     ),
     "race.predictable": Code(
         Severity.ERROR,
@@ -26,6 +28,7 @@ CODES: Final[dict[str, Code]] = {
         "spanproof tried every valid reordering of a small window, and one makes both accesses "
         "collide.",
         "Hold one lock around both accesses.",
+        flag="data race",
     ),
     "race.happens_before": Code(
         Severity.WARNING,
@@ -33,6 +36,7 @@ CODES: Final[dict[str, Code]] = {
         "They may be a result of that race: a thread may have reached this access only because "
         "of the value that it read there.",
         "Fix this check's errors first, then check again.",
+        flag="data race",
     ),
     "race.lockset": Code(
         Severity.NOTE,
@@ -40,5 +44,6 @@ CODES: Final[dict[str, Code]] = {
         "This can be a race, or a value handed over under a lock. It never fails the check.",
         "Protect the location with one lock, unless the second thread always comes after the "
         "first.",
+        flag="data race",
     ),
 }

@@ -1,0 +1,154 @@
+"""Faults: the findings that one fix removes. Every report and the server show the same faults."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from spanproof.findings.cases import Cases
+from spanproof.findings.harm import Harm, Impact, Rate
+from spanproof.findings.printable import label, printable
+from spanproof.findings.spans import SourceLine, SpanLine
+from spanproof.findings.verdicts import UNLISTED, Code, Severity, find_harm
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NamedFinding:
+    """A finding with its spans named. The fields that `Finding` has mean the same."""
+
+    code: str
+    severity: Severity
+    message: str
+    trace_id: str
+    spans: tuple[SpanLine, ...]
+    evidence: dict[str, Any]
+    details: tuple[str, ...] = ()  # more sentences
+    advice: str = ""  # what to do, where it says more than the code's
+    explains: dict[str, int] = field(default_factory=dict)  # code → findings that it accounts for
+    explained_by: str = ""  # the code of its cause
+    subject: str = ""  # what it concerns, where its spans are mere examples
+    identity: str = field(default="", repr=False)
+    series: tuple[NamedFinding, ...] = field(default=(), repr=False)
+    key: str = field(default="", compare=False, repr=False)  # with its code, names its fault
+    about: Code = field(default=UNLISTED, compare=False, repr=False)
+    is_own: bool = field(default=False, compare=False, repr=False)  # of a user's check
+    impact: Impact = field(default=Impact(), repr=False)
+    rate: Rate | None = field(default=None, repr=False)
+    blamed: tuple[str, ...] = field(default=(), compare=False, repr=False)  # `Finding.services`
+    calls: tuple[tuple[str, str], ...] = field(default=(), compare=False, repr=False)
+    place: str = field(default="", compare=False, repr=False)
+    culprit: int = field(default=0, compare=False, repr=False)
+    roles: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    is_of_worst_case: bool = field(default=False, compare=False, repr=False)
+    positions: tuple[int, ...] = field(default=(), compare=False, repr=False)  # of each span
+    trace_ids: tuple[str, ...] = field(default=(), compare=False, repr=False)  # likewise
+    n_cases: int = field(default=1, compare=False, repr=False)  # that it stands for
+    cause: int | None = field(default=None, compare=False, repr=False)
+    source: SourceLine | None = field(default=None, compare=False, repr=False)  # of its spans
+    input: str = field(default="", compare=False, repr=False)  # of its first span, among several
+
+    def __post_init__(self) -> None:
+        if len(self.trace_ids) != len(self.spans):
+            object.__setattr__(self, "trace_ids", (self.trace_id,) * len(self.spans))
+
+    @property
+    def check(self) -> str:
+        return self.code.partition(".")[0]
+
+    @property
+    def harm(self) -> Harm:
+        """How much it hurts the users of the system. An effect has the harm of its cause."""
+        return find_harm(self.severity, self.about, self.impact)
+
+    @property
+    def services(self) -> list[str]:
+        """Those of its spans, or else those that it blames."""
+        return [*dict.fromkeys([span.service for span in self.spans] or self.blamed)]
+
+    @property
+    def clues(self) -> dict[str, Any]:
+        """The evidence whose keys reports may interpret. A user's keys can mean anything."""
+        if not self.is_own:
+            return self.evidence
+        return {"input": self.input} if self.input else {}
+
+
+CasesByFinding = Mapping[tuple[str, str, tuple[int, ...]], Cases]
+"""By code, key and positions. They are kept apart, since a `NamedFinding` is plain data."""
+
+
+class Fault(NamedTuple):
+    """Findings with one code and key, worst first, and those that they explain."""
+
+    own: list[NamedFinding]
+    explained: list[NamedFinding]
+    cases: CasesByFinding
+    stored_id: str = ""  # if a server knows it by another than its identity
+
+    @property
+    def id(self) -> str:
+        return self.stored_id or identify(self.example)
+
+    def find_cases(self, finding: NamedFinding) -> Cases | None:
+        """None if that finding of it is its only case."""
+        return self.cases.get((finding.code, finding.key, finding.positions))
+
+    @property
+    def example(self) -> NamedFinding:
+        return self.own[0]
+
+    @property
+    def severity(self) -> Severity:
+        return max(one.severity for one in self.own)
+
+    @property
+    def counted(self) -> list[NamedFinding]:
+        """The findings whose cases are its cases. Most effects only show the same case again."""
+        return [*self.own, *(one for one in self.explained if one.about.is_case_of_cause)]
+
+    @property
+    def n_cases(self) -> int:
+        return sum(one.n_cases for one in self.counted)
+
+
+def group_faults(findings: Sequence[NamedFinding], cases: CasesByFinding) -> tuple[Fault, ...]:
+    """In the order of their first findings. An effect whose cause is not listed is in no fault."""
+    faults: dict[tuple[str, str], Fault] = {}
+    for finding in findings:
+        if not finding.explained_by:
+            if (key := (finding.code, finding.key)) not in faults:
+                faults[key] = Fault([], [], cases)
+            faults[key].own.append(finding)
+    for finding in findings:
+        cause = finding
+        while cause.cause is not None:  # a cause may be explained in its turn
+            cause = findings[cause.cause]
+        if finding.explained_by and not cause.explained_by:
+            faults[cause.code, cause.key].explained.append(finding)
+    return tuple(faults.values())
+
+
+def identify(finding: NamedFinding) -> str:
+    """The same for the same fault in another run, and different for one with another fix."""
+    return hash_names(finding.code, finding.key)
+
+
+def hash_names(code: str, names: str) -> str:
+    import hashlib  # with OpenSSL: 4 ms and 4 MB that a report as text does without
+
+    return hashlib.sha256(f"{code}\0{names}".encode("utf-8", "surrogatepass")).hexdigest()[:16]
+
+
+def name_flag(code: str, about: Code) -> str:
+    """A word or two that mark the spans of a fault."""
+    return about.flag or printable(label(code.partition(".")[2] or code))
+
+
+def write_help(about: Code, advice: str) -> str:
+    """What to do, to stand after "help:": a finding's own advice, or else that of its code."""
+    todo = about.todo
+    is_one_sentence = ". " not in todo
+    return advice or todo[:1].lower() + (
+        todo[1:].removesuffix(".") if is_one_sentence else todo[1:]
+    )

@@ -1,0 +1,117 @@
+"""Harm: how much the users of a system suffer from a finding. It decides the order of a report.
+
+Severity says something else: how certain it is that the data shows a mistake.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from enum import IntEnum
+from functools import reduce
+from operator import or_
+from typing import Final, NamedTuple, TypeVar
+
+from spanproof.findings.durations import plural
+from spanproof.vocabulary.thresholds import Threshold
+
+K = TypeVar("K")
+RARE_CASES: Final = Threshold(
+    "rare-cases", 3, "cases below which a gap or a handled error is minor", 1
+)
+RARE_REQUESTS: Final = Threshold(
+    "rare-requests", 20, "requests in which events can be rare, and minor findings are not listed"
+)
+_PERCENT_FROM: Final = 20  # requests
+
+Receiver = tuple[str, int, bool]
+"""What a request is counted under: its entry's service and kind, and whether that is a root."""
+Affected = tuple[tuple[tuple[Receiver, str], int], ...]
+"""Numbers of requests by receiver and route. Findings in different routes share no request."""
+
+
+def unite(affected: Iterable[Mapping[K, int]]) -> Counter[K]:
+    """The least number of requests that these can be together."""
+    return reduce(or_, map(Counter, affected), Counter())
+
+
+class Harm(IntEnum):
+    """How much a finding hurts the users of the system. The members go from worst to least.
+
+    - `ERROR`: an error that the data proves, such as a deadlock or a stale read.
+    - `DAMAGE`: work is multiplied, wasted or at risk, as in a retry storm.
+    - `FAILURE`: requests fail.
+    - `BROKEN_TRACE`: traces mislead, because of lost context or clock skew, for example.
+    - `TIME_LOST`: requests are slower than they need to be.
+    - `HYGIENE`: a convention is broken, or calls fail while their requests succeed.
+    - `MINOR`: an expected error, a rare event, or a habit of an instrumentation.
+    """
+
+    ERROR = 1
+    DAMAGE = 2
+    FAILURE = 3
+    BROKEN_TRACE = 4
+    TIME_LOST = 5
+    HYGIENE = 6
+    MINOR = 7
+
+    @property
+    def label(self) -> str:
+        """The name in lower case."""
+        return self.name.lower()
+
+
+class Impact(NamedTuple):
+    """What a check knows of a finding's harm.
+
+    harm        if it is not that of its code
+    cost_ns     the time lost over all requests
+    requests    how many it affects
+    rare_below  with fewer cases it is minor, if there were enough requests to tell
+    is_rare     whether that is so; only the whole input shows it, so the report sets it
+    """
+
+    harm: Harm | None = None
+    cost_ns: int = 0
+    requests: Affected = ()
+    rare_below: int = 0
+    is_rare: bool = False
+
+
+class Standing(NamedTuple):
+    """A fault's place in every report; the least comes first. Equal ones keep their order."""
+
+    harm: Harm
+    minus_cost_ns: int
+    is_plain: bool
+    minus_severity: int
+
+    @staticmethod
+    def of(harm: Harm, cost_ns: int, severity: int, *, is_cause: bool) -> Standing:
+        return Standing(harm, -cost_ns * (harm is Harm.TIME_LOST), not is_cause, -severity)
+
+
+class Rate(NamedTuple):
+    """So many of the requests that the same services received are affected."""
+
+    n_affected: int
+    n_requests: int
+
+    @staticmethod
+    def of(affected: Mapping[tuple[Receiver, str], int], received: Mapping[Receiver, int]) -> Rate:
+        receivers = {receiver for receiver, _route in affected}
+        return Rate(sum(affected.values()), sum(received.get(one, 0) for one in receivers))
+
+    def __str__(self) -> str:
+        """ "3 % of 2,400 requests", "2 of 5 requests". Only all of them are 100 %."""
+        n, whole = self
+        if whole < _PERCENT_FROM:
+            return plural(n, "request") if whole == 1 else f"{n} of {whole} requests"
+        percent = 100 * n / whole
+        if percent < 1:
+            return (
+                f"{percent:.1g} % of {whole:,} requests"
+                if percent >= 0.01
+                else (f"{n:,} of {whole:,} requests")
+            )
+        return f"{min(round(percent), 99 + (n == whole))} % of {whole:,} requests"

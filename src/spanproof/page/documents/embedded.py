@@ -1,0 +1,47 @@
+"""All that a self-contained report holds."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from spanproof.page.documents.findings import Findings
+from spanproof.page.documents.pictures import Tone
+from spanproof.page.documents.services import Services
+from spanproof.page.documents.trace import Traces
+from spanproof.page.documents.why import Why
+
+
+class FactSheet(Struct, frozen=True):
+    """A check or an input, as names and values."""
+
+    name: str
+    tone: Tone
+    result: str
+    facts: list[tuple[str, str]]
+
+
+class Coverage(Struct, frozen=True):
+    """What was read, and what each check covered."""
+
+    checks: list[FactSheet]
+    inputs: list[FactSheet]
+    figures: list[tuple[str, str]]
+
+
+class Excerpt(Struct, frozen=True):
+    """The traces that fit. `otlp` is their OTLP/JSON lines, gzipped; empty if that is too large."""
+
+    traces: Traces
+    otlp: bytes
+
+
+class Embedded(Struct, frozen=True):
+    """`n_traces` counts those of the whole input. `files` are its paths, quoted for a shell."""
+
+    findings: Findings | None = None
+    services: Services | None = None
+    coverage: Coverage | None = None
+    why: Why | None = None
+    excerpt: Excerpt | None = None
+    n_traces: int = 0
+    files: str = ""

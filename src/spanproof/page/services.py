@@ -1,0 +1,188 @@
+"""An overview → the document `Services`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, get_args
+
+from spanproof.drawing.names import service_name, span_name
+from spanproof.findings.durations import plural, roughly
+from spanproof.findings.printable import printable
+from spanproof.page.documents.findings import Level, Location
+from spanproof.page.documents.pictures import Flame, FlameFrame, Graph, Tone
+from spanproof.page.documents.services import (
+    CallRow,
+    OperationRow,
+    ServiceRow,
+    Services,
+    Traffic,
+)
+from spanproof.page.figures import (
+    describe_hidden_frames,
+    describe_traffic,
+    operation_name,
+    percent,
+    place_name,
+    write_rate,
+)
+from spanproof.page.graph import Arrow, Network, Node, draw_graph
+from spanproof.topics.speed.critical.overview import Overview
+from spanproof.topics.speed.critical.traffic import Flow, Flows
+
+_SECOND_NS: Final = 10**9
+_LABEL_MAX: Final = 1000
+_TONES: Final = (*get_args(Level), "plain")  # worst first
+
+
+def describe_services(
+    overview: Overview | None,
+    locations: Sequence[Location] = (),
+    *,
+    scale: float = 1,
+    notes: Sequence[str] = (),
+) -> Services:
+    """Counts and rates of a sample are multiplied by `scale`, which `notes` must then explain."""
+    if overview is None:
+        return Services(None, None, None, [], [], [], None, list(notes))
+    figures, period = _Figures(overview, locations, scale), overview.period_ns
+    flows = overview.flows or Flows((), (), 0, 0, 0)
+    return Services(
+        start_us=period[0] // 1000 if period else None,
+        end_us=-(-period[1] // 1000) if period else None,
+        graph=figures.draw(flows),
+        services=[
+            ServiceRow(service_name(flow.ends[0]), *figures.describe(flow), flow.is_inferred)
+            for flow in flows.services
+        ],
+        calls=[
+            CallRow(service_name(flow.ends[0]), service_name(flow.ends[1]), *figures.describe(flow))
+            for flow in flows.pairs
+        ],
+        operations=[
+            OperationRow(
+                service_name(row.operation[0]),
+                printable(row.operation[1], _LABEL_MAX) or span_name(""),
+                min(row.starts_ns + period) // 1000,
+                max(row.starts_ns + period) // 1000 + 1,
+                figures.measure(row.calls, row.errors, row.quantiles_ns),
+                round(row.exclusive_ns / max(overview.total_ns, 1), 6),
+            )
+            for row in overview.rows
+        ],
+        flame=_draw_flame(overview),
+        notes=[*notes, *_list_omissions(overview)],
+        is_estimate=scale != 1,
+    )
+
+
+class _Figures:
+    """The traffic and the findings of each service and pair."""
+
+    def __init__(self, overview: Overview, locations: Sequence[Location], scale: float) -> None:
+        start, end = overview.period_ns or (0, 0)
+        has_rates = overview.n_traces > 1 and end - start >= _SECOND_NS
+        self._seconds, self._scale = (end - start) / _SECOND_NS if has_rates else 0, scale
+        self._findings: dict[tuple[str, ...], dict[str, Tone]] = {}
+        for location in sorted(locations, key=lambda each: _TONES.index(each.severity)):
+            for ends in (*((service,) for service in location.services), *location.calls):
+                findings = self._findings.setdefault(tuple(map(service_name, ends)), {})
+                findings.setdefault(location.finding, location.severity)
+
+    def measure(self, calls: int, errors: int, quantiles_ns: tuple[int, ...]) -> Traffic:
+        calls, errors = round(calls * self._scale), round(errors * self._scale)
+        p50_ns, p99_ns = quantiles_ns or (None, None)
+        rate = calls / self._seconds if self._seconds else None
+        return Traffic(calls, errors, rate, p50_ns, p99_ns)
+
+    def describe(self, flow: Flow) -> tuple[Traffic, list[str]]:
+        return self.measure(flow.calls, flow.errors, flow.quantiles_ns), [*self._look_up(flow)]
+
+    def draw(self, flows: Flows) -> Graph | None:
+        services, pairs = (
+            sorted(some, key=lambda flow: _TONES.index(self._find_tone(flow)))
+            for some in (flows.services, flows.pairs)
+        )
+        listed = {flow.ends[0] for flow in services}
+        arrows = [self._make_arrow(flow) for flow in pairs if listed.issuperset(flow.ends)]
+        anchors = [flow.ends[0] for flow in services if self._look_up(flow)]
+        anchors += (end for arrow in arrows if arrow.findings for end in arrow.ends)
+        anchors += (flow.ends[0] for flow in services if flow.errors)
+        nodes = [*map(self._make_node, services)]
+        return draw_graph(Network(nodes, arrows, anchors, flows.n_services, flows.n_pairs))
+
+    def _look_up(self, flow: Flow) -> dict[str, Tone]:
+        return self._findings.get(tuple(map(service_name, flow.ends)), {})
+
+    def _find_tone(self, flow: Flow) -> Tone:
+        return next(iter(self._look_up(flow).values()), "plain")
+
+    def _make_node(self, flow: Flow) -> Node:
+        remark = "It has no spans; these are its callers' figures." if flow.is_inferred else ""
+        return Node(flow.ends[0], *self._label(flow, remark), is_inferred=flow.is_inferred)
+
+    def _make_arrow(self, flow: Flow) -> Arrow:
+        remark = (
+            "Messages or links; the figures are the receiver's." if flow.is_asynchronous else ""
+        )
+        label = self._label(flow, remark)
+        return Arrow((flow.ends[0], flow.ends[1]), *label, is_dashed=flow.is_asynchronous)
+
+    def _label(self, flow: Flow, remark: str) -> tuple[list[str], str, Tone, list[str]]:
+        """(lines, title, tone, findings)."""
+        traffic, findings = self.describe(flow)
+        lines = [write_rate(traffic.rate) if traffic.rate else plural(traffic.calls, "call")]
+        lines += [] if traffic.p99_ns is None else [f"p99 {roughly(traffic.p99_ns)}"]
+        lines += [f"{percent(flow.errors / flow.calls)} failed"] if flow.errors else []
+        marks = [plural(len(findings), "finding")] if findings else []
+        about = "about " if self._scale != 1 and flow.calls else ""
+        figures = describe_traffic(traffic.calls, traffic.errors, traffic.p50_ns, traffic.p99_ns)
+        title = [" → ".join(map(service_name, flow.ends)), about + figures, *marks, remark]
+        return lines + marks, "\n".join(filter(None, title)), self._find_tone(flow), findings
+
+
+def _draw_flame(overview: Overview) -> Flame | None:
+    whole = overview.total_ns
+    if not whole:
+        return None
+    frames = [
+        FlameFrame(
+            service=service_name(frame.operation[0]),
+            operation=operation_name(frame.operation[1]),
+            title=(
+                f"{place_name(*frame.operation)}\n"
+                f"{roughly(frame.total_ns)}, {percent(frame.total_ns / whole)} with its calls\n"
+                f"{roughly(frame.own_ns)}, {percent(frame.own_ns / whole)} own time"
+            ),
+            depth=frame.depth,
+            left=round(100 * frame.at_ns / whole, 3),
+            width=round(100 * frame.total_ns / whole, 3),
+        )
+        for frame in overview.frames
+    ]
+    left_out = describe_hidden_frames(overview.n_frames_left_out)
+    return Flame(
+        f"{roughly(whole)} on the critical paths of {plural(overview.n_traces, 'trace')}",
+        frames,
+        left_out if frames or left_out else "There are too many calling contexts to draw.",
+    )
+
+
+def _list_omissions(overview: Overview) -> Iterator[str]:
+    if (flows := overview.flows) is None:
+        yield "There are too many services and hosts to count their calls."
+    else:
+        if n := flows.n_services - len(flows.services):
+            yield f"Not listed: {plural(n, 'service')}, with the fewest errors and calls."
+        if n := flows.n_pairs - len(flows.pairs):
+            yield f"Not listed: {plural(n, 'link')}, with the fewest errors and calls."
+        if flows.n_unplaced:
+            yield f"Not in the graph: {plural(flows.n_unplaced, 'call')} with an unknown other end."
+    if n := overview.n_operations - len(overview.rows):
+        n_errors = overview.n_errors - sum(row.errors for row in overview.rows)
+        errors = f", with {plural(n_errors, 'error')}" if n_errors else ""
+        yield f"Not listed: {plural(n, 'operation')}{errors}."
+    if overview.n_waits:
+        yield f"Left out of the critical paths: {plural(overview.n_waits, 'waiting span')}."
+    if overview.n_untimed:
+        spans = plural(overview.n_untimed, "span")
+        yield f"Counted but not timed: {spans} without a trace id or usable times."

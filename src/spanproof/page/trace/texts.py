@@ -1,0 +1,105 @@
+"""The texts of a document of traces: each once, safe to show, and cut if they are too many."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable
+from typing import Any, Final
+
+import numpy as np
+import pyarrow as pa
+
+from spanproof.arrays import Int32
+from spanproof.errors import TraceError
+from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
+from spanproof.order.names import spelt
+from spanproof.page.documents.trace import Attributes
+from spanproof.table import Table, views
+from spanproof.table.batches import Batches, offsets
+from spanproof.table.identity import raw_ids
+from spanproof.table.values import python_value
+
+CHARACTERS_MAX: Final = 12_000_000
+_LIMITS: Final = (20_000, 2000, 200, 64)  # of one text: the first with which all of them fit
+
+
+class Texts:
+    """Numbers texts as they come. The empty one is 0."""
+
+    def __init__(self) -> None:
+        self._numbers = {"": 0}
+
+    def add(self, texts: Iterable[str]) -> Int32:
+        numbers = self._numbers
+        return np.array([numbers.setdefault(text, len(numbers)) for text in texts], np.int32)
+
+    def add_column(self, table: Batches, batch: str, column: str) -> list[int]:
+        return self._add_array(getattr(table, batch).column(column), str).tolist()
+
+    def add_ids(self, table: Batches, batch: str, column: str) -> list[int]:
+        numbers = self._add_array(getattr(table, batch).column(column), bytes.hex)
+        if isinstance(table, Table) and (odd := raw_ids(table, batch, column)):
+            numbers[list(odd)] = self.add(printable(spelt(raw)) for raw in odd.values())
+        return numbers.tolist()
+
+    def add_values(self, batch: pa.RecordBatch) -> Int32:
+        """Text as it is, bytes in hex, and anything else as JSON writes it."""
+        numbers = np.zeros(batch.num_rows, np.int32)
+        for column, spell in _SPELLINGS.items():
+            rows = np.flatnonzero(views.valid(batch.column(column)))
+            numbers[rows] = self._add_array(views.taken(batch.column(column), rows), spell)
+        return numbers
+
+    def add_attributes(self, table: Batches, owner: str) -> Attributes:
+        """Those of each "span", "event", "link", "resource" or "log"."""
+        batch = f"{owner}_attributes"
+        n_owners = getattr(table, f"{owner}s").num_rows
+        return Attributes(
+            offsets(table.numbers(batch, "parent_id"), n_owners).tolist(),
+            self.add_column(table, batch, "key"),
+            self.add_values(getattr(table, batch)).tolist(),
+        )
+
+    def to_list(self) -> list[str]:
+        sizes = np.fromiter(map(len, self._numbers), np.int64)
+        fitting = (n for n in _LIMITS if np.minimum(sizes, n).sum() <= CHARACTERS_MAX)
+        limit = next(fitting, _LIMITS[-1])
+        return [
+            text if len(text) <= limit and text.isprintable() else _show(text, limit)
+            for text in self._numbers
+        ]
+
+    def _add_array(self, array: pa.Array, spell: Callable[[Any], str]) -> Int32:
+        if not pa.types.is_dictionary(array.type):
+            array = views.computed("dictionary_encode", array)
+        codes = views.values(array.indices, -1)
+        numbers = np.zeros(len(array.dictionary) + 1, np.int32)  # the last is for null
+        numbers[codes] = 1
+        numbers[-1], used = 0, np.flatnonzero(numbers[:-1])
+        numbers[used] = self.add(map(spell, views.taken(array.dictionary, used).to_pylist()))
+        return numbers[codes]
+
+
+def _show(text: str, limit: int) -> str:
+    """With its lines and their indentation, as a stack trace or a query needs them."""
+    lines = text[:limit].replace("\r\n", "\n").replace("\t", "  ").split("\n")
+    rest = f"… ({plural(len(text) - limit, 'more character')})" if len(text) > limit else ""
+    return "\n".join(printable(line, 2 * limit) for line in lines) + rest
+
+
+def _spell_nested(wire: bytes) -> str:
+    try:
+        return json.dumps(python_value(wire), ensure_ascii=False, default=bytes.hex)
+    except (RecursionError, TraceError):
+        return "… (nested too deeply to show)"
+
+
+_SPELLINGS: Final[dict[str, Callable[[Any], str]]] = {
+    "ser": _spell_nested,  # first, because a scalar may have it too
+    "str": str,
+    "int": str,
+    "double": repr,
+    "bool": json.dumps,
+    "bytes": bytes.hex,
+}

@@ -1,0 +1,109 @@
+"""What became of an error: it failed its request, it was handled, or it was expected.
+
+    SERVER GET /cart    ━━━━━━━━ 500      ━━━━━━━━ 200      ━━━━━━━━ 404
+      CLIENT GET /item    ━━━━━ ✗           ━━━━━ ✗           ━━━━━ 404
+                        fails             handled           expected
+
+The *root* of a span is the highest span that waited for it. Queued work is its own root.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Mask, is_among
+from spanproof.calls.costs import are_long_polls
+from spanproof.calls.keys import are_probes
+from spanproof.calls.requests import Requests, find_tops
+from spanproof.findings import Harm
+from spanproof.table.facts import parent_cycles
+from spanproof.table.grouping import Groups, rows_where
+from spanproof.table.texts import Texts
+from spanproof.vocabulary.habits import CONNECTS, PROBE
+from spanproof.vocabulary.otlp import SpanKind
+
+CANCELLED: Final = re.compile(r"(?i)(?<![a-z])cancel|(?-i:(?<=[a-z])Cancel)")
+_OVERLOAD: Final = (408, 429)  # client errors for which the server may be to blame
+_RPC_REFUSALS: Final = ("3", "5", "6")  # INVALID_ARGUMENT, NOT_FOUND and ALREADY_EXISTS
+_RPC_CANCELLED: Final = "1"
+_REFUSAL: Final = re.compile(
+    r"\b(?:NOT_FOUND|INVALID_ARGUMENT|ALREADY_EXISTS)\b"
+    r"|\bcode = (?:NotFound|InvalidArgument|AlreadyExists)\b"
+)
+OUTCOMES: Final = (  # the first that fits counts
+    (Harm.MINOR, "The request is a health check."),
+    (Harm.MINOR, "The request was refused as wrong, and no server failed because of that."),
+    (Harm.MINOR, "A long poll was cancelled."),
+    (Harm.FAILURE, ""),
+    (Harm.MINOR, "The work was cancelled, and its request succeeded."),
+    (Harm.MINOR, "The error stays inside a request that succeeds."),
+    (Harm.HYGIENE, "No request fails because of it."),
+)
+
+
+class Outcomes(NamedTuple):
+    """By origin. Each failed root counts for its first origin, which has it as `failed_root`."""
+
+    outcome: Int64  # its place in OUTCOMES
+    harm: Int64
+    is_lone_call: Mask
+    failed_root: Int32
+
+
+def find_outcomes(requests: Requests, failed: Mask, rows: Int32, message: Texts) -> Outcomes:
+    """Of these origins with their messages, among the `failed` spans."""
+    waiting = _find_waiting(requests)
+    top = find_tops(waiting)[0][rows]
+    root, entry = requests.wrapped[top], requests.wrapped[requests.entry[rows]]
+    has_failed = failed[top] | failed[root]
+    has_failed &= ~requests.attributes.name.take(root).matches(CONNECTS.search)
+    is_cancelled = message.matches(CANCELLED.search)
+    is_cancelled |= requests.attributes.read_rpc_statuses(rows).matches(_RPC_CANCELLED.__eq__)
+    is_refused = _are_refusals(requests, rows) | _are_refusals(requests, entry)
+    is_refused |= message.matches(_REFUSAL.search) & (requests.kind[rows] == SpanKind.CLIENT)
+    is_refused &= ~_fail_servers(requests, waiting, failed)[rows]
+    is_probe = are_probes(requests, root) | requests.attributes.name.take(root).matches(
+        PROBE.search
+    )
+    is_poll = np.zeros(rows.size, np.bool_)
+    for spans in (rows, entry, root):
+        is_poll[is_cancelled] |= are_long_polls(requests, spans[is_cancelled])
+    is_inner = (requests.kind[rows] == SpanKind.INTERNAL) & ~failed[entry]
+    tests = [is_probe, is_refused, is_poll, has_failed, is_cancelled, is_inner]
+    outcome = np.select(tests, list(range(len(tests))), len(tests))
+    harm = np.array([harm for harm, _sentence in OUTCOMES])[outcome]
+    failing = rows_where(harm == Harm.FAILURE)
+    failing = failing[np.lexsort((requests.tiebreak[rows[failing]], requests.start[rows[failing]]))]
+    firsts = Groups.by(failing, root[failing]).first
+    failed_root = np.full(rows.size, -1, np.int32)
+    failed_root[firsts] = root[firsts]
+    return Outcomes(
+        outcome, harm, (root == rows) & (requests.kind[rows] == SpanKind.CLIENT), failed_root
+    )
+
+
+def _find_waiting(requests: Requests) -> Int32:
+    """The parent, unless it only scheduled the span. Times do not matter."""
+    parent = requests.identity.parent
+    is_queued = (requests.scheduler >= 0) | (requests.kind == SpanKind.CONSUMER)
+    return np.where(
+        (parent < 0) | is_queued | (parent_cycles(parent)[0] >= 0), np.int32(-1), parent
+    )
+
+
+def _are_refusals(requests: Requests, rows: Int32) -> Mask:
+    """Answers that say that the request itself was wrong."""
+    status = requests.attributes.http_status[rows]
+    by_http = (status >= 400) & (status < 500) & ~is_among(status, _OVERLOAD)
+    return by_http | requests.attributes.read_rpc_statuses(rows).matches(_RPC_REFUSALS.__contains__)
+
+
+def _fail_servers(requests: Requests, waiting: Int32, failed: Mask) -> Mask:
+    """bool[n]: the spans at or below a server or consumer that failed with more than a refusal."""
+    rows = rows_where(failed & is_among(requests.kind, (SpanKind.SERVER, SpanKind.CONSUMER)))
+    is_broken = np.zeros(waiting.size, np.bool_)
+    is_broken[rows[~_are_refusals(requests, rows)]] = True
+    return is_broken[find_tops(np.where(is_broken, np.int32(-1), waiting))[0]]

@@ -1,0 +1,83 @@
+"""Habits of instrumentations and servers, which look like faults in a trace and are none."""
+
+from __future__ import annotations
+
+import re
+from typing import Final, Literal, NamedTuple
+
+
+class Habit(NamedTuple):
+    """`name` is a regular expression that is searched in the name of a span.
+
+    A span that *schedules* awaits no answer from the SERVER span below it. A *backdated* span may
+    start before its parent. A *long poll* waits by design, and is often cancelled. A *probe* is a
+    health check, which is searched in paths too. A span that *connects* is no request, even if it
+    is a root.
+    """
+
+    kind: Literal["schedules", "backdated", "long poll", "probe", "connects"]
+    name: str
+    meaning: str
+    source: str
+
+
+HABITS: Final = (
+    Habit(
+        "schedules",
+        r"^(?:Start|Signal)(?:Child)?(?:Workflow|Activity)\w*:|^SignalWithStartWorkflow:",
+        "Temporal's SDKs start and signal workflows and activities with CLIENT spans",
+        "temporalio/sdk-python, temporalio/contrib/opentelemetry",
+    ),
+    Habit(
+        "backdated",
+        r"^NextNodeServer\.clientComponentLoading$",
+        "Next.js starts this span at the time when a component began to load, in any request",
+        "vercel/next.js, packages/next/src/server/app-render/app-render.tsx",
+    ),
+    Habit(
+        "long poll",
+        r"/(?:GetWorkflowExecutionHistory|GetTaskQueueUserData)$",
+        "Temporal's server holds these calls until the history or the data changes",
+        "recordings of Temporal 1.31",
+    ),
+    Habit(
+        "long poll",
+        r"^[\w.]+/\w*?(?:Poll|Watch|Subscribe|Stream(?:ing)?)(?![a-z])\w*$",
+        "an RPC method whose name has the word Poll, Watch, Subscribe or Stream",
+        "Temporal's architecture notes, Matching Service; flagd's EventStream",
+    ),
+    Habit(
+        "long poll",
+        r"(?i)(?:^|[ /_.-])(?:long-?)?poll(?:ing)?/?$"
+        r"|^GET \S*[/_.-](?:watch|subscribe|stream|sse)/?$",
+        "a name that ends in poll, or a GET that ends in watch, subscribe, stream or sse",
+        "common names of HTTP endpoints that hold a request open",
+    ),
+    Habit(
+        "probe",
+        r"(?i)/(?:health_?(?:check)?|healthy|ready|readiness|live|liveness|metrics|ping)z?/?(?:$|\?)"
+        r"|/(?:health|actuator)/|^grpc\.health\.",
+        "the usual paths of health checks and of metrics, and gRPC's health service",
+        "common paths, as in Kubernetes and Spring Boot; the service grpc.health.v1.Health",
+    ),
+    Habit(
+        "connects",
+        r"^(?:(?:tcp|tls|ipc)\.connect|dns\.lookup)$",
+        "Node.js records each attempt to connect, also one outside any request",
+        "recordings of opentelemetry-js-contrib's instrumentations net and dns",
+    ),
+)
+
+
+def _compile(kind: str) -> re.Pattern[str]:
+    names = (habit.name for habit in HABITS if habit.kind == kind)
+    return re.compile(
+        "|".join(f"(?i:{n[4:]})" if n.startswith("(?i)") else f"(?:{n})" for n in names)
+    )
+
+
+SCHEDULES: Final = _compile("schedules")
+BACKDATED: Final = _compile("backdated")
+LONG_POLL: Final = _compile("long poll")
+PROBE: Final = _compile("probe")
+CONNECTS: Final = _compile("connects")

@@ -1,0 +1,233 @@
+"""Every form shows the same faults, worst first; and which of them fail a build."""
+
+from __future__ import annotations
+
+import ast
+import json
+import re
+
+import pytest
+from tests.support.field_worlds import CLIENT, SERVER, host
+from tests.support.judged_store import judged_store
+from tests.support.paths import ROOT
+from tests.support.request_worlds import Script, asks
+from tests.support.shared import shared
+from tests.support.viewer import read_documents
+
+import spanproof
+from spanproof import Harm, Severity, Verdict
+from spanproof.findings.harm import Rate
+from spanproof.report import json_report, junit
+from spanproof.report.fingerprints import RELEASED_CODES
+from spanproof.report.known import baseline_of
+from spanproof.serve.judge import window
+from spanproof.serve.judge.messages import NewFinding
+from spanproof.topics.registry import BUILT_IN
+
+WEB = host("web")
+LOOP, GAP, ORIGIN = "pattern.n_plus_one", "pattern.gap", "status.origin"
+
+
+def add_loop(world, route, length):
+    entry = world.add(WEB, f"GET /{route}", SERVER, 1000, 12 * length + 5)
+    for nth in range(12):
+        asked = {"db.statement": f"SELECT a FROM {route} WHERE id = {nth}"}
+        world.add(WEB, "SELECT", CLIENT, 1000 + nth * length, length, entry, asked)
+
+
+def add_gap(world, at):
+    entry = world.add(WEB, "GET /", SERVER, at, 700)
+    world.add(WEB, "load", CLIENT, at + 600, 9, entry)
+
+
+def add_error(world, callee, status, *, fails=False):
+    entry = world.add(WEB, "GET /", SERVER, 5000, 9, error="" if fails else None)
+    world.add(WEB, "GET", CLIENT, 5000, 5, entry, asks(f"{callee}/x", status), error="")
+
+
+def healthy(n=40):
+    world = Script()
+    for nth in range(n):
+        world.add(WEB, "GET /", SERVER, 10 * nth, 9)
+    return world
+
+
+def mixed():
+    """A failure, two loops with a gap between them by cost, a handled error and a minor one."""
+    world = healthy()
+    add_error(world, "images", 404)
+    add_loop(world, "small", 5)
+    add_loop(world, "large", 400)
+    for nth in range(3):
+        add_gap(world, 10_000 + 1000 * nth)
+        add_error(world, "cache", 503)
+    add_error(world, "cart", 503, fails=True)
+    return world
+
+
+def test_all_forms_and_the_server_show_the_same_faults_worst_first(tmp_path):
+    world = mixed()
+    report = spanproof.check(world.table)
+    listed = json_report.content(report)["findings"]
+    assert [(one["code"], one["harm"]) for one in listed] == [
+        (ORIGIN, "failure"), (LOOP, "time_lost"), (GAP, "time_lost"), (LOOP, "time_lost"),
+        (ORIGIN, "hygiene"), (ORIGIN, "minor"),
+    ]  # fmt: skip
+    messages, text = [one["message"] for one in listed], report.text()
+    assert re.findall(r"(?m)^note [\w.]+: (.*)", text) == messages[:-1]
+    assert text.startswith("2 % of 50 requests fail in calls to cart; N+1 calls in web; ")
+    assert f"1 minor finding ({ORIGIN}): --all lists them" in text.splitlines()
+    assert re.findall(r"(?m)^  - (.*)", report.text(every=True)) == messages
+    assert re.findall(r"### note `(.*?)`", report.markdown()) == [
+        one["code"] for one in listed[:-1]
+    ]
+    page = read_documents(report.html()).findings
+    assert [(card.id, card.harm) for card in page.cards] == [
+        (f["identity"], f["harm"]) for f in listed
+    ]
+    assert page.hides_minor
+    with judged_store(tmp_path) as store:
+        store.send(b"".join(span.encoded() for span in world.spans))
+        store.settle(60)
+        assert [(f.identity, f.harm) for f in store.findings] == [
+            (c.id, c.harm) for c in page.cards
+        ]
+
+
+def test_the_server_decides_what_is_rare_from_all_its_windows(tmp_path, monkeypatch):
+    for name in ("WEIGHT_MAX", "_BURST_WEIGHT_MAX"):
+        monkeypatch.setattr(window, name, 8)
+    world, harms = healthy(0), []
+    with judged_store(tmp_path) as store:
+        for nth in range(3):
+            for at in range(24):
+                world.add(WEB, "GET /", SERVER, 100_000 * nth + 10 * at, 9)
+            add_error(world, "cache", 503)
+            store.send(*(span.encoded() for span in world.spans[-26:]))
+            store.settle(60)
+            store.restart()
+            harms += [one.harm for one in store.findings]
+        announced = [one.finding.harm for one in store.messages if isinstance(one, NewFinding)]
+    assert harms == ["minor", "minor", "hygiene"]
+    assert announced == ["minor", "hygiene"]
+
+
+def test_at_most_four_faults_of_a_code_are_shown_and_the_rest_are_counted():
+    world = healthy()
+    for route, length in zip("abcdef", (400, 300, 9, 8, 7, 6), strict=True):
+        add_loop(world, route, length)
+    for nth in range(3):
+        add_gap(world, 10_000 + 1000 * nth)
+    text = spanproof.check(world.table).text()
+    assert re.findall(r"GET /(\w) repeats|(has no span)|… (2) more", text) == [
+        ("a", "", ""), ("b", "", ""), ("", "has no span", ""), ("c", "", ""),
+        ("d", "", ""), ("", "", "2"),
+    ]  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("fail_on", "n_requests", "fails", "is_shown"),
+    [
+        ("bug", 40, False, False),
+        ("bug", 5, False, True),
+        (Severity.NOTE, 40, True, True),
+        (None, 40, False, False),
+    ],
+)
+def test_a_minor_finding_fails_only_under_note_and_never_leads(
+    fail_on, n_requests, fails, is_shown
+):
+    world = healthy(n_requests)
+    add_error(world, "images", 404)
+    report = spanproof.check(world.table, fail_on=fail_on)
+    assert (report.verdict is Verdict.VIOLATED, "<failure" in junit.render(report)) == (
+        fails,
+        fails,
+    )
+    assert (f"note {ORIGIN}" in report.text(), report.counts) == (is_shown, {ORIGIN: 1})
+    assert report.text().startswith("failed: 1 note" if fails else "passed: only minor findings")
+
+
+def test_bug_fails_on_a_note_that_warning_lets_pass():
+    world = healthy()
+    add_loop(world, "books", 5)
+    assert spanproof.check(world.table, fail_on=Severity.WARNING).verdict is Verdict.HOLDS
+    report = spanproof.check(world.table, fail_on="bug")
+    assert report.verdict is Verdict.VIOLATED
+    assert report.text().startswith("failed: N+1 calls in web, in 2 % of 41 requests; ")
+    with pytest.raises(spanproof.UsageError, match="cannot be 'bugs'"):
+        spanproof.check(world.table, fail_on="bugs")
+
+
+def test_a_code_that_is_newer_than_the_baseline_is_listed_but_fails_nothing(tmp_path, monkeypatch):
+    world, known = healthy(), tmp_path / "known.json"
+    add_loop(world, "books", 5)
+    written = json.loads(baseline_of([])[0])
+    assert written["codes"] == sorted(BUILT_IN.list_codes())
+
+    def check(**changes):
+        known.write_text(
+            json.dumps({k: v for k, v in (written | changes).items() if v is not None})
+        )
+        return spanproof.check(world.table, baseline=known, fail_on="bug")
+
+    assert check().verdict is check(codes=None).verdict is Verdict.VIOLATED
+    older = check(codes=[code for code in written["codes"] if code != LOOP])
+    assert (older.verdict, older.counts) == (Verdict.HOLDS, {LOOP: 1})
+    assert f"not failing until you write it again: {LOOP}" in older.text()
+    monkeypatch.setattr("spanproof.report.known.RELEASED_CODES", RELEASED_CODES - {LOOP})
+    assert check(codes=None).verdict is Verdict.HOLDS
+    with pytest.raises(spanproof.UsageError, match="not a spanproof baseline"):
+        check(codes="all")
+
+
+def test_a_baseline_without_codes_implies_those_of_its_release():
+    released = json.loads(shared("released/68f2152b.json").read_text())
+    assert set(released["codes"]) == RELEASED_CODES
+
+
+@pytest.mark.parametrize(
+    ("rate", "words"),
+    [
+        ((72, 2400), "3 % of 2,400 requests"), ((2, 5), "2 of 5 requests"), ((1, 1), "1 request"),
+        ((999, 1000), "99 % of 1,000 requests"), ((50, 50), "100 % of 50 requests"),
+        ((1, 2400), "0.04 % of 2,400 requests"), ((1, 10**6), "1 of 1,000,000 requests"),
+    ],
+)  # fmt: skip
+def test_a_rate_is_never_rounded_to_all_or_none(rate, words):
+    assert str(Rate(*rate)) == words
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        *(
+            f"real-systems/{one}-healthy"
+            for one in ("next", "pydantic-ai", "temporal", "traefik-express")
+        ),
+        *(f"incidents-real/{one}" for one in ("quiet-a1-before", "quiet-a1-during", "mix-before")),
+    ],
+)
+def test_a_healthy_real_system_has_only_minor_findings(name):
+    report = spanproof.check(shared(f"field/{name}.jsonl.gz"), fail_on="bug")
+    assert report.verdict is Verdict.HOLDS, report
+    assert {finding.harm for finding in report.findings} <= {Harm.MINOR}
+
+
+@pytest.mark.parametrize("package", ["report", "page", "serve", "cli"])
+def test_no_code_above_the_topics_names_a_code(package):
+    named = {
+        (path.name, node.value)
+        for path in (ROOT / "src/spanproof" / package).rglob("*.py")
+        for node in ast.walk(ast.parse(path.read_text()))
+        if isinstance(node, ast.Constant) and node.value in BUILT_IN.list_codes()
+    }
+    assert {one for one in named if one[0] != "fingerprints.py"} == set()
+
+
+def test_the_manual_has_the_measured_precision():
+    rows = json.loads((ROOT / "benchmarks/figures.json").read_text("utf-8"))["precision"]["rows"]
+    precision, recall, _noisy, failed = (row[1] for row in rows)
+    assert f"| {precision} | {recall} | {failed} |" in (ROOT / "docs/requests.md").read_text(
+        "utf-8"
+    )
