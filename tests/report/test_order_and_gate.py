@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import dataclasses
 import json
 import re
 
@@ -231,3 +232,28 @@ def test_the_manual_has_the_measured_precision():
     assert f"| {precision} | {recall} | {failed} |" in (ROOT / "docs/requests.md").read_text(
         "utf-8"
     )
+
+
+def test_a_minor_finding_in_a_baseline_hides_no_outage_from_bug(tmp_path):
+    before, after, known = healthy(), healthy(), tmp_path / "known.json"
+    add_error(before, "cart", 503)
+    add_error(after, "cart", 503, fails=True)
+    known.write_text(baseline_of(spanproof.check(before.table).findings)[0])
+    assert [
+        spanproof.check(world.table, baseline=known, fail_on=fail_on).known
+        for world, fail_on in ((before, "bug"), (after, "bug"), (after, Severity.NOTE))
+    ] == [{ORIGIN: 1}, {}, {ORIGIN: 1}]
+
+
+def test_failures_that_are_not_listed_make_the_rate_a_lower_bound():
+    world = healthy(18)
+    for callee in ("cart", "mail"):
+        add_error(world, callee, 503, fails=True)
+    assert spanproof.check(world.table).text().startswith("10 % of 20 requests fail")
+    assert spanproof.check(world.table, limit=1).text().startswith("at least 5 % of 20 requests")
+
+
+def test_a_report_stays_data_that_a_program_can_filter_and_dump():
+    report = spanproof.check(ROOT / "examples/shop/recorded/clock.jsonl.gz")
+    assert dataclasses.replace(report, findings=report.findings[1:]).faults == ()
+    assert json.dumps(dataclasses.asdict(spanproof.check(mixed().table)), default=str)

@@ -26,7 +26,7 @@ from spanproof.calls.statements import is_sql, mask_statement
 from spanproof.table.grouping import number_keys
 from spanproof.table.hashes import hash_columns
 from spanproof.table.texts import MASK, Style, Texts, encode_texts, list_distinct
-from spanproof.vocabulary.habits import PROBE, SCHEDULES
+from spanproof.vocabulary.habits import SCHEDULES
 
 _METHODS: Final = "GET|POST|PUT|PATCH|DELETE|HEAD|OPTIONS"
 _SAYS_NOTHING: Final = (  # of what is asked for
@@ -37,6 +37,10 @@ _PREPARES: Final = r"^(?:sql\.conn\.prepare$|prepare )"  # otelsql, otelpgx
 _PAGE: Final = r"(?i)^[^?]*\?.*(?:page(?!_?id)|offset|cursor|after|skip|start_?(?:at|index))"
 _PARAMETER: Final = r"(?<=/)[{<:*\[][^/]*"
 _USER_AND_PORT: Final = r"^.*@|(?<!:):\d+$"
+_MAY_PROBE: Final = (
+    r"(?i)/(?:health_?(?:check)?|ready|readiness|live|liveness|metrics|ping)z?/?(?:$|\?)"
+    r"|/(?:health|actuator)/|^grpc\.health\."
+)
 
 
 class Basis(IntEnum):
@@ -179,8 +183,8 @@ def _read_endpoints(requests: Requests, rows: Int32) -> tuple[Mask, Texts, Texts
     return method.present & path.present, method, path, *rpc
 
 
-def are_probes(requests: Requests, rows: Int32) -> Mask:
+def may_be_probes(requests: Requests, rows: Int32) -> Mask:
     """Health checks: one scheduler sends them to several services at the same moment."""
-    attributes, search = requests.attributes, PROBE.search
+    attributes, search = requests.attributes, re.compile(_MAY_PROBE).search
     path = attributes.path.take(rows).otherwise(attributes.url.take(rows)).templates(Style.URL)
     return path.matches(search) | attributes.rpc_service.take(rows).matches(search)

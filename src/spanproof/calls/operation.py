@@ -73,17 +73,14 @@ class Operation:
         return name_requests(self._requests, self._rows).at(0)
 
     @property
-    def aliases(self) -> frozenset[tuple[str, ...]]:
-        """Its key within its route, and its name: what rules know a span by."""
-        return frozenset({self.in_route, self.by_name})
-
-    @property
     def in_route(self) -> tuple[str, ...]:
-        return "key", self.service, self.request, self.key
+        """Its key within its route. Findings that share this are about the same spans."""
+        return "in route", self.service, self.request, self.key
 
     @property
-    def by_name(self) -> tuple[str, ...]:
-        return "name", self.service, self.name, str(self._requests.kind[self._rows[0]])
+    def in_service(self) -> tuple[str, ...]:
+        """Its key in any route, for what all routes of a service share."""
+        return "in service", self.service, self.key
 
     @property
     def source(self) -> SourceLine | None:

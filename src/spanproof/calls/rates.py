@@ -15,27 +15,35 @@ from spanproof.table.grouping import Groups
 
 def count_received(requests: Requests) -> Counter[Receiver]:
     """All requests."""
-    entries = requests.list_entries()
-    return Counter({receiver: n for receiver, _at, n in _count(requests, entries)})
-
-
-def count_affected(requests: Requests, spans: Integers) -> Counter[tuple[Receiver, str]]:
-    """The requests of these spans."""
-    if not spans.size:
-        return Counter()
-    entries = distinct(requests.entry[spans])
-    route, counts = name_requests(requests, entries), Counter[tuple[Receiver, str]]()
-    for receiver, at, n in _count(requests, entries, route.codes):
-        counts[receiver, route.at(at)] += n
+    alike, receivers = _group(requests, requests.list_entries())
+    counts = Counter[Receiver]()
+    for receiver, n in zip(receivers, alike.sizes.tolist(), strict=True):
+        counts[receiver] += n
     return counts
 
 
-def _count(requests: Requests, entries: Int32, *keys: Int32) -> list[tuple[Receiver, int, int]]:
-    """For each receiver and key: (that receiver, the place of its first entry, how many it has)."""
+class RequestCounter:
+    """Counts the requests of any of these spans, by receiver and route."""
+
+    def __init__(self, requests: Requests, spans: Integers) -> None:
+        entries, self._request = np.unique(requests.entry[spans], return_inverse=True)
+        route = name_requests(requests, entries)
+        alike, receivers = _group(requests, entries, route.codes)
+        self._keys = list(zip(receivers, map(route.at, alike.first.tolist()), strict=True))
+        self._numbers = np.empty(entries.size, np.int64)
+        self._numbers[alike.rows] = alike.number
+
+    def count(self, places: Integers) -> Counter[tuple[Receiver, str]]:
+        """Of the spans at these places."""
+        numbers = self._numbers[distinct(self._request[places])] if places.size else places
+        return Counter(map(self._keys.__getitem__, numbers.tolist()))
+
+
+def _group(requests: Requests, entries: Int32, *keys: Int32) -> tuple[Groups, list[Receiver]]:
+    """(the places of these entries by receiver and keys, the receiver of each group)."""
     service, kind = requests.service.take(entries), requests.kind[entries]
     is_root = (requests.identity.parent[entries] < 0).astype(np.int32)
     alike = Groups.by(np.arange(entries.size), service.codes, kind, is_root, *keys)
-    return [
-        ((service.at(at), int(kind[at]), bool(is_root[at])), at, n)
-        for at, n in zip(alike.first.tolist(), alike.sizes.tolist(), strict=True)
+    return alike, [
+        (service.at(at), int(kind[at]), bool(is_root[at])) for at in alike.first.tolist()
     ]

@@ -184,7 +184,7 @@ def run(args: argparse.Namespace) -> int:
 
 
 def _write_baseline(args: argparse.Namespace, output: Output) -> int:
-    """The baseline lists every finding that is neither ignored nor explained by another."""
+    """The baseline lists every finding that is neither ignored nor a proved effect of another."""
     from spanproof.errors import UsageError
     from spanproof.findings import Verdict
     from spanproof.findings.durations import plural
@@ -198,7 +198,7 @@ def _write_baseline(args: argparse.Namespace, output: Output) -> int:
     refuse_other_file(args.write_baseline)
     args.baseline, args.all = False, True
     report = _checked(args, args.paths)
-    text, n = baseline_of(finding for finding in report.findings if not finding.explained_by)
+    text, n = baseline_of(finding for finding in report.findings if finding.needs_baseline_entry)
     with written(args.write_baseline) as file:
         file.write(text.encode())
     if n_partial := sum(bool(read.left_out) for read in report.inputs):

@@ -45,8 +45,13 @@ class Folded(NamedTuple):
     explained: dict[str, dict[str, int]]
 
 
-def fold_causes(judgements: Sequence[Judgement], registry: Registry = BUILT_IN) -> Folded:
-    """The findings of all, each with what it explains or is explained by. O(n log n)."""
+def fold_causes(
+    judgements: Sequence[Judgement], registry: Registry = BUILT_IN, *, only_proved: bool = False
+) -> Folded:
+    """The findings of all, each with what it explains or is explained by. O(n log n).
+
+    With `only_proved`, findings about requests explain none of their kind: each may need a fix.
+    """
     counts = {code: n for each in judgements for code, n in each.counts.items()}
     findings = [finding for each in judgements for finding in each.findings]
     explained: dict[str, Counter[str]] = {code: Counter() for code in counts}
@@ -61,13 +66,15 @@ def fold_causes(judgements: Sequence[Judgement], registry: Registry = BUILT_IN) 
         else f
         for f in findings
     ]
-    for place, effects in list(_joined(findings)):
+    for place, effects in list(_joined(findings, only_proved=only_proved)):
         free = [at for at in effects if not findings[at].explained_by]
         if not free:
             continue
         code, why = findings[free[0]].code, findings[place]
         if code == _RESET:
             why = _went_away(why, [findings[at].evidence for at in free])
+        elif code in _EFFECTS:
+            why = _add_cost(why, findings[free[0]])
         findings[place] = replace(
             why, explains=why.explains | {code: why.explains.get(code, 0) + len(free)}
         )
@@ -129,11 +136,11 @@ def _find_standing(finding: Finding, registry: Registry) -> Standing:
     return Standing.of(harm, impact.cost_ns, finding.severity, is_cause=is_cause)
 
 
-def _joined(findings: list[Finding]) -> Iterator[Join]:
+def _joined(findings: list[Finding], *, only_proved: bool) -> Iterator[Join]:
     places: dict[str, list[int]] = {}
     for at, finding in enumerate(findings):
         places.setdefault(finding.code, []).append(at)
-    for join in (_cycles, _steps, _deadlocks, _stalls, _resets, _effects):
+    for join in (_cycles, _steps, _deadlocks, _stalls, _resets, *[_effects] * (not only_proved)):
         yield from join(findings, places)
 
 
@@ -210,6 +217,16 @@ def _effects(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[
             for at in places[effect]:
                 if shared := [owners[name] for name in findings[at].operations if name in owners]:
                     yield min(shared), [at]
+
+
+def _add_cost(cause: Finding, effect: Finding) -> Finding:
+    """An effect that costs more than its cause is named, and gives the cause its place."""
+    if effect.impact.cost_ns <= cause.impact.cost_ns:
+        return cause
+    impact = cause.impact._replace(cost_ns=effect.impact.cost_ns)
+    return replace(
+        cause, impact=impact, details=(f"At the same spans, {effect.message}.", *cause.details)
+    )
 
 
 def _resets(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:

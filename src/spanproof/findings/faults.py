@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from spanproof.findings.cases import Cases
 from spanproof.findings.harm import Harm, Impact, Rate
 from spanproof.findings.printable import label, printable
 from spanproof.findings.spans import SourceLine, SpanLine
 from spanproof.findings.verdicts import UNLISTED, Code, Severity, find_harm
+
+_CHAIN_MAX: Final = 8  # a program may pass any selection of findings, whose indexes then mislead
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,6 +64,11 @@ class NamedFinding:
         return find_harm(self.severity, self.about, self.impact)
 
     @property
+    def needs_baseline_entry(self) -> bool:
+        """An effect goes with its cause, unless it is a symptom that may need its own fix."""
+        return not self.explained_by or bool(self.about.symptom)
+
+    @property
     def services(self) -> list[str]:
         """Those of its spans, or else those that it blames."""
         return [*dict.fromkeys([span.service for span in self.spans] or self.blamed)]
@@ -74,8 +81,18 @@ class NamedFinding:
         return {"input": self.input} if self.input else {}
 
 
-CasesByFinding = Mapping[tuple[str, str, tuple[int, ...]], Cases]
-"""By code, key and positions. They are kept apart, since a `NamedFinding` is plain data."""
+class CasesByFinding:
+    """The cases of a report's findings. They are kept apart, since a finding is plain data."""
+
+    def __init__(self, pairs: Iterable[tuple[NamedFinding, Cases | None]] = ()) -> None:
+        self._cases = {(one.code, one.key, one.positions): cases for one, cases in pairs if cases}
+
+    def __deepcopy__(self, _memo: object) -> CasesByFinding:
+        return self
+
+    def find(self, finding: NamedFinding) -> Cases | None:
+        """None if the finding is its only case."""
+        return self._cases.get((finding.code, finding.key, finding.positions))
 
 
 class Fault(NamedTuple):
@@ -89,10 +106,6 @@ class Fault(NamedTuple):
     @property
     def id(self) -> str:
         return self.stored_id or identify(self.example)
-
-    def find_cases(self, finding: NamedFinding) -> Cases | None:
-        """None if that finding of it is its only case."""
-        return self.cases.get((finding.code, finding.key, finding.positions))
 
     @property
     def example(self) -> NamedFinding:
@@ -120,11 +133,13 @@ def group_faults(findings: Sequence[NamedFinding], cases: CasesByFinding) -> tup
             if (key := (finding.code, finding.key)) not in faults:
                 faults[key] = Fault([], [], cases)
             faults[key].own.append(finding)
-    for finding in findings:
+    for finding in (one for one in findings if one.explained_by):
         cause = finding
-        while cause.cause is not None:  # a cause may be explained in its turn
-            cause = findings[cause.cause]
-        if finding.explained_by and not cause.explained_by:
+        for _ in range(_CHAIN_MAX):  # a cause may be explained in its turn
+            at = len(findings) if cause.cause is None else cause.cause
+            if at < len(findings) and findings[at].code == cause.explained_by:
+                cause = findings[at]
+        if not cause.explained_by:
             faults[cause.code, cause.key].explained.append(finding)
     return tuple(faults.values())
 

@@ -6,10 +6,8 @@ Severity says something else: how certain it is that the data shows a mistake.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from enum import IntEnum
-from functools import reduce
-from operator import or_
 from typing import Final, NamedTuple, TypeVar
 
 from spanproof.findings.durations import plural
@@ -30,9 +28,12 @@ Affected = tuple[tuple[tuple[Receiver, str], int], ...]
 """Numbers of requests by receiver and route. Findings in different routes share no request."""
 
 
-def unite(affected: Iterable[Mapping[K, int]]) -> Counter[K]:
-    """The least number of requests that these can be together."""
-    return reduce(or_, map(Counter, affected), Counter())
+def unite(affected: Iterable[Mapping[K, int]], join: Callable[[int, int], int] = max) -> Counter[K]:
+    """The least number of requests that these can be together; with `add`, of separate ones."""
+    united = Counter[K]()
+    for key, n in (item for counts in affected for item in counts.items()):
+        united[key] = join(united[key], n)
+    return united
 
 
 class Harm(IntEnum):

@@ -9,7 +9,7 @@ from functools import partial
 
 from spanproof.diagnosis.causes import fold_causes
 from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
-from spanproof.findings.faults import NamedFinding
+from spanproof.findings.faults import CasesByFinding, NamedFinding
 from spanproof.findings.harm import RARE_REQUESTS, Rate, Receiver
 from spanproof.findings.spans import NamedSpan
 from spanproof.report.fingerprints import subject
@@ -47,11 +47,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         counts=counts,
         figures={k: v for judgement in judgements for k, v in judgement.figures.items()},
         findings=named,
-        cases={
-            (one.code, one.key, f.rows): f.cases
-            for one, f in zip(named, findings, strict=True)
-            if f.cases
-        },
+        cases=CasesByFinding(zip(named, (finding.cases for finding in findings), strict=True)),
         explained=explained,
         ignored=dict(left_out["ignored"]),
         known=dict(left_out["known"]),
@@ -60,7 +56,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         fail_on=plan.gate.severity,
         spares_minor=plan.gate.spares_minor,
         later_codes=plan.gate.later_codes,
-        requests=dict(judged.requests),
+        requests=tuple(sorted(judged.requests.items())),
         hides_minor=has_many and not plan.gate.counts_minor,
         registry=Registry(tuple(replace(c, find=None, concerns=None) for c in plan.registry.own)),
     )
@@ -105,10 +101,8 @@ def _name(
     stacks = {span.line.span_id: list(span.stack) for span in own if span.stack}
     if stacks and (check := registry.check_of(finding.code)) and check.stacks:
         evidence["stacks"] = stacks
-    impact, blamed = (
-        finding.impact,
-        (k for k, s in enumerate(own) if s.line.service in finding.services),
-    )
+    impact = finding.impact
+    blamed = (k for k, span in enumerate(own) if span.line.service in finding.services)
     culprit = next(blamed, 0) if finding.culprit is None else finding.culprit
     series = (
         replace(one, impact=one.impact._replace(harm=impact.harm, is_rare=impact.is_rare))
@@ -161,7 +155,7 @@ def _leave_out_known(
 
     An effect goes with its cause; if it may be unlisted, with the last finding of that code.
     """
-    findings, explained = fold_causes(judgements, plan.registry)
+    findings, explained = fold_causes(judgements, plan.registry, only_proved=True)
     left = Counter({code: n for each in judgements for code, n in each.counts.items()})
     gone, why_gone, looked_at = set(), {}, plan.known.one_by_one
     partly_known: dict[tuple[object, ...], Finding] = {}

@@ -194,7 +194,7 @@ def headline(report: Report) -> str:
 def symptoms(report: Report) -> str:
     """What happened to the system, if that is to lead: "failed" and "unknown" lead themselves."""
     is_passed = report.verdict is Verdict.HOLDS
-    return describe_symptoms(report.faults, report.requests) if is_passed else ""
+    return describe_symptoms(report.faults, report) if is_passed else ""
 
 
 def first_line(report: Report) -> tuple[str, str]:
@@ -204,7 +204,7 @@ def first_line(report: Report) -> tuple[str, str]:
     gate = report.gate
     failing = [f for f in report.faults if gate.stops(f.example.code, f.severity, f.example.harm)]
     has_error = any(fault.severity is Severity.ERROR for fault in failing)
-    harm = "" if has_error else describe_symptoms(failing, report.requests)
+    harm = "" if has_error else describe_symptoms(failing, report)
     return outcome(report), f": {harm}{'; ' * bool(harm)}{headline(report)}"
 
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from spanproof.errors import UsageError
+from spanproof.findings import Harm
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.guards.reading import read_json
 from spanproof.report.fingerprints import RELEASED_CODES, fingerprint, subject
@@ -22,12 +23,19 @@ SCHEMA: Final = "spanproof.baseline/1"
 _WRITE: Final = "write one with spanproof check --write-baseline FILE"
 
 
+class _Entry(NamedTuple):
+    code: str
+    fingerprint: str
+    identity: str  # "" in the baselines of earlier releases
+    is_minor: bool
+
+
 class Known(NamedTuple):
     """`codes` are ignored everywhere, and `of` (code → services) there.
 
     `baseline` has the code of each known fingerprint. Its entries are compared by their
     `identities`; those that a release wrote have none, and their fingerprints are `released`.
-    `later_codes` did not exist when it was written.
+    `later_codes` did not exist when it was written. The `minor` identities cover only minor ones.
     """
 
     codes: frozenset[str]
@@ -36,6 +44,7 @@ class Known(NamedTuple):
     identities: frozenset[str] = frozenset()
     released: frozenset[str] = frozenset()
     later_codes: frozenset[str] = frozenset()
+    minor: frozenset[str] = frozenset()
 
     @property
     def one_by_one(self) -> set[str]:
@@ -54,6 +63,8 @@ class Known(NamedTuple):
     def knows(self, finding: NamedFinding) -> bool:
         """A finding is new if any of its series is."""
         series = finding.series or (finding,)
+        if finding.harm is not Harm.MINOR and not self.minor.isdisjoint(map(identify, series)):
+            return False
         return bool(self.baseline) and all(self.has(identify(s), fingerprint(s)) for s in series)
 
     def has(self, identity: str, released: str) -> bool:
@@ -85,20 +96,26 @@ def known(
     return Known(
         frozenset(everywhere),
         of,
-        {released: code for code, released, _identity in entries},
-        frozenset(identity for _code, _released, identity in entries),
-        frozenset(released for _code, released, identity in entries if not identity),
+        {one.fingerprint: one.code for one in entries},
+        frozenset(one.identity for one in entries),
+        frozenset(one.fingerprint for one in entries if not one.identity),
         frozenset(BUILT_IN.list_codes()) - codes,
+        frozenset(one.identity for one in entries if one.is_minor),
     )
 
 
-def _read(path: Path) -> tuple[list[tuple[str, str, str]], frozenset[str]]:
-    """(code, fingerprint and identity or "" of each entry; the codes that existed)."""
+def _read(path: Path) -> tuple[list[_Entry], frozenset[str]]:
+    """(its entries, the codes that existed)."""
     content = read_json(str(path), _WRITE)
     with suppress(TypeError, KeyError):
         if content["schema"] == SCHEMA:
             entries = [
-                (str(one["code"]), str(one["fingerprint"]), str(one.get("identity") or ""))
+                _Entry(
+                    str(one["code"]),
+                    str(one["fingerprint"]),
+                    str(one.get("identity") or ""),
+                    one.get("minor") is True,
+                )
                 for one in content["findings"]
             ]
             if (codes := content.get("codes")) is None:
@@ -134,6 +151,10 @@ def baseline_of(findings: Iterable[NamedFinding]) -> tuple[str, int]:
         for one in finding.series or (finding,)
     }
     fields = "code", "subject", "fingerprint", "names", "identity"
-    listed = [dict(zip(fields, one, strict=True)) for one in sorted(entries)]
+    serious = {identify(s) for f in findings if f.harm is not Harm.MINOR for s in f.series or (f,)}
+    listed = [
+        dict(zip(fields, one, strict=True)) | ({} if one[-1] in serious else {"minor": True})
+        for one in sorted(entries)
+    ]
     content = {"schema": SCHEMA, "findings": listed, "codes": sorted(BUILT_IN.list_codes())}
     return written(content), len(set(map(identify, findings)))

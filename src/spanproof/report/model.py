@@ -91,9 +91,9 @@ class Report:
     registry: Registry = field(default=BUILT_IN, compare=False)  # internal; without users' code
     spares_minor: bool = False  # internal; as in `Gate`
     later_codes: frozenset[str] = frozenset()  # likewise
-    requests: dict[Receiver, int] = field(default_factory=dict)  # internal; if a finding needs them
+    requests: tuple[tuple[Receiver, int], ...] = ()  # internal; if a finding needs them
     hides_minor: bool = False  # internal; whether the short forms only count minor findings
-    cases: CasesByFinding = field(default_factory=dict, compare=False)  # internal
+    cases: CasesByFinding = field(default_factory=CasesByFinding, compare=False)  # internal
     faults: tuple[Fault, ...] = field(init=False, compare=False)  # internal; of `findings`
 
     def __post_init__(self) -> None:

@@ -66,10 +66,11 @@ def make_plan(
     file = usual.baseline if baseline is None else baseline or None
     left_out = known([*usual.ignore, *listed(ignore)], file, registry)
     yes, no = assumptions(trust), assumptions(distrust)
+    gate = Gate.of(fail_on or usual.fail_on, left_out.later_codes)
     return Plan(
         checks=tuple(chosen),
         codes=codes,
-        known=left_out,
+        known=left_out if gate.spares_minor else left_out._replace(minor=frozenset()),
         vouched=vouched_for(
             [*yes, *(name for name in usual.trust if name not in no)],
             same_clock,
@@ -79,7 +80,7 @@ def make_plan(
         usual_clocks=usual.same_clock,
         threads=threads,
         thresholds=usual.thresholds,
-        gate=Gate.of(fail_on or usual.fail_on, left_out.later_codes),
+        gate=gate,
         limit=limit,
         budget=budget,
         registry=registry,

@@ -19,7 +19,7 @@ import numpy as np
 from spanproof.arrays import Int32, Integers, Mask, Numbers
 from spanproof.calls.keys import find_keys
 from spanproof.calls.operation import Operation
-from spanproof.calls.rates import count_affected
+from spanproof.calls.rates import RequestCounter
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
 from spanproof.findings import ROWS_MAX, Code, Finding
@@ -141,9 +141,8 @@ def join_routes(
     for total in found.values():
         by_key.setdefault(total.worst.key[:n_names], []).append(total)
     for totals in by_key.values():
-        finding = describe(
-            reduce(Total.plus, totals)._replace(requests=unite(t.requests for t in totals))
-        )
+        whole = reduce(Total.plus, (total._replace(requests=Counter()) for total in totals))
+        finding = describe(whole._replace(requests=unite(total.requests for total in totals)))
         if len(totals) > 1:
             totals.sort(key=lambda total: total.rank, reverse=True)
             routes = [total.worst.route for total in totals[:_ROUTES_MAX]]
@@ -212,7 +211,7 @@ def tally(
         lambda members: Cases.of(columns.take(members)),
         n_spans=n_spans,
         cost_ns=cost_ns,
-        count_requests=lambda members: count_affected(requests, spans[members]),
+        count_requests=RequestCounter(requests, spans).count,
     )
 
 

@@ -125,7 +125,7 @@ class Checking:
                 [one.severity.label, one.code, one.key, subject(one)]
                 for finding in report.findings
                 for one in finding.series or (finding,)
-                if not finding.explained_by
+                if finding.needs_baseline_entry
             ],
         )
         is_decided = all(result.verdict is not Verdict.UNKNOWN for result in report.checks)

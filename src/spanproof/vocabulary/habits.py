@@ -42,7 +42,7 @@ HABITS: Final = (
     ),
     Habit(
         "long poll",
-        r"^[\w.]+/\w*?(?:Poll|Watch|Subscribe|Stream(?:ing)?)(?![a-z])\w*$",
+        r"^[\w.]++/(?=\w*+$)\w*?(?:Poll|Watch|Subscribe|Stream(?:ing)?)(?![a-z])",
         "an RPC method whose name has the word Poll, Watch, Subscribe or Stream",
         "Temporal's architecture notes, Matching Service; flagd's EventStream",
     ),
@@ -55,9 +55,13 @@ HABITS: Final = (
     ),
     Habit(
         "probe",
-        r"(?i)/(?:health_?(?:check)?|healthy|ready|readiness|live|liveness|metrics|ping)z?/?(?:$|\?)"
-        r"|/(?:health|actuator)/|^grpc\.health\.",
-        "the usual paths of health checks and of metrics, and gRPC's health service",
+        r"(?i)^(?:GET |HEAD )?(?:/[a-z_-]++\d?){0,3}"
+        r"/(?:health(?:_?check|y|z)?|readiness|liveness|readyz|livez)"
+        r"(?:/[a-z-]++)?/?$"
+        r"|^(?:GET |HEAD )?(?:/(?:api|v\d|[_-]\w*+|server|status|internal|actuator|q)){0,2}"
+        r"/(?:ready|live|ping|metrics|prometheus)/?$|^/?grpc\.health\.",
+        "a GET of a usual path of health checks or metrics, such as /healthz or /api/ping, "
+        "and gRPC's health service",
         "common paths, as in Kubernetes and Spring Boot; the service grpc.health.v1.Health",
     ),
     Habit(

@@ -118,3 +118,10 @@ def test_each_name_of_a_shared_clock_can_still_be_given():
     assert check(world, same_clock="vm,0f1e").counts == {"skew.explained": 1}
     for name in ("vm", "0f1e"):
         assert spanproof.skew(world.table, reference=name).verdict is Verdict.HOLDS
+
+
+def test_late_ends_do_not_hide_a_clock_that_is_seconds_ahead():
+    world, web, api = Script(), host("web"), host("api", offset_ns=5 * S)
+    for at in range(0, 3000, 100):
+        world.add(api, "GET /", SERVER, at + 1, 21, world.add(web, "GET", CLIENT, at, 20))
+    assert check(world, fail_on=Severity.WARNING).verdict is Verdict.VIOLATED

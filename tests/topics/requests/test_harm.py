@@ -45,7 +45,14 @@ def harms(world, only="status"):
         ("/cart", 408, 504, Harm.FAILURE),
         ("/cart", 503, 200, Harm.HYGIENE),
         ("/cart", 503, 502, Harm.FAILURE),
+        ("/cart", 503, 401, Harm.HYGIENE),
         ("/readyz", 503, 503, Harm.MINOR),
+        ("/api/v2/monitor/health", 503, 503, Harm.MINOR),
+        ("/actuator/health/liveness", 503, 503, Harm.MINOR),
+        ("/api/ping", 503, 503, Harm.MINOR),
+        ("/matches/live", 503, 503, Harm.FAILURE),
+        ("/projects/{id}/metrics", 503, 503, Harm.FAILURE),
+        ("/health/records/{id}", 503, 503, Harm.FAILURE),
     ],
 )
 def test_a_failed_call_is_as_bad_as_what_its_request_answers(route, answered, passed_on, harm):
@@ -130,6 +137,7 @@ def test_the_example_is_the_error_that_failed_its_request():
         (["no price for a.pdf", "no price for b.pdf"], None, 1),
         (["pool is exhausted", "pool is exhausted"], None, 1),
         (["pool is exhausted", "disk is full"], None, 2),
+        (["1" * 60 + " rows rejected"] * 2, None, 1),
         (["", ""], None, 2),  # a bare status says nothing of the cause
         (["KeyError: 'CHF'", "KeyError: 'SEK'"], (42, 42), 1),
         (["KeyError: 'CHF'", "KeyError: 'CHF'"], (42, 77), 2),
@@ -223,23 +231,39 @@ def add_loop(world, route, at):
         world.add(WEB, "SELECT", CLIENT, at + 900 + 10 * nth, 9, entry, asked)
 
 
-def test_a_gap_goes_under_the_loop_that_follows_it_and_with_it_into_a_baseline(tmp_path):
-    world = Script()
+def test_a_gap_goes_under_the_loop_that_follows_it_but_not_into_its_baseline(tmp_path):
+    world, known = Script(), tmp_path / "known.json"
     add_loop(world, "/books", 0)
-    report = spanproof.check(world.table, only="pattern")
-    loop, gap = report.findings
-    assert (gap.code, gap.explained_by, gap.harm) == ("pattern.gap", loop.code, Harm.TIME_LOST)
-    (known := tmp_path / "known.json").write_text(baseline_of([loop])[0])
-    for nth in range(12):  # another loop, so that the code itself stays
-        entry = world.add(API, "GET /", SERVER, 0, 200) if not nth else world.spans[-1].parent
-        world.add(API, "GET", CLIENT, 10 * nth, 9, entry, {"db.statement": f"GET k{nth:04}"})
     add_gap(world, WEB, 5000)
-    left = spanproof.check(world.table, only="pattern", baseline=known)
-    assert [(one.code, one.place) for one in left.findings] == [
-        ("pattern.gap", "web"),
-        (loop.code, "api"),
+    alone, loop, gap = sorted(
+        world.findings("pattern"), key=lambda f: (bool(f.explained_by), f.code)
+    )
+    assert (alone.code, gap.code, gap.explained_by) == ("pattern.gap", "pattern.gap", loop.code)
+    assert loop.details[0] == f"At the same spans, {gap.message}."
+    for entries, left in (([alone, loop], {gap.code: 1}), ([alone, loop, gap], {})):
+        known.write_text(baseline_of(entries)[0])
+        assert spanproof.check(world.table, only="pattern", baseline=known).counts == left
+    assert gap.needs_baseline_entry
+
+
+def test_a_queue_explains_no_gap_before_another_call_of_its_name():
+    world = Script()
+    for nth in range(40):
+        entry = world.add(WEB, "GET /a", SERVER, nth, 100 * nth + 100, None, serves("/a"))
+        world.add(WEB, "GET", CLIENT, nth, 99 * nth + 100, entry, asks("stock/x"))
+    entry = world.add(WEB, "GET /report", SERVER, 9000, 1000, None, serves("/report"))
+    world.add(WEB, "GET", CLIENT, 9900, 100, entry, asks("mail/send"))
+    assert [(f.code, f.explained_by) for f in world.findings("pattern")] == [
+        ("pattern.queue", ""),
+        ("pattern.gap", ""),
     ]
-    assert left.known == {loop.code: 1, "pattern.gap": 1}
+
+
+def test_a_cancelled_call_that_only_sounds_like_a_poll_can_fail_a_request():
+    world = Script()
+    entry = world.add(WEB, "POST /signup", SERVER, 0, 310, error="")
+    world.add(WEB, "shop.Newsletter/Subscribe", CLIENT, 1, 300, entry, error="context canceled")
+    assert harms(world) == [Harm.FAILURE]
 
 
 def test_attempts_to_connect_at_the_start_are_no_failed_requests():

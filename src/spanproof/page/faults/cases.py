@@ -32,7 +32,7 @@ def find_cases(fault: Fault, recorded: RecordedSpans) -> CaseRows:
     entries: list[tuple[int, int, int, bool]] = []
     blocks: list[Int64] = []
     for one in fault.counted:
-        cases, positions = fault.find_cases(one), one.positions
+        cases, positions = fault.cases.find(one), one.positions
         listed = cases.columns if cases else ()
         blocks += (np.stack([*c[:3], np.full(c.span.size, c.is_counted)]) for c in listed)
         if positions:
@@ -51,7 +51,7 @@ def find_cases(fault: Fault, recorded: RecordedSpans) -> CaseRows:
 
 def count_cases(fault: Fault) -> Histogram:
     """The times of all cases, in the recording or not."""
-    every = [(one, fault.find_cases(one)) for one in fault.counted]
+    every = [(one, fault.cases.find(one)) for one in fault.counted]
     single = np.array([_find_time(one) for one, cases in every if not cases], np.int64)
     grouped = (cases.count_times() for _one, cases in every if cases)
     return add_histograms([count_times(single), *grouped])

@@ -10,7 +10,7 @@ import msgspec
 import numpy as np
 
 from spanproof.findings import Severity
-from spanproof.findings.faults import Fault, NamedFinding
+from spanproof.findings.faults import CasesByFinding, Fault, NamedFinding
 from spanproof.findings.spans import SpanLine
 from spanproof.page.faults.cards import describe_any_case, outline_card
 from spanproof.page.faults.cases import locate_fault
@@ -89,7 +89,7 @@ def _portray(stored: StoredFinding, *, is_group: bool) -> Portrait:
         advice=stored.advice,
         subject=stored.fingerprint if is_group else "",
     )
-    fault = Fault([finding], [], {}, stored.fingerprint)
+    fault = Fault([finding], [], CasesByFinding(), stored.fingerprint)
     location = locate_fault(fault, None, None)
     card = msgspec.structs.replace(outline_card(fault), services=location.services)
     return Portrait(card, describe_any_case(finding), location, choose_services(fault.own))

@@ -36,7 +36,8 @@ def are_late_ends(
         return False
     ends = ends[found.source[ends] != found.target[ends]]
     far = ends[found.slack_ns[ends] < -LATE_NS]
-    far = far[outlasting_ns(found, far) <= 0]  # no offset changes how long a span lasts
+    # No offset changes how long a span lasts, and no late end changes when it starts.
+    far = far[(outlasting_ns(found, far) <= 0) | start_outside(found, far)]
     far = far[np.isin(far, rows)]
     for clock in np.unique(found.source[far]).tolist():
         own = far[found.source[far] == clock]

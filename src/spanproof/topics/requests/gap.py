@@ -9,15 +9,14 @@ minor if it is rare, or only in the first request that a process got for its rou
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask, is_in
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.calls.attributes import WEBSOCKET
 from spanproof.calls.costs import are_idle, are_long_polls, are_on_critical_path
 from spanproof.calls.keys import (
@@ -25,12 +24,11 @@ from spanproof.calls.keys import (
 )
 from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests
-from spanproof.calls.routes import name_requests
 from spanproof.findings import Finding, Harm
 from spanproof.findings.durations import roughly
 from spanproof.findings.harm import RARE_CASES, Impact
 from spanproof.recording import Recording
-from spanproof.recording.steps import Steps, collect
+from spanproof.rules.first_requests import Suspects, search_first_requests
 from spanproof.rules.searches import Across, Rule
 from spanproof.rules.tallies import (
     Example,
@@ -53,36 +51,19 @@ SHARE: Final = Threshold(
 )
 
 
-class _Gaps(NamedTuple):
-    """By case: the span at fault, the span that it waits with, and the length of the gap."""
-
-    spans: Int32
-    others: Int32
-    length_ns: Int64
-    describe: Callable[[int], Example]
-
-
-_Route = tuple[int, str]  # with the hash of its process
-_Firsts = dict[
-    tuple[_Route, tuple[str, ...]], int
-]  # by the name of a gap: the first request's start
-
-
 def tally_inside(part: Recording) -> Tally:
     """By service and operation. A case is a time with nothing running before a child starts."""
-    requests, (parent, _same, gap, describe) = part.requests, _find_inside(part)
+    requests, ((parent, _same, describe), gap) = part.requests, _find_inside(part)
     if not parent.size:
         return {}
-    keys, cost = (
-        (number_operations(requests, parent),),
-        gap * are_on_critical_path(requests, parent),
-    )
+    keys = (number_operations(requests, parent),)
+    cost = gap * are_on_critical_path(requests, parent)
     return tally(requests, parent, keys, describe, sizes=(gap,), cost_ns=cost)
 
 
 def tally_between(part: Recording) -> Tally:
     """By calling service and operation called. A case is a call that outlasts its server span."""
-    requests, (callers, servers, gap, describe) = part.requests, _find_between(part)
+    requests, ((callers, servers, describe), gap) = part.requests, _find_between(part)
     keys = requests.service.codes[callers], number_operations(requests, servers)
     cost = gap * are_on_critical_path(requests, callers)
     return tally(
@@ -90,11 +71,11 @@ def tally_between(part: Recording) -> Tally:
     )
 
 
-def _find_inside(part: Recording) -> _Gaps:
+def _find_inside(part: Recording) -> tuple[Suspects, Int64]:
     requests, limits = part.requests, part.thresholds
     children = _group_children(requests, limits)
     if not len(children):
-        return _Gaps(children.rows, children.rows, np.zeros(0, np.int64), [].__getitem__)
+        return Suspects(children.rows, children.rows, [].__getitem__), np.zeros(0, np.int64)
     after, parent = children.rows, requests.parent[children.rows]
     busy_until = requests.busy_until
     before = np.roll(children.find_leaders(busy_until[after]), 1)  # the sibling busy longest
@@ -123,13 +104,13 @@ def _find_inside(part: Recording) -> _Gaps:
         }
         rows = [row for row in (span.row, last, first) if row >= 0]
         example = Example((span.service, span.key), rows, facts, span.released, span.request)
-        around = (Operation(requests, row).aliases for row in rows)
-        return example._replace(operations=frozenset().union(*around))
+        around = (Operation(requests, row).in_route for row in rows)
+        return example._replace(operations=frozenset({span.in_service, *around}))
 
-    return _Gaps(parent, parent, gap, describe)
+    return Suspects(parent, parent, describe), gap
 
 
-def _find_between(part: Recording) -> _Gaps:
+def _find_between(part: Recording) -> tuple[Suspects, Int64]:
     requests, limits = part.requests, part.thresholds
     servers = requests.only_servers
     callers = requests.parent[servers]
@@ -150,80 +131,15 @@ def _find_between(part: Recording) -> _Gaps:
             "gap_ns": int(gap[case]),
             "span_ns": int(requests.duration[caller.row]),
         }
-        return describe_call(caller, server, facts)._replace(operations=caller.aliases)
+        return describe_call(caller, server, facts)._replace(
+            operations=frozenset({caller.in_service, caller.in_route})
+        )
 
-    return _Gaps(callers, servers, gap, describe)
-
-
-def search_first_requests() -> Steps[tuple[Counter[tuple[str, ...]], dict[str, int]]]:
-    """By the name of a gap, in how many processes it is in the first of a route's requests.
-
-    That request loads code and opens connections. An only request may as well be a usual one.
-    """
-    gaps = yield from collect(_find_first_gaps, partial(_merge, min))
-    if not gaps:
-        return Counter(), {}
-    wanted = frozenset(route for route, _name in gaps)
-    starts = yield from collect(
-        partial(_find_first_starts, wanted), partial(_merge, _keep_first_two)
-    )
-    firsts = (name for (route, name), start in gaps.items() if starts[route][:-1] == [start])
-    return Counter(firsts), {}
+    return Suspects(callers, servers, describe), gap
 
 
-def _group_by_route(
-    requests: Requests, entries: Int32, *keys: Int32
-) -> Iterator[tuple[_Route, Int32]]:
-    """The places among these entries, by process, route and keys, each by start."""
-    route, process = name_requests(requests, entries), requests.hashes.of_processes(entries)
-    order = np.argsort(requests.start[entries], kind="stable").astype(np.int32)
-    columns = (requests.process[entries], route.codes, *keys)
-    alike = Groups.by(order, *(column[order] for column in columns))
-    for nth, first in enumerate(alike.first.tolist()):
-        yield (int(process[first]), route.at(first)), alike.members(nth)
-
-
-def _find_first_gaps(part: Recording) -> _Firsts:
-    requests, firsts = part.requests, _Firsts()
-    for gaps in (_find_inside(part), _find_between(part)):
-        if not gaps.spans.size:
-            continue
-        entries = requests.entry[gaps.others]
-        for route, cases in _group_by_route(
-            requests, entries, number_operations(requests, gaps.spans)
-        ):
-            case = int(cases[0])
-            _merge(
-                min, firsts, {(route, gaps.describe(case).name): int(requests.start[entries[case]])}
-            )
-    return firsts
-
-
-def _find_first_starts(wanted: frozenset[_Route], part: Recording) -> dict[_Route, list[int]]:
-    """Those of the first two requests."""
-    requests, entries = part.requests, part.requests.list_entries()
-    processes = np.array([process for process, _route in wanted], np.int64)
-    entries = entries[is_in(requests.hashes.of_processes(entries), processes)]
-    entries = entries[
-        name_requests(requests, entries).matches({name for _, name in wanted}.__contains__)
-    ]
-    routes = _group_by_route(requests, entries) if entries.size else ()
-    starts: dict[_Route, list[int]] = {}
-    for route, own in routes:
-        _merge(_keep_first_two, starts, {route: requests.start[entries[own[:2]]].tolist()})
-    return starts
-
-
-def _keep_first_two(first: list[int], second: list[int]) -> list[int]:
-    return sorted(first + second)[:2]
-
-
-def _merge(
-    join: Callable[[Any, Any], Any], known: dict[Any, Any], more: dict[Any, Any]
-) -> dict[Any, Any]:
-    """Add these to the known ones, which are changed and returned."""
-    known.update((key, join(known[key], new) if key in known else new) for key, new in more.items())
-    return known
+def _find_both(part: Recording) -> list[Suspects]:
+    return [_find_inside(part)[0], _find_between(part)[0]]
 
 
 def _group_children(requests: Requests, limits: Thresholds) -> Groups:
@@ -321,7 +237,7 @@ RULE: Final = Rule(
     {
         "inside": tally_inside,
         "between": tally_between,
-        "first": Across("first requests", search_first_requests),
+        "first": Across("first requests", partial(search_first_requests, _find_both)),
     },
     list_gaps,
     (TIME, SHARE),

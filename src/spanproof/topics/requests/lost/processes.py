@@ -15,7 +15,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.calls.attributes import WEBSOCKET
 from spanproof.calls.keys import (
-    are_probes,
+    may_be_probes,
 )
 from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests
@@ -134,7 +134,7 @@ def _handle_requests(requests: Requests, rows: Int32, is_root: Mask) -> Mask:
     process, sender = requests.process, requests.entry[requests.parent[rows]]
     chosen = (requests.parent[rows] < 0) | ~is_root[sender] | (process[sender] != process[rows])
     # A timer may tick in step with health checks, or only while a WebSocket is open.
-    chosen &= ~are_probes(requests, rows) & (requests.attributes.http_status[rows] != WEBSOCKET)
+    chosen &= ~may_be_probes(requests, rows) & (requests.attributes.http_status[rows] != WEBSOCKET)
     return np.asarray(chosen)
 
 

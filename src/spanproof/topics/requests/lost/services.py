@@ -16,8 +16,8 @@ import numpy as np
 
 from spanproof.arrays import Float64, Int32, Int64, Mask
 from spanproof.calls.keys import (
-    are_probes,
     hash_endpoints,
+    may_be_probes,
     number_endpoints,
 )
 from spanproof.calls.operation import Operation
@@ -113,7 +113,7 @@ def _find_members(requests: Requests) -> Members:
     role = (is_server & requests.roots & addressed) * np.int8(_ROOT)
     role[requests.of_kind(SpanKind.CLIENT) & childless] = _CLIENT
     proxies = rows_where(is_server & childless)
-    role[proxies[~are_probes(requests, proxies)]] |= _PROXY
+    role[proxies[~may_be_probes(requests, proxies)]] |= _PROXY
     rows = rows_where(role > 0)
     endpoint = number_endpoints(requests, rows)
     rows, endpoint = rows[endpoint >= 0], endpoint[endpoint >= 0]

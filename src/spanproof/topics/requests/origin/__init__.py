@@ -15,7 +15,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import count
-from operator import or_
+from operator import add, or_
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -32,7 +32,7 @@ from spanproof.calls.reasons import (
 from spanproof.findings import Finding, Harm
 from spanproof.findings.cases import add_cases
 from spanproof.findings.durations import moment, plural
-from spanproof.findings.harm import RARE_CASES, Impact, Receiver
+from spanproof.findings.harm import RARE_CASES, Impact, unite
 from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
@@ -40,7 +40,7 @@ from spanproof.rules.searches import Across, Rule
 from spanproof.rules.tallies import join_series
 from spanproof.table.grouping import rows_where
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.origin.outcomes import OUTCOMES
+from spanproof.topics.requests.origin.outcomes import OUTCOMES, TIMEOUT
 from spanproof.topics.requests.origin.search import (
     Failure,
     Origin,
@@ -59,9 +59,8 @@ _NAMED_MAX: Final = 3
 _PLACE_MAX: Final = 100  # characters of a frame's file, and of its function
 _METHOD: Final = re.compile(r"^[\w.]+/")
 _STATUS_ONLY: Final = re.compile(
-    r"(?i)\W*(?:(?:HTTP|g?RPC status|status|code|error|internal server|exception|\d+)\W*)*"
+    r"(?i)\W*+(?:(?:HTTP|g?RPC status|status|code|error|internal server|exception|\d++)\W*+)*+"
 )
-_TIMEOUT: Final = re.compile(r"(?i)time[ d-]{0,2}out|deadline")
 _GROUPS_MAX: Final = 20  # in the evidence
 _HOPS_MAX: Final = 3  # links between parts that are followed with a pass each
 
@@ -180,12 +179,11 @@ def _find_shared_key(origin: Origin) -> tuple[object, ...]:
 
 def _assess(cause: list[Origin], limits: Thresholds) -> tuple[Impact, list[str]]:
     """(the impact of the worst of its errors, sentences on what became of them)."""
-    n_by_harm = sum((one.n_by_harm for one in cause), Counter[int]())
-    harm, requests = Harm(min(n_by_harm)), Counter[tuple[Receiver, str]]()
-    for one in cause:
-        own = Counter({key: n for (kind, key), n in one.requests.items() if kind == harm})
-        # A failed request counts for one origin, but one that succeeds may have handled several.
-        requests = requests + own if harm is Harm.FAILURE else requests | own
+    n_by_harm = unite((one.n_by_harm for one in cause), add)
+    harm = Harm(min(n_by_harm))
+    own = ({key: n for (kind, key), n in one.requests.items() if kind == harm} for one in cause)
+    # A failed request counts for one origin, but one that succeeds may have handled several.
+    requests = unite(own, add if harm is Harm.FAILURE else max)
     rare_below, n_others = 0, n_by_harm.total() - n_by_harm[harm]
     if harm is Harm.HYGIENE:
         rare_below = limits[RARE_CASES] + n_others
@@ -273,7 +271,7 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
         operations=frozenset(
             name_timeout(one.failure.service, one.failure.operation, callee)
             for one in cause
-            if impact.harm is Harm.HYGIENE and _TIMEOUT.search(one.failure.message[:1000])
+            if impact.harm is Harm.HYGIENE and TIMEOUT.search(one.failure.message[:1000])
         ),
         place=f"calls to {callee}" if callee else callers[0],
         calls=tuple((caller, callee) for caller in callers if callee),

@@ -10,13 +10,14 @@ The *root* of a span is the highest span that waited for it. Queued work is its 
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask, is_among
 from spanproof.calls.costs import are_long_polls
-from spanproof.calls.keys import are_probes
+from spanproof.calls.reasons import reason_of
 from spanproof.calls.requests import Requests, find_tops
 from spanproof.findings import Harm
 from spanproof.table.facts import parent_cycles
@@ -26,6 +27,8 @@ from spanproof.vocabulary.habits import CONNECTS, PROBE
 from spanproof.vocabulary.otlp import SpanKind
 
 CANCELLED: Final = re.compile(r"(?i)(?<![a-z])cancel|(?-i:(?<=[a-z])Cancel)")
+TIMEOUT: Final = re.compile(r"(?i)time[ d-]{0,2}out|deadline")
+_PARAMETER: Final = re.compile("[{<:]")
 _OVERLOAD: Final = (408, 429)  # client errors for which the server may be to blame
 _RPC_REFUSALS: Final = ("3", "5", "6")  # INVALID_ARGUMENT, NOT_FOUND and ALREADY_EXISTS
 _RPC_CANCELLED: Final = "1"
@@ -62,15 +65,18 @@ def find_outcomes(requests: Requests, failed: Mask, rows: Int32, message: Texts)
     has_failed &= ~requests.attributes.name.take(root).matches(CONNECTS.search)
     is_cancelled = message.matches(CANCELLED.search)
     is_cancelled |= requests.attributes.read_rpc_statuses(rows).matches(_RPC_CANCELLED.__eq__)
-    is_refused = _are_refusals(requests, rows) | _are_refusals(requests, entry)
-    is_refused |= message.matches(_REFUSAL.search) & (requests.kind[rows] == SpanKind.CLIENT)
-    is_refused &= ~_fail_servers(requests, waiting, failed)[rows]
-    is_probe = are_probes(requests, root) | requests.attributes.name.take(root).matches(
-        PROBE.search
-    )
-    is_poll = np.zeros(rows.size, np.bool_)
-    for spans in (rows, entry, root):
-        is_poll[is_cancelled] |= are_long_polls(requests, spans[is_cancelled])
+    is_call = requests.kind[rows] == SpanKind.CLIENT
+    is_refused = _are_refusals(requests, rows) | (is_call & message.matches(_REFUSAL.search))
+    # A 401 does not excuse a call that found the service for logins dead.
+    is_unanswered = message.matches(lambda text: reason_of(text) or TIMEOUT.search(text))
+    is_unanswered |= requests.attributes.http_status[rows] > 0
+    is_refused |= _are_refusals(requests, entry) & ~(is_call & is_unanswered)
+    is_refused &= ~_fail_servers(requests, waiting, failed, _are_refusals)[rows]
+    is_probe, is_poll = _are_probes(requests, root), np.zeros(rows.size, np.bool_)
+    if is_cancelled.any():
+        for spans in (rows, entry, root):
+            is_poll[is_cancelled] |= are_long_polls(requests, spans[is_cancelled])
+        is_poll &= ~_fail_servers(requests, waiting, failed, are_long_polls)[rows]
     is_inner = (requests.kind[rows] == SpanKind.INTERNAL) & ~failed[entry]
     tests = [is_probe, is_refused, is_poll, has_failed, is_cancelled, is_inner]
     outcome = np.select(tests, list(range(len(tests))), len(tests))
@@ -101,9 +107,25 @@ def _are_refusals(requests: Requests, rows: Int32) -> Mask:
     return by_http | requests.attributes.read_rpc_statuses(rows).matches(_RPC_REFUSALS.__contains__)
 
 
-def _fail_servers(requests: Requests, waiting: Int32, failed: Mask) -> Mask:
-    """bool[n]: the spans at or below a server or consumer that failed with more than a refusal."""
+def _are_probes(requests: Requests, rows: Int32) -> Mask:
+    """By their route or path, and without one by their name."""
+    attributes = requests.attributes
+    route, path = attributes.route.take(rows), attributes.read_paths(rows)
+    by_name = attributes.name.take(rows).matches(PROBE.search) & ~route.present & ~path.present
+    is_read = ~attributes.method.take(rows).matches(
+        lambda verb: verb.upper() not in ("GET", "HEAD")
+    )
+    by_path = route.matches(PROBE.search) | (
+        path.matches(PROBE.search) & ~route.matches(_PARAMETER.search)
+    )
+    return by_name | (by_path & is_read) | attributes.rpc_service.take(rows).matches(PROBE.search)
+
+
+def _fail_servers(
+    requests: Requests, waiting: Int32, failed: Mask, excuse: Callable[[Requests, Int32], Mask]
+) -> Mask:
+    """bool[n]: the spans at or below a server or consumer that failed without that excuse."""
     rows = rows_where(failed & is_among(requests.kind, (SpanKind.SERVER, SpanKind.CONSUMER)))
     is_broken = np.zeros(waiting.size, np.bool_)
-    is_broken[rows[~_are_refusals(requests, rows)]] = True
+    is_broken[rows[~excuse(requests, rows)]] = True
     return is_broken[find_tops(np.where(is_broken, np.int32(-1), waiting))[0]]

@@ -11,7 +11,7 @@ import numpy as np
 from spanproof.arrays import Int32, Integers, Mask
 from spanproof.calls.errors import Logged, read_callees, read_errors, select_logged
 from spanproof.calls.operation import Operation
-from spanproof.calls.rates import count_affected
+from spanproof.calls.rates import RequestCounter
 from spanproof.calls.reasons import reason_of, released_reason_of, without_particulars
 from spanproof.calls.requests import Requests
 from spanproof.findings import Harm
@@ -176,6 +176,8 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
     service = requests.service.codes[rows]
     alike = Groups.by(np.arange(rows.size), service, name.codes, errors.callee.codes, *kinds)
     outcomes = find_outcomes(requests, failed, rows, errors.message)
+    is_first = outcomes.failed_root >= 0
+    counter = RequestCounter(requests, np.where(is_first, outcomes.failed_root, rows))
     for own in map(alike.members, range(len(alike))):
         at, first = int(own[0]), int(own[start[own].argmin()])
         span = Operation(requests, rows[at])
@@ -193,10 +195,9 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
                 (span.released.service, released, released_reason_of),
             )
         )
-        harm, roots = outcomes.harm[own], outcomes.failed_root[own]
+        harm = outcomes.harm[own]
         worst = int(own[np.lexsort((start[own], harm))[0]])
-        handling = rows[own[harm == Harm.HYGIENE]]
-        affected = ((Harm.FAILURE, roots[roots >= 0]), (Harm.HYGIENE, handling))
+        affected = ((Harm.FAILURE, own[is_first[own]]), (Harm.HYGIENE, own[harm == Harm.HYGIENE]))
         yield Origin(
             failure=failure,
             released=as_released,
@@ -217,8 +218,8 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
             requests=Counter(
                 {
                     (int(kind), receiver): n
-                    for kind, entries in affected
-                    for receiver, n in count_affected(requests, entries).items()
+                    for kind, places in affected
+                    for receiver, n in counter.count(places).items()
                 }
             ),
             is_lone=bool(outcomes.is_lone_call[own[harm == Harm.FAILURE]].all()),

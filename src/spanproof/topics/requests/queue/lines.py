@@ -239,7 +239,12 @@ def _name_queue(requests: Requests, span: Operation, measures: Facts) -> Descrip
         for child in requests.remember(_group_children).members(row)[:_SHOWN]
     )
     key = span.service, span.name, kind
-    return Description(facts, key, (*span.released, kind), operations=span.aliases.union(inner))
+    return Description(
+        facts,
+        key,
+        (*span.released, kind),
+        operations=frozenset({span.in_service, span.in_route, *inner}),
+    )
 
 
 def _group_children(requests: Requests) -> Groups:

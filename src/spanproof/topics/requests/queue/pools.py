@@ -79,7 +79,7 @@ def tally_pools(part: Recording) -> Tally:
         }
         rows = np.append(parent, tasks.members(case))
         example = Example((task.service, task.name), rows, facts, task.released, task.request)
-        return example._replace(culprit=1, operations=task.aliases)
+        return example._replace(culprit=1, operations=frozenset({task.in_route}))
 
     cost = lost * (tasks.sum(are_on_critical_path(requests, tasks.rows)) > 0)
     name = requests.masked_name.codes[requests.wrapped[first]]
