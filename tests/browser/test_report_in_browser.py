@@ -192,3 +192,12 @@ def test_a_notebook_navigates_within_its_frame_and_text_stands_in_for_scripts(pa
     with closing(open_page(page.context.browser, java_script_enabled=False)) as plain:
         plain.goto(path.as_uri())
         assert plain.text_content("pre") == report.text()
+
+
+def test_minor_findings_are_behind_one_link(page, tmp_path):
+    spans = [span(1, "web", (n, n + 1), trace=n, kind=2) for n in range(2, 22)]
+    spans += [span(1, "web", (0, 9), kind=2), span(2, "web", (1, 2), 1, kind=1, **FAILED)]
+    open_report(page, tmp_path, write_lines(spans))
+    expect(page.locator("article.finding")).to_have_count(0)
+    follow(page, "1 minor finding")
+    expect(page.locator("article.finding")).to_contain_text("status.origin")

@@ -91,7 +91,7 @@ def complete(request, tmp_path_factory):
         ("lts co", {"compare", "convert"}),
         ("check --fail", {"--fail-on"}),
         ("run raft --see", {"--seed", "--seeds"}),
-        ("check --fail-on ", {"error", "warning", "note"}),
+        ("check --fail-on ", {"error", "warning", "bug", "note"}),
         ("lts info --semantics ", {"early", "late", "reduction"}),
         ("check --ignore pattern.n_", {"pattern.n_plus_one"}),
         ("explain pattern.n_", {"pattern.n_plus_one"}),
