@@ -84,7 +84,7 @@ class Standing(NamedTuple):
 
     harm: Harm
     minus_cost_ns: int
-    is_plain: bool
+    explains_nothing: bool
     minus_severity: int
 
     @staticmethod

@@ -102,11 +102,11 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
     yield Line(0, (lead, warning if symptoms(report) else VERDICT_STYLE[report.verdict]), rest)
     if most_time := report.most_time():
         yield Line(0, f"most time: {most_time}; details: spanproof critical-path FILE")
-    told = groups(report) if every else choose_shown(report, _SHOWN_MAX)
+    shown = groups(report) if every else choose_shown(report, _SHOWN_MAX)
     read = (_input(one) if verbose else _unread(one) for one in report.inputs)
     blocks = [
         [line for lines in read for line in lines],
-        *(_listing(group) if every else _paragraph(group, verbose=verbose) for group in told),
+        *(_listing(group) if every else _paragraph(group, verbose=verbose) for group in shown),
         _coverage(report) if verbose else (),
     ]
     n_blocks = 0
@@ -115,7 +115,7 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
         yield from (Line(0), *block)
     if n_blocks:
         yield Line(0)
-    yield from _foot(report, told, every=every, verbose=verbose)
+    yield from _foot(report, shown, every=every, verbose=verbose)
 
 
 def _head(group: Group, said: str) -> Line:
@@ -231,15 +231,15 @@ def name_passed(report: Report, shown: list[Group]) -> str:
     return f"{word}: {', '.join(map(printable, passed))}" if passed else ""
 
 
-def _foot(report: Report, told: list[Group], *, every: bool, verbose: bool) -> Iterator[Line]:
+def _foot(report: Report, shown: list[Group], *, every: bool, verbose: bool) -> Iterator[Line]:
     """What stayed undecided and why, what was left out on request, what passed."""
     yield from _list_remarks(report)
     yield from () if verbose else _list_unknown(report)
     yield from _list_limits(report)
     if not every and (minor := count_minor(report)):
         yield Line(0, (f"{minor}: --all lists them", "dim"))
-    command = write_explain_command(report, [group.code for group in told])
-    parts = ("" if verbose else name_passed(report, told), command and f"details: {command}")
+    command = write_explain_command(report, [group.code for group in shown])
+    parts = ("" if verbose else name_passed(report, shown), command and f"details: {command}")
     if any(parts):
         yield Line(0, "; ".join(filter(None, parts)))
 

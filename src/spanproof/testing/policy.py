@@ -29,7 +29,7 @@ from spanproof.report.results import add_losses
 from spanproof.report.run import follow_plan
 from spanproof.rules.loading import load_checks
 from spanproof.testing.spans import CapturedSpan
-from spanproof.topics.requests.n_plus_one import CALLS, MANY
+from spanproof.topics.requests.n_plus_one.series import CALLS, MANY
 
 _N_PLUS_ONE: Final = "pattern.n_plus_one"
 _NAMELESS: Final = "convention.unknown_service"

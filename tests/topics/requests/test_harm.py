@@ -281,3 +281,13 @@ def test_timeouts_go_under_abandoned_work_unless_requests_fail(status, cause):
     world.add(API, "GET /x", SERVER, 1, 900, call, serves("/x"))
     _abandoned, origin = world.findings("status,pattern")
     assert (origin.code, origin.explained_by) == ("status.origin", cause)
+
+
+def test_a_request_whose_span_is_missing_is_not_said_to_succeed():
+    world = busy()
+    entry = world.add(WEB, "GET /", SERVER, 0, 9, error="")
+    handler = world.add(WEB, "handler", INTERNAL, 1, 7, entry)
+    world.add(WEB, "charge", INTERNAL, 2, 2, handler, error="KeyError")
+    world.spans.remove(entry)
+    assert harms(world) == [Harm.HYGIENE]
+    assert "its request is missing" in world.findings("status")[0].details[0]

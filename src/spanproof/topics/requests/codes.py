@@ -121,7 +121,7 @@ CODES: Final[dict[str, Code]] = {
         "Callers pass an error up the trace; the deepest span that reports it is nearest to the "
         "cause.",
         "Start with the logs of that service at that time.",
-        symptom="handled errors in {}",
+        symptom="errors in {}",
         harm=Harm.FAILURE,
         flag="error origin",
         picture="path",

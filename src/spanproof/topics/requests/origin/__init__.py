@@ -40,7 +40,7 @@ from spanproof.rules.searches import Across, Rule
 from spanproof.rules.tallies import join_series
 from spanproof.table.grouping import rows_where
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.origin.outcomes import OUTCOMES, TIMEOUT
+from spanproof.topics.requests.origin.outcomes import OUTCOMES, TIMEOUT, UNKNOWN
 from spanproof.topics.requests.origin.search import (
     Failure,
     Origin,
@@ -185,11 +185,12 @@ def _assess(cause: list[Origin], limits: Thresholds) -> tuple[Impact, list[str]]
     # A failed request counts for one origin, but one that succeeds may have handled several.
     requests = unite(own, add if harm is Harm.FAILURE else max)
     rare_below, n_others = 0, n_by_harm.total() - n_by_harm[harm]
-    if harm is Harm.HYGIENE:
+    outcome = OUTCOMES[min(one.worst for one in cause)[3]]
+    if harm is Harm.HYGIENE and outcome != UNKNOWN:
         rare_below = limits[RARE_CASES] + n_others
     elif harm is Harm.FAILURE and all(one.is_lone for one in cause):
         rare_below = min(2, limits[RARE_CASES]) + n_others
-    details = [*filter(None, OUTCOMES[min(one.worst for one in cause)[3]][1:])]
+    details = [*filter(None, outcome[1:])]
     if n_others and harm is Harm.FAILURE:
         details.append(
             f"{n_others:,} of them {'are' if n_others > 1 else 'is'} handled or expected."

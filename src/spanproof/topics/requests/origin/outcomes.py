@@ -22,6 +22,7 @@ from spanproof.calls.requests import Requests, find_tops
 from spanproof.findings import Harm
 from spanproof.table.facts import parent_cycles
 from spanproof.table.grouping import Groups, rows_where
+from spanproof.table.identity import MISSING
 from spanproof.table.texts import Texts
 from spanproof.vocabulary.habits import CONNECTS, PROBE
 from spanproof.vocabulary.otlp import SpanKind
@@ -29,6 +30,7 @@ from spanproof.vocabulary.otlp import SpanKind
 CANCELLED: Final = re.compile(r"(?i)(?<![a-z])cancel|(?-i:(?<=[a-z])Cancel)")
 TIMEOUT: Final = re.compile(r"(?i)time[ d-]{0,2}out|deadline")
 _PARAMETER: Final = re.compile("[{<:]")
+_SERVING: Final = (SpanKind.SERVER, SpanKind.CONSUMER)
 _OVERLOAD: Final = (408, 429)  # client errors for which the server may be to blame
 _RPC_REFUSALS: Final = ("3", "5", "6")  # INVALID_ARGUMENT, NOT_FOUND and ALREADY_EXISTS
 _RPC_CANCELLED: Final = "1"
@@ -36,11 +38,13 @@ _REFUSAL: Final = re.compile(
     r"\b(?:NOT_FOUND|INVALID_ARGUMENT|ALREADY_EXISTS)\b"
     r"|\bcode = (?:NotFound|InvalidArgument|AlreadyExists)\b"
 )
+UNKNOWN: Final = Harm.HYGIENE, "The span of its request is missing, so that may have failed too."
 OUTCOMES: Final = (  # the first that fits counts
     (Harm.MINOR, "The request is a health check."),
     (Harm.MINOR, "The request was refused as wrong, and no server failed because of that."),
     (Harm.MINOR, "A long poll was cancelled."),
     (Harm.FAILURE, ""),
+    UNKNOWN,
     (Harm.MINOR, "The work was cancelled, and its request succeeded."),
     (Harm.MINOR, "The error stays inside a request that succeeds."),
     (Harm.HYGIENE, "No request fails because of it."),
@@ -67,7 +71,7 @@ def find_outcomes(requests: Requests, failed: Mask, rows: Int32, message: Texts)
     is_cancelled |= requests.attributes.read_rpc_statuses(rows).matches(_RPC_CANCELLED.__eq__)
     is_call = requests.kind[rows] == SpanKind.CLIENT
     is_refused = _are_refusals(requests, rows) | (is_call & message.matches(_REFUSAL.search))
-    # A 401 does not excuse a call that found the service for logins dead.
+    # A 401 does not excuse a call that found the login service dead.
     is_unanswered = message.matches(lambda text: reason_of(text) or TIMEOUT.search(text))
     is_unanswered |= requests.attributes.http_status[rows] > 0
     is_refused |= _are_refusals(requests, entry) & ~(is_call & is_unanswered)
@@ -78,7 +82,8 @@ def find_outcomes(requests: Requests, failed: Mask, rows: Int32, message: Texts)
             is_poll[is_cancelled] |= are_long_polls(requests, spans[is_cancelled])
         is_poll &= ~_fail_servers(requests, waiting, failed, are_long_polls)[rows]
     is_inner = (requests.kind[rows] == SpanKind.INTERNAL) & ~failed[entry]
-    tests = [is_probe, is_refused, is_poll, has_failed, is_cancelled, is_inner]
+    is_cut = (requests.identity.parent[top] == MISSING) & ~is_among(requests.kind[top], _SERVING)
+    tests = [is_probe, is_refused, is_poll, has_failed, is_cut, is_cancelled, is_inner]
     outcome = np.select(tests, list(range(len(tests))), len(tests))
     harm = np.array([harm for harm, _sentence in OUTCOMES])[outcome]
     failing = rows_where(harm == Harm.FAILURE)
@@ -125,7 +130,7 @@ def _fail_servers(
     requests: Requests, waiting: Int32, failed: Mask, excuse: Callable[[Requests, Int32], Mask]
 ) -> Mask:
     """bool[n]: the spans at or below a server or consumer that failed without that excuse."""
-    rows = rows_where(failed & is_among(requests.kind, (SpanKind.SERVER, SpanKind.CONSUMER)))
+    rows = rows_where(failed & is_among(requests.kind, _SERVING))
     is_broken = np.zeros(waiting.size, np.bool_)
     is_broken[rows[~excuse(requests, rows)]] = True
     return is_broken[find_tops(np.where(is_broken, np.int32(-1), waiting))[0]]

@@ -1,20 +1,12 @@
-"""N+1: a request makes one query or call for each item of a list.
-
-    GET /books   ━━━━━━━━━━━━━━━━━━━━━━━━
-      books      ━━
-      author        ━   ━   ━   ━   ━       a *series*: the calls of one key in one request
-      cover           ━   ━   ━   ━   ━     series that take turns are one *loop*
-
-A loop is one finding, with all routes that run it. Each series keeps its own identity.
-"""
+"""Finds series: the calls of one key in one request, if they are made for each item."""
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 
@@ -27,16 +19,10 @@ from spanproof.calls.outgoing import LONG_POLL_NS, group_calls
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
 from spanproof.calls.timeline import Timeline
-from spanproof.findings import ROWS_MAX, Finding
-from spanproof.findings.cases import add_cases
-from spanproof.findings.durations import plural, roughly
-from spanproof.findings.harm import unite
+from spanproof.findings import ROWS_MAX
 from spanproof.recording import Recording
-from spanproof.rules.searches import Rule
-from spanproof.rules.tallies import Example, Tally, Total, join_series, tally
+from spanproof.rules.tallies import Example, Tally, tally
 from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
-from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.wording import advise, describe_cost, name_place
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
 # 5 calls in 50 ms are the defaults of Sentry's detector (its documentation, "N+1 Queries").
@@ -63,6 +49,7 @@ PAUSE: Final = Threshold(
 POLL: Final = Threshold(
     "n-plus-one-poll-ms", 100.0, "time between other calls that suggests polling"
 )
+THRESHOLDS: Final = (CALLS, TIME, SHARE, MANY, AT_ONCE, PAUSE, POLL)
 
 _MANY_MAX: Final = 30
 _SOURCES_MAX: Final = 4  # lines that a series names
@@ -71,16 +58,6 @@ _BULK: Final = (  # a word at the start or the end of an operation
     r"(?i:^(?:batch|bulk|scan)|getMore|(?:insert|update|delete)Many|^Transact\w+Items$"
     r"|^(?:M[GS]ET|msearch|scroll|pipelined?|UploadPart)$)|(?<!^Get)(?:Batch|Bulk|Scan)$"
 )
-_EAGER_LOADING: Final = {
-    "python": "select_related (Django), selectinload (SQLAlchemy)",
-    "java": "JOIN FETCH, @EntityGraph or @BatchSize (JPA, Hibernate)",
-    "dotnet": "Include (Entity Framework Core)",
-    "nodejs": "include (Prisma, Sequelize), or a DataLoader",
-    "ruby": "includes or preload (Active Record)",
-    "php": "with (Eloquent), or a fetch join (Doctrine)",
-    "go": "Preload (GORM)",
-    "erlang": "preload (Ecto)",
-}
 
 
 def tally_series(part: Recording) -> Tally:
@@ -300,104 +277,3 @@ def _count_distinct_reads(requests: Requests, calls: Int32, basis: Basis) -> int
             return 0
     n_distinct = len(set(texts.codes.tolist()))
     return n_distinct if n_distinct > 1 else 0  # a single text may have had its values removed
-
-
-def list_loops(tallies: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
-    """Loops of different routes are one finding if their leads are the same code."""
-    findings: dict[Hashable, list[Total]] = defaultdict(list)
-    for loop in _join_series(tallies["series"]):
-        lead = max(loop, key=_rank)
-        # A lookup by one column is made in many places: all else must be equal too.
-        is_common = not re.search(r"(?i)\b(?:JOIN|AND|OR)\b", lead.worst.key[1])
-        others = is_common and frozenset(one.worst.key for one in loop)
-        findings[lead.worst.key, lead.worst.facts.get("source") or others] += loop
-    return (_describe_loop(sorted(own, key=_rank, reverse=True)) for own in findings.values())
-
-
-def _join_series(found: Tally) -> Iterable[list[Total]]:
-    """The connected components of the series and their partners."""
-    loops = {name: [total] for name, total in found.items()}
-    for name, total in found.items():
-        for key in total.partners:
-            small, large = sorted((loops[name], loops[name[0], key, name[2]]), key=len)
-            if small is not large:
-                large += small
-                loops.update((one.worst.name, large) for one in small)
-    return {id(loop): loop for loop in loops.values()}.values()
-
-
-def _rank(series: Total) -> tuple[Any, ...]:
-    """The lead has most calls, and then the most specific statement."""
-    _service, key = series.worst.key
-    return series.worst.facts["calls"], len(key.split(" FROM ", 1)[-1]), key, series.worst.route
-
-
-def _describe_loop(series: list[Total]) -> Finding:
-    """The lead comes first."""
-    lead, *others = series
-    if not others:
-        return _describe(lead)
-    busiest = {one.worst.route: one for one in sorted(series, key=lambda one: one.n_cases)}
-    whole = lead._replace(
-        n_cases=sum(one.n_cases for one in busiest.values()),
-        requests=unite(one.requests for one in series),
-        n_spans=sum(one.n_spans for one in series),
-        cost_ns=sum(one.cost_ns for one in series),
-        cases=add_cases(
-            one.cases if busiest[one.worst.route] is one else one.cases.uncounted for one in series
-        ),
-    )
-    noun = "statement" if lead.worst.facts["shape"] == "statement" else "call"
-    more = ((len({one.worst.key for one in series}) - 1, noun), (len(busiest) - 1, "route"))
-    finding = _describe(whole, " and ".join(plural(n, f"more {word}") for n, word in more if n))
-    each = map(_describe, sorted(series, key=lambda one: one.rank, reverse=True))
-    return join_series(finding, [*each], *(_describe_other(one, lead) for one in others))
-
-
-def _describe_other(series: Total, lead: Total) -> str:
-    facts, source = series.worst.facts, series.worst.source
-    route = "The loop" if series.worst.route == lead.worst.route else facts["operation"]
-    line = f" at {source}" if source and source != lead.worst.source else ""
-    return f"{route} also repeats {facts['call']} ({facts['calls']:,} times{line})"
-
-
-def _describe(total: Total, more: str = "") -> Finding:
-    facts = total.worst.facts
-    is_query = facts["shape"] in ("statement", "operation")
-    n_distinct = facts.get("distinct_calls", facts["calls"])
-    few = f", only {n_distinct:,} distinct" if 3 * n_distinct <= 2 * facts["calls"] else ""
-    message = (
-        f"{facts['calls']:,} {'queries' if is_query else 'calls'} in one request{few}: "
-        f"{name_place(total)} repeats {facts['call']}{more and f' (and {more})'}"
-        f"{describe_cost(total, 'request')}"
-    )
-    advice = "send all items in one call, or make the calls at the same time"
-    if is_query and re.match(r"(?i)\W*(?:SELECT|WITH)\b", facts["call"]):
-        advice = advise("load all rows with one JOIN or IN (…)", _EAGER_LOADING, total)
-    elif is_query:
-        advice = "send all items as one batch or pipeline"
-    if few:
-        advice = f"cache each result for the rest of the request, or {advice}"
-    detail = (
-        f"{'The worst' if total.n_cases > 1 else 'The'} request waits for "
-        f"{'these calls' if more else 'them'} for "
-        f"{roughly(facts['worst_cost_ns'])} of {roughly(facts['request_ns'])}."
-    )
-    evidence = {"requests": total.n_cases, "all_calls": total.n_spans}
-    details: tuple[str, ...] = (detail,) if facts["worst_cost_ns"] else ()
-    if sources := facts.get("other_sources"):
-        details += (f"Some of them are made at {', '.join(sources)}.",)
-    return total.finding(
-        CODES,
-        "pattern.n_plus_one",
-        message,
-        evidence,
-        details=details,
-        advice=advice,
-        is_of_worst_case=True,
-    )
-
-
-RULE: Final = Rule(
-    {"series": tally_series}, list_loops, (CALLS, TIME, SHARE, MANY, AT_ONCE, PAUSE, POLL)
-)
