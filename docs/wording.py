@@ -90,6 +90,7 @@ FIGURES: Final = {
 COVERED: Final = {
     "origins": "Failed spans with no failed span below them.",
     "calls": "CLIENT spans with a start and an end.",
+    "request_spans": "SERVER and CONSUMER spans, and other roots that have a call below them.",
     "without_kind": "Spans without a kind, which count as INTERNAL.",
     "selected_traces": "1 if `--trace` restricted the check to one trace; otherwise absent.",
     "crowded_roots": "SERVER root spans that were not paired with a caller because there were more "

@@ -29,6 +29,7 @@ GROUPS: Final = {
     },
     "Traces": {
         "docs/requests": "Bugs in requests",
+        "docs/faults": "Queues, queries and servers",
         "docs/why": "What changed",
         "docs/latency": "Latency",
         "docs/clocks": "Clock skew",

@@ -126,7 +126,136 @@ def kinds() -> None:
     serve("stock", "/level", (5, 25), call, SpanKind.INTERNAL)
 
 
-MISTAKES = {one.__name__: one for one in (loop, leak, gap, serial, mismatch, unnamed, ids, kinds)}
+def query(statement: str, times: Times, parent: Span) -> None:
+    attributes = {"db.system.name": "postgresql", "db.query.text": statement}
+    span("web", statement.split(maxsplit=1)[0], SpanKind.CLIENT, times, parent, attributes)
+
+
+def send(number: int, at: int, *deliveries: Times, error: str = "") -> None:
+    """One task of Celery, and each time that a worker runs it."""
+    message = {"messaging.system": "celery", "messaging.message.id": f"task-{number}"}
+    sent = span("web", "send invoice", SpanKind.PRODUCER, (at, at + 1), None, message)
+    for times in deliveries:
+        retry = {"celery.retry.reason": error} if error else {}
+        span("worker", "run invoice", SpanKind.CONSUMER, times, sent, message | retry)
+
+
+def backlog() -> None:
+    """Ten tasks arrive each second, and the worker does two."""
+    for nth in range(16):
+        send(nth, 100 * nth, (5 + 500 * nth, 500 + 500 * nth))
+
+
+def poison() -> None:
+    """A task that cannot succeed is retried again and again."""
+    send(1, 0, *((10 + 1000 * nth, 50 + 1000 * nth) for nth in range(8)), error="KeyError")
+
+
+def rerun() -> None:
+    """The task takes longer than the broker waits for it."""
+    send(1, 0, (10, 5000), (2010, 7000))
+
+
+def scan() -> None:
+    """The column has no index."""
+    query("SELECT * FROM cards WHERE number = %s", (5, 1600), serve("web", "/card", (0, 1620)))
+
+
+def duplicate() -> None:
+    """Each part of the page loads the settings again."""
+    request = serve("web", "/", (0, 60))
+    for start in range(5, 55, 10):
+        query("SELECT name, value FROM settings", (start, start + 4), request)
+
+
+def transaction() -> None:
+    """The row stays locked while the bank answers."""
+    request = serve("web", "/pay", (0, 930))
+    query("BEGIN", (1, 2), request)
+    query("UPDATE orders SET state = %s WHERE id = %s", (3, 8), request)
+    get("web", "http://bank/balance", (10, 910), request)
+    query("COMMIT", (912, 920), request)
+
+
+def blocked() -> None:
+    """The password is hashed on the event loop, so the answers to queries lie unread."""
+    for start in (0, 1000, 2000):
+        books = serve("web", "/books", (start, start + 364))
+        query("SELECT title FROM books", (start + 2, start + 362), books)
+        serve("web", "/login", (start + 10, start + 360))
+
+
+def attempts() -> None:
+    """Three layers each try three times."""
+    request = serve("web", "/price", (0, 14_000))
+    for nth in range(27):
+        get("web", "http://rates/today", (10 + 500 * nth, 40 + 500 * nth), request, 429)
+
+
+def redirect() -> None:
+    """The URL lacks its trailing slash."""
+    for start in range(0, 600, 100):
+        request = serve("web", "/menu", (start, start + 50))
+        get("web", "http://recipes/list", (start + 2, start + 20), request, 301)
+        get("web", "http://recipes/list/", (start + 21, start + 45), request)
+
+
+def connections() -> None:
+    """Each call has a client of its own."""
+    for start in range(0, 1200, 100):
+        call = get(
+            "web",
+            "http://stock/level",
+            (start + 2, start + 40),
+            serve("web", "/", (start, start + 45)),
+        )
+        span("web", "tcp.connect", SpanKind.INTERNAL, (start + 3, start + 20), call)
+
+
+def agent() -> None:
+    """The model asks the same question in every turn."""
+    run = span("assistant", "invoke_agent", SpanKind.INTERNAL, (0, 12_000), None)
+    search = {"gen_ai.tool.name": "search", "gen_ai.tool.call.arguments": '{"for": "refunds"}'}
+    for start in range(1500, 12_000, 2000):
+        span(
+            "assistant", "execute_tool search", SpanKind.INTERNAL, (start, start + 300), run, search
+        )
+
+
+def sibling() -> None:
+    """The headers are filled before the CLIENT span starts."""
+    request = serve("web", "/product", (0, 35))
+    get("web", "http://stock/level", (2, 30), request)
+    serve("stock", "/level", (5, 25), request)
+
+
+def token() -> None:
+    """The token is a part of the URL."""
+    get("web", "http://maps/route?access_token=made-up-token", (2, 30), serve("web", "/", (0, 35)))
+
+
+def twins() -> None:
+    """The middleware is added twice."""
+    for start in (0, 100, 200):
+        serve("web", "/", (start, start + 20), serve("web", "/", (start, start + 21)))
+
+
+EXAMPLES = (
+    *(loop, leak, gap, serial, mismatch, unnamed, ids, kinds, backlog, poison, rerun, scan),
+    *(
+        duplicate,
+        transaction,
+        blocked,
+        attempts,
+        redirect,
+        connections,
+        agent,
+        sibling,
+        token,
+        twins,
+    ),
+)
+MISTAKES = {one.__name__: one for one in EXAMPLES}
 
 if __name__ == "__main__":
     if len(sys.argv) != 2 or sys.argv[1] not in MISTAKES:

@@ -89,11 +89,20 @@ class Instrumentation(Spans):
 
         calling = {id(entry(span)) for span in self.of_kind(CLIENT, PRODUCER)}
         every = [s for s in self.of_kind(CLIENT, PRODUCER, INTERNAL) if is_root(s)]
-        every, lost = [s for s in every if id(s) in calling], []
+        servers = {id(span.on) for span in self.of_kind(SERVER, CONSUMER)}
+        every = [
+            s for s in every if id(s) in calling and (s.kind != INTERNAL or id(s.on) in servers)
+        ]
+        stand_ins = [
+            span
+            for span in self.of_kind(INTERNAL)
+            if id(span.on) not in servers and entry(span).kind not in {CLIENT, PRODUCER}
+        ]
+        lost = []
         for roots in by(every, lambda s: (id(s.on), operation(self.wrapped(s)))).values():
             serving = [
                 s
-                for s in self.of_kind(SERVER, CONSUMER)
+                for s in self.of_kind(SERVER, CONSUMER) + stand_ins
                 if s.on is roots[0].on
                 and not is_probe(s)
                 and not any(s.parent and entry(s.parent) is r and r.on is s.on for r in every)
@@ -106,7 +115,7 @@ class Instrumentation(Spans):
                 ]
         return totals(((service(root), operation(self.wrapped(root))), 1, 0) for root in lost)
 
-    def _pairs(self, callers, roots):
+    def _pairs(self, callers, roots, *, is_slow=False):
         fits = [
             (caller, root)
             for caller in callers
@@ -117,7 +126,7 @@ class Instrumentation(Spans):
             and caller.trace != root.trace
             and caller.start <= root.start
             and root.end <= caller.end
-            and 2 * length(root) >= length(caller)
+            and (is_slow or 2 * length(root) >= length(caller))
         ]
 
         def is_usual(pair):
@@ -138,13 +147,13 @@ class Instrumentation(Spans):
             pair
             for pair in fits
             if sum(other[0] is pair[0] or other[1] is pair[1] for other in fits) == 1
-            and is_usual(pair)
+            and (is_slow or is_usual(pair))
         ]
 
     def call(self):
         roots, limits = list(filter(is_root, self.of_kind(SERVER))), self.limits
         clients, proxies = (
-            [span for span in self.of_kind(kind) if not self.children(span)]
+            [span for span in self.of_kind(kind) if not self.steps(span)]
             for kind in (CLIENT, SERVER)
         )
         pairs = self._pairs(clients, roots)
@@ -154,7 +163,23 @@ class Instrumentation(Spans):
             n_roots = sum(service(root) == service(own[0][1]) for root in roots)
             if len(own) >= max(limits.lost_requests, limits.lost_share * n_roots):
                 pairs += own
-        return totals(((*map(service, pair),), 1, 0) for pair in pairs)
+        pairs = by(pairs, lambda pair: (*map(service, pair),))
+        clients = [
+            call
+            for call in clients
+            if endpoint(call)
+            and not endpoint(call)[2].endswith("/health")
+            and any(endpoint(r) == endpoint(call) and service(r) != service(call) for r in roots)
+        ]
+        slow = self._pairs(clients, roots, is_slow=True)
+        for both, own in by(slow, lambda pair: (*map(service, pair),)).items():
+            n_all, n_slow = (
+                sum(service(s) == both[0] for s in of)
+                for of in (clients, [pair[0] for pair in slow])
+            )
+            is_more = len(own) >= max(limits.lost_requests, len(pairs[both]) + 1)
+            pairs[both] = own if is_more and n_slow >= limits.lost_share * n_all else pairs[both]
+        return totals((both, 1, 0) for both, own in pairs.items() for _ in own)
 
     def message(self):
         def source(consumer):

@@ -46,7 +46,7 @@ def overlap(spans):
 
 
 class Patterns(Spans):
-    def attempts(self):
+    def attempts(self, throttled=None):
         runs = []
         for parent in self.spans:
             children = in_order(map(self.wrapped, self.children(parent)))
@@ -57,7 +57,7 @@ class Patterns(Spans):
                     last = runs[-1][-1]
                     final = status(last) == 401 or (status(last) == 409 and method(last) != "GET")
                     if (
-                        (failed(last) or failed(self.wrapper(last)))
+                        (failed(last) or failed(self.wrapper(last)) or status(last) == throttled)
                         and not final
                         and span.start >= last.end
                     ):
@@ -171,7 +171,7 @@ class Patterns(Spans):
         return totals(
             ((service(s.parent), service(s), operation(s)), 1, gap)
             for s in self.only_servers()
-            if (gap := length(s.parent) - length(s)) >= self.limits.gap_ms * MS
+            if (gap := self.lose(s)) >= self.limits.gap_ms * MS
             and gap >= self.limits.gap_share * length(s.parent)
             and not failed(s.parent)
         )
@@ -188,10 +188,9 @@ class Patterns(Spans):
                 and "page" not in call_key(span)[2]
             )
 
-        for parent in self.spans:
+        def find_runs(calls):
             runs = []
-            children = (s for s in self.children(parent) if is_local(s) and self.wrapper(s) is s)
-            for span in in_order(filter(self.is_call, map(self.wrapped, children))):
+            for span in in_order(calls):
                 last = runs[-1][-1] if runs else None
                 follows = last and 0 <= span.start - last.end <= limits.serial_pause_ms * MS
                 if follows and is_read(last) and is_read(span) and call_key(last) != call_key(span):
@@ -202,7 +201,19 @@ class Patterns(Spans):
                 saving = sum(map(length, run)) - max(map(length, run))
                 enough = len(set(map(call_key, run))) >= limits.serial_calls
                 if enough and saving >= limits.serial_saving_ms * MS:
-                    cases.append(((service(parent), operation(parent)), 1, saving))
+                    yield run, saving
+
+        taken = set()
+        for parent in self.spans:
+            children = (s for s in self.children(parent) if is_local(s) and self.wrapper(s) is s)
+            for run, saving in find_runs(filter(self.is_call, map(self.wrapped, children))):
+                cases.append(((service(parent), operation(parent)), 1, saving))
+                taken.update(map(id, run))
+        for calls in by(self.calls(), lambda call: id(entry(call))).values():
+            top = entry(calls[0])
+            for run, saving in find_runs(calls):
+                if taken.isdisjoint(map(id, run)):
+                    cases.append(((service(top), operation(top)), 1, saving))
         return totals(cases)
 
     def _servers(self, line):

@@ -164,7 +164,9 @@ def call_key(span):
 
 
 def repeats_by_design(key):
-    return key[1] in {"none", "other"} or re.search(r"^COMMIT$|OFFSET|\?.*page", key[2])
+    return key[1] in {"none", "other"} or re.search(
+        r"^(COMMIT|BEGIN|ROLLBACK|SELECT .)$|OFFSET|\?.*page", key[2]
+    )
 
 
 class Spans:
@@ -182,14 +184,22 @@ class Spans:
     def busy_until(self, span):
         return max([span.end, *(self.busy_until(s) for s in self.children(span) if is_local(s))])
 
+    def steps(self, span):
+        return [child for child in self.children(span) if child.name != "tcp.connect"]
+
+    def lose(self, server):
+        """The time that its call spent neither in it nor on connecting."""
+        connects = [s for s in self.children(server.parent) if s.name == "tcp.connect"]
+        return length(server.parent) - length(server) - max(map(length, connects), default=0)
+
     def is_call(self, span):
-        below = self.children(span)
+        below = self.steps(span)
         is_proxy = below and all(s.kind == SERVER and s.on is not span.on for s in below)
         return span.kind == CLIENT or bool(is_proxy and span.kind != PRODUCER)
 
     def wrapped(self, span):
         """The call that a wrapper stands for, else the span itself."""
-        below = self.children(span)
+        below = self.steps(span)
         if span.kind != INTERNAL or is_served(span) or len(below) != 1 or not is_local(below[0]):
             return span
         call = self.wrapped(below[0])
@@ -217,19 +227,20 @@ class Spans:
             if (call := span.parent)
             and self.is_call(call)
             and (call.kind == CLIENT or method(call) or get(call, "rpc.method"))
-            and len(self.children(call)) == 1
+            and len(self.steps(call)) == 1
             and not self.is_scheduled(span)
         ]
 
-    def calls(self):
+    def calls(self, *, with_roots=False):
         """Each call once, however many nested spans describe it."""
         every = [span for span in self.spans if self.is_call(span) and is_local(span)]
+        every += [span for span in self.of_kind(CLIENT) if with_roots and not span.parent]
 
         def outer(span):
             up = span.parent
-            while is_local(up) and not self.is_call(up):
+            while up and is_local(up) and not self.is_call(up):
                 up = up.parent
-            return up if is_local(up) and span.start <= up.end else None
+            return up if any(up is call for call in every) and span.start <= up.end else None
 
         def is_counted(span):
             rank = call_key(span)[0]

@@ -8,10 +8,11 @@ from operator import add
 
 import numpy as np
 import pytest
+from tests.support.fault_worlds import make_world
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, PRODUCER, SERVER, Machine, host
 from tests.support.parts import InProcessEngine, in_parts
 from tests.support.paths import ROOT
-from tests.support.request_worlds import LOW, RequestWorld, Script, asks, thresholds
+from tests.support.request_worlds import LOW, Script, asks, thresholds
 
 from spanproof import Recording
 from spanproof.recording.steps import collect, together
@@ -55,17 +56,17 @@ def evidence_of(world, check, **values):
     return [finding.evidence for finding in findings]
 
 
-@pytest.mark.parametrize("seed", range(12))
-@pytest.mark.thorough(every=4)
+@pytest.mark.parametrize("seed", range(24))
+@pytest.mark.thorough(every=5)
 def test_parts_give_the_judgements_of_the_whole(seed):
     limits = thresholds(LOW, stretch_spans=(100_000, 14, 5)[seed % 3])
-    judge_lawfully(RequestWorld(seed).table, (2, 3, 5, 1)[seed % 4], limits)
+    judge_lawfully(make_world(seed).table, (2, 3, 5, 1)[seed // 2 % 4], limits)
 
 
 @pytest.mark.parametrize("seed", range(20, 26))
 @pytest.mark.thorough(every=3)
 def test_traces_that_differ_only_in_their_trace_id_tie_as_in_the_whole(seed):
-    world = RequestWorld(seed)
+    world = make_world(seed)
     for span in list(world.spans):
         link = span.link and replace(span.link, trace=span.link.trace[::-1])
         world.spans.append(replace(span, trace=span.trace[::-1], link=link))

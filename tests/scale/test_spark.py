@@ -14,9 +14,11 @@ from pathlib import Path
 
 import pytest
 from tests.support import engine_works as works
+from tests.support.fault_worlds import make_world
 from tests.support.own_checks import LONGEST
 from tests.support.parts import as_data, compare
 from tests.support.paths import OURS, ROOT
+from tests.support.request_worlds import LOW
 from tests.support.spark import find_executor, needs_spark, parent_of, repeat_number, send_or_fail
 from tests.support.stored import list_requests, make_store
 
@@ -27,6 +29,7 @@ from spanproof.scale.engine import Stage
 from spanproof.scale.spark import engine as engine_module
 from spanproof.scale.spark import session as session_module
 from spanproof.scale.spark.engine import SparkEngine, spark_engine
+from spanproof.topics.requests.codes import LATER_CODES
 
 SHOP = ROOT / "examples/shop/recorded/clock.jsonl.gz"
 
@@ -150,6 +153,19 @@ class TestInASession:
         wanted = spanproof.check(paths, only="skew,structure,causality")
         assert wanted.counts == spanproof.check(SHOP.with_name("one-clock.jsonl.gz")).counts != {}
         got = spanproof.check(paths, only="skew,structure,causality", engine="spark", parts=2)
+        assert compare(as_data(wanted), as_data(got)) == []
+
+    @pytest.mark.usefixtures("spark")
+    def test_the_rules_about_requests(self, tmp_path):
+        worlds = (make_world(seed, [f"{name}{seed}" for name in "abc"]) for seed in range(1, 30, 2))
+        spans = (span for world in worlds for span in world.spans)
+        (tmp_path / "spans.pb").write_bytes(b"".join(span.encoded() for span in spans))
+        given = "".join(f"{name} = {value}\n" for name, value in LOW.given.items())
+        (tmp_path / "low.toml").write_text(f"[check.thresholds]\n{given}")
+        options = {"names": str(tmp_path / "low.toml"), "only": "pattern,propagation,convention"}
+        wanted = spanproof.check(tmp_path / "spans.pb", **options)
+        assert wanted.counts.keys() >= LATER_CODES.keys()
+        got = spanproof.check(tmp_path / "spans.pb", engine="spark", parts=2, **options)
         assert compare(as_data(wanted), as_data(got)) == []
 
     def test_a_dataframe_of_clickhouse_in_several_partitions(self, spark, tmp_path):

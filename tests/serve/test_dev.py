@@ -228,3 +228,18 @@ def test_signals_for_dev_alone_reach_the_application():
             process.send_signal(number)
         assert process.communicate()[0].startswith("SIGHUP\nSIGUSR1\nSIGINT\nN+1 calls in")
     assert process.returncode == 0
+
+
+def test_the_rules_use_what_the_probe_records(capfd):
+    shutil.copy(ROOT / "tests/probe/programs/with_faults.py", "shop.py")
+    assert cli.main(["dev", "--json", "--", "python", "shop.py"]) == 0
+    findings = json.loads(capfd.readouterr().out)["findings"]
+    lines = Path("shop.py").read_text("utf-8").splitlines()
+    marked = {
+        line.partition("# finds: ")[2]: nth
+        for nth, line in enumerate(lines, 1)
+        if "# finds" in line
+    }
+    assert {
+        one["code"]: one["location"]["line"] for one in findings if one["code"] in marked
+    } == marked

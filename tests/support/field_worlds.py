@@ -26,6 +26,14 @@ FAULTS = {  # fault: the code that names it
 }
 
 
+def encode_attribute(key, value):
+    """Of a span. The value may be a list of texts."""
+    if not isinstance(value, list):
+        return key_value(9, key, value)
+    items = b"".join(block(1, text(1, str(item))) for item in value)
+    return block(9, text(1, key) + block(2, block(5, items)))
+
+
 @dataclass
 class Machine:
     service: str
@@ -51,6 +59,7 @@ class Span:
     error: str | None = None
     unit_ns: int = 1
     exceptions: tuple = ()  # the attributes of each event
+    library: str = ""
 
     def encoded(self):
         on = self.on
@@ -61,7 +70,7 @@ class Span:
             fixed64(7, start // self.unit_ns),
             fixed64(8, (start + self.end - self.start) // self.unit_ns),
         ]
-        fields += [key_value(9, *pair) for pair in self.attributes.items()]
+        fields += [encode_attribute(*pair) for pair in self.attributes.items()]
         for event in self.exceptions:
             described = b"".join(key_value(3, *pair) for pair in event.items())
             fields.append(block(11, fixed64(1, start) + text(2, "exception") + described))
@@ -75,7 +84,8 @@ class Span:
             fields.append(block(15, text(2, self.error) + number(3, 2)))
         resource = {"service.name": on.service, **on.attributes}
         described = b"".join(key_value(1, *pair) for pair in resource.items())
-        return block(1, block(1, described) + block(2, block(2, b"".join(fields))))
+        scope = block(1, text(1, self.library)) if self.library else b""
+        return block(1, block(1, described) + block(2, scope + block(2, b"".join(fields))))
 
 
 class World:

@@ -35,6 +35,10 @@ LOW = thresholds(
     retry_nested=4, retry_tight=3, retry_pause_ms=2, abandoned_ms=4, gap_ms=10, gap_share=0.2,
     serial_call_ms=3, serial_pause_ms=2, serial_saving_ms=10,
     queue_spans=6, queue_waiting=3, queue_wait_share=0.3, pool_tasks=5, pool_rounds=2, id_names=2,
+    slow_query_ms=15, duplicate_queries=2, transaction_call_ms=5, many_attempts=3, redirect_calls=2,
+    redirect_ms=2, redirect_share=0.5, connection_calls=2, connection_idle_ms=9, tool_loop_calls=3,
+    twice_spans=2, twice_share=0.3, poison_failures=3, backlog_messages=3, backlog_ms=20,
+    blocked_ms=40, blocked_requests=2,
 )  # fmt: skip
 STATEMENTS = (
     *("SELECT a FROM t WHERE id = {}", "UPDATE u SET b = 'x{}'", "SELECT a FROM t OFFSET {}"),
@@ -84,15 +88,11 @@ class RequestWorld(Script):
         super().__init__(seed)
         self.pick = self.chance.choice
         self.hosts = [host(name) for name in services] + [host(services[1], "second")]
-        scenes = (self.request,) * 4 + (
-            self.line,
-            self.orphans,
-            self.split,
-            self.message,
-            self.leak,
-        )
         for nth in range(10):
-            self.pick(scenes)(nth * self.pick((40, 900)))
+            self.pick(self.list_scenes())(nth * self.pick((40, 900)))
+
+    def list_scenes(self):
+        return *[self.request] * 4, self.line, self.orphans, self.split, self.message, self.leak
 
     def add(self, on, name, kind, start, length, parent=None, attributes=None, **more):
         """Attributes get their old names now and then."""

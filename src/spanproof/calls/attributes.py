@@ -5,13 +5,14 @@ The old and the new spelling of the semantic conventions give the same columns.
 
 from __future__ import annotations
 
+import re
 from functools import cached_property
 from typing import Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
-from spanproof.arrays import Int64, Integers, Mask
+from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.findings.spans import SourceLine
 from spanproof.table.attribute_columns import AttributeColumns
 from spanproof.table.table import Table
@@ -22,6 +23,7 @@ from spanproof.vocabulary.otlp import StatusCode
 SERVER_ERROR: Final = 500
 WEBSOCKET: Final = 101
 _GRPC_NUMBERS: Final = {name: str(number) for number, name in enumerate(names.GRPC_CODES)}
+_ORIGIN: Final = re.compile(r"(\w+)://(?:[^/?#]*@)?(\[[^]]*]|[^/?#:]*)(?::(\d+))?")
 _LINE_MAX: Final = 10**9 - 1
 
 
@@ -31,6 +33,16 @@ class MessageNames(NamedTuple):
     id: Texts
     partition: Texts
     offset: Texts
+
+
+class BlockedLoops(NamedTuple):
+    """By event of the probe: its span, how long the loop did not turn, and the code that ran."""
+
+    spans: Integers
+    ms: Int64
+    function: Texts
+    file: Texts
+    line: Int64
 
 
 class CallAttributes(AttributeColumns):
@@ -43,6 +55,11 @@ class CallAttributes(AttributeColumns):
     @cached_property
     def name(self) -> Texts:
         return Texts(*self.table.codes("spans", "name"))
+
+    @cached_property
+    def library(self) -> Texts:
+        """The name of the instrumentation's scope."""
+        return Texts(*self.table.codes("scopes", "name")).take(self.table.numbers("spans", "scope"))
 
     @property
     def peer(self) -> Texts:
@@ -120,6 +137,17 @@ class CallAttributes(AttributeColumns):
         """For these rows: the path without a host or a query, in a dictionary of its own."""
         return self.path.take(rows).otherwise(self.url.take(rows)).templates(Style.PATH)
 
+    def read_addresses(self, rows: Integers) -> Texts:
+        """For these rows: "host:port" of the server that they call or connect to."""
+        ports = self.identifiers(names.PEER_PORT, rows)
+        origins = self.url.take(rows).only(~(self.peer.take(rows).present & ports.present))
+        return combine_texts(_write_address, self.peer.take(rows), ports, origins)
+
+    def list_addresses(self) -> list[tuple[str, Texts]]:
+        """Each attribute that occurs and may hold a URL or a part of one, with its key."""
+        present = self.find_keys(names.ADDRESSES.__contains__)
+        return [(key, self.texts((key,))) for key in names.ADDRESSES if key in present]
+
     def are_gets(self, rows: Integers) -> Mask:
         return self.method.take(rows).matches(lambda method: method.upper() == "GET")
 
@@ -155,10 +183,19 @@ class CallAttributes(AttributeColumns):
     def statement(self) -> Texts:
         return self.texts(names.STATEMENT)
 
+    def hash_query_values(self, rows: Integers) -> Int64:
+        """For these rows: equal for one process's queries with equal values; −1 if unrecorded."""
+        keys = self.find_keys(lambda key: key.startswith((*names.PARAMETERS, *names.VALUES_HASH)))
+        return self.hash_values(keys, rows)
+
+    def identify_databases(self, rows: Integers) -> tuple[Int32, Int32, Int32]:
+        """For these rows: the codes of the host, the port and the database's name, or −1."""
+        port, name = (self.identifiers(keys, rows) for keys in (names.PEER_PORT, names.DATABASE))
+        return self.peer.codes[rows], port.codes, name.codes
+
     @property
-    def values_hash(self) -> Texts:
-        """Equal for the queries of one process that have equal values."""
-        return self.texts(names.VALUES_HASH)
+    def db_system(self) -> Texts:
+        return self.texts(names.DB_SYSTEM)
 
     @property
     def summary(self) -> Texts:
@@ -215,6 +252,17 @@ class CallAttributes(AttributeColumns):
         """Which of these are sampled spans of an import, or of hashing a password."""
         return self.texts(names.SAMPLED).take(rows).matches("expected".__eq__)
 
+    def find_blocked_loops(self) -> BlockedLoops:
+        events = AttributeColumns(self.table, "event")
+        ms = events.counts(names.BLOCKED_MS)
+        own = np.flatnonzero((ms > 0) & (ms <= _LINE_MAX))
+        function, file = (
+            events.texts(keys).take(own) for keys in (names.SOURCE_FUNCTION, names.SOURCE_FILE)
+        )
+        spans = self.table.numbers("events", "parent_id")[own]
+        line = events.counts(names.SOURCE_LINE)[own].clip(0, _LINE_MAX)
+        return BlockedLoops(spans, ms[own], function, file, line)
+
     def read_lazy_load(self, row: int) -> tuple[str, str]:
         """The ORM's relation that a query loads, and the code that loads it eagerly; or ""."""
         return self.texts(names.RELATION).at(row), self.texts(names.RELATION_FIX).at(row)
@@ -222,6 +270,19 @@ class CallAttributes(AttributeColumns):
     def read_source(self, row: int) -> SourceLine | None:
         path = self.source_file.at(row)
         return SourceLine(path, int(self.source_line[row])) if path else None
+
+
+def drop_users(peers: Texts) -> Texts:
+    """Some instrumentations leave a URL's user and password in the address."""
+    if not peers.may_contain([b"@"]).any():
+        return peers
+    return combine_texts(lambda peer: peer.rpartition("@")[2], peers)
+
+
+def _write_address(host: str, port: str, url: str) -> str:
+    scheme, own_host, own_port = found.groups() if (found := _ORIGIN.match(url)) else ("", "", "")
+    host = (host or own_host).rpartition("@")[2]
+    return host and f"{host}:{port or own_port or (443 if scheme == 'https' else 80)}"
 
 
 def _split_rpc(service: str, method: str) -> tuple[str, str]:

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import re
 from enum import IntEnum
+from functools import lru_cache
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -122,6 +123,7 @@ def find_keys(requests: Requests, rows: Integers) -> Keys:
     return Keys(basis[number], text.take(number), peer.take(number), alike[number])
 
 
+@lru_cache(maxsize=2048)  # several rules ask for the same calls
 def _write_key(call: _Fields) -> tuple[Basis, str, str]:
     host, slash, path = call.url.partition("/")
     peer = re.sub(_USER_AND_PORT, "", call.peer or host)

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from spanproof.calls.rare_words import FEW, MANY
 from spanproof.calls.statements import drop_columns, mask_statement
+from spanproof.findings.credentials import hide_credentials
 from spanproof.table.texts import MASK
 
 _LAYOUTS_MAX: Final = 16  # ways to place parameters, among a host's routes of one length
@@ -72,7 +73,7 @@ def write_labels(calls: Sequence[Call]) -> list[str]:
 
 def shorten(label: str, room: int = _SHORT) -> str:
     """A label for a table: a statement beyond `room` loses its columns, a long rest its middle."""
-    if len(label) > room:
+    if len(label := hide_credentials(label)) > room:
         label = drop_columns(label)
     return label if len(label) <= _SHORT else f"{label[: _SHORT - 31]}…{label[-30:]}"
 

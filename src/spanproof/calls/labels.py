@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
-from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.attributes import CallAttributes, drop_users
 from spanproof.calls.gen_ai import GenAi
 from spanproof.calls.label_words import Call, is_bare_method, words_max_after, write_labels
 from spanproof.calls.rare_words import FEW, MANY
@@ -168,7 +168,7 @@ def read_columns(requests: Requests, rows: Integers | None = None) -> CallColumn
         "method": method.only(http),
         "url": url.only(http & ~(serves & route.present)).templates(Style.URL),
         "route": route.only(http),
-        "peer": read(attributes.peer).only(calls),
+        "peer": drop_users(read(attributes.peer).only(calls)),
         "rpc_service": read(attributes.rpc_service).only(calls),
         "rpc_method": read(attributes.rpc_method).only(calls),
         "subject": subject.only(calls).templates(Style.NAME),

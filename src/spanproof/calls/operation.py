@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from functools import cached_property
+from collections.abc import Iterable
+from functools import cached_property, partial
 from typing import Any, Final
 
 import numpy as np
@@ -17,6 +18,7 @@ from spanproof.findings.spans import SourceLine
 from spanproof.order.names import Names
 from spanproof.table.texts import MASK, Style
 from spanproof.vocabulary.attributes import SDK_LANGUAGE
+from spanproof.vocabulary.calls import DB_SYSTEM, MESSAGING_SYSTEM
 
 SENTENCE_ROOM: Final = 130  # characters of a statement in a finding
 _INDEX: Final = re.compile(r"(?<=[A-Za-z_]\.)\d+(?=\.[A-Za-z_])|(?<=\w\[)\d+(?=\])")
@@ -73,9 +75,19 @@ class Operation:
         return name_requests(self._requests, self._rows).at(0)
 
     @property
+    def entry(self) -> int:
+        """The row of the span that begins its request."""
+        return int(self._requests.entry[self.row])
+
+    @property
     def in_route(self) -> tuple[str, ...]:
         """Its key within its route. Findings that share this are about the same spans."""
         return "in route", self.service, self.request, self.key
+
+    @property
+    def in_request(self) -> tuple[str, ...]:
+        """Its route, for what holds up every span of a request."""
+        return "in request", self.service, self.request
 
     @property
     def in_service(self) -> tuple[str, ...]:
@@ -100,6 +112,17 @@ class Operation:
         """That of the span's SDK, or ""."""
         resource = self._requests.identity.resource[self.row]
         return str(self._requests.remember(_list_languages)[resource] or "").lower()
+
+    def find_library(self, known: Iterable[str]) -> str:
+        """The first of these names that its scope, its system or a key of it has; or ""."""
+        attributes, row = self._requests.attributes, int(self._rows[0])
+        systems = attributes.texts((*DB_SYSTEM, *MESSAGING_SYSTEM))
+        text = f"{attributes.library.at(row)} {systems.at(row)}".lower()
+        for name in known:
+            keys = attributes.find_keys(partial(re.match, re.escape(name)))
+            if name in text or attributes.has(keys)[row]:
+                return name
+        return ""
 
     @property
     def released(self) -> released.SpanName:

@@ -14,10 +14,11 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Integers, Mask, is_among
+from spanproof.arrays import Int32, Int64, Integers, Mask, is_among
 from spanproof.calls.keys import Basis, Keys, find_keys, number_targets
 from spanproof.calls.requests import Requests, find_tops
 from spanproof.table.grouping import Groups, mask_of, rows_where
+from spanproof.vocabulary.otlp import SpanKind
 
 LONG_POLL_NS: Final = 10**10  # calls that last as long wait for news, and need no pause
 _RETRYABLE: Final = (408, 425, 429)
@@ -43,6 +44,29 @@ def group_calls(requests: Requests, n_min: int) -> tuple[Groups, Keys]:
     return groups, keys.take(np.searchsorted(rows, groups.first))
 
 
+def find_calls(requests: Requests, spans: Integers) -> tuple[Int32, Keys]:
+    """(the calls of these spans' requests, each call once; their keys).
+
+    A CLIENT span without a parent counts too. Calls of timers are left out.
+    """
+    calls = requests.is_call & ((requests.local_parent >= 0) | requests.of_kind(SpanKind.CLIENT))
+    calls &= mask_of(requests.entry[spans], len(requests))[requests.entry]
+    rows = rows_where(calls & requests.ordinary)
+    keys = find_keys(requests, rows)
+    places = rows_where(_are_outermost(requests, rows, keys.basis) & ~_are_late(requests, rows))
+    groups = Groups.by(rows[places], requests.entry[rows[places]], keys.number[places])
+    kept = np.sort(_drop_twins(requests, requests.by_start(groups)).rows)
+    return kept, keys.take(np.searchsorted(rows, kept))
+
+
+def find_real_ends(requests: Requests, entries: Int32) -> Int64:
+    """For these entries: when the work of their request ended. That of its timers is no part."""
+    spans = rows_where(mask_of(entries, len(requests))[requests.entry] & requests.timed)
+    spans, ends = spans[~_are_late(requests, spans)], requests.end.copy()
+    np.maximum.at(ends, requests.entry[spans], requests.end[spans])
+    return ends[entries]
+
+
 def _are_outermost(requests: Requests, rows: Int32, basis: Integers) -> Mask:
     """For these calls, which are all of their requests: those that are no part of another."""
     if not requests.n_children[rows].any():
@@ -50,7 +74,8 @@ def _are_outermost(requests: Requests, rows: Int32, basis: Integers) -> Mask:
     place = np.full(len(requests), -1, np.int32)
     place[rows] = np.arange(rows.size)
     nearest = find_tops(np.where(place >= 0, np.int32(-1), requests.local_parent))[0]
-    above = place[nearest[requests.local_parent[rows]]]
+    parent = requests.local_parent[rows]
+    above = np.where(parent >= 0, place[nearest[parent]], -1)
     # A callback that runs after its call has ended may still have that call as its parent.
     inner = rows_where(above >= 0)
     inner = inner[requests.start[rows[inner]] <= requests.end[rows[above[inner]]]]
@@ -84,8 +109,8 @@ def _are_late(requests: Requests, rows: Int32) -> Mask:
 
 def _drop_twins(requests: Requests, groups: Groups) -> Groups:
     """Where the spans of two libraries overlap in a group, keep those of the first library."""
-    table, rows = requests.identity.table, groups.rows
-    library = table.codes("scopes", "name")[0][table.numbers("spans", "scope")[rows]]
+    rows = groups.rows
+    library = requests.attributes.library.codes[rows]
     other = library != np.repeat(library[groups.bounds[:-1]], groups.sizes)
     if not other.any():
         return groups
@@ -93,14 +118,18 @@ def _drop_twins(requests: Requests, groups: Groups) -> Groups:
     return groups.only(~(other & (groups.sum(overlaps) > 0)[groups.number]))
 
 
-def find_attempts(requests: Requests) -> Groups:
+def find_attempts(requests: Requests, *, after_throttling: bool = False) -> Groups:
     """Each run of attempts, in their order.
 
     *Attempts* are two or more children of one span, equal in process, name, kind and target, each
-    of which starts after the one before it has failed. A wrapper counts as its call.
+    of which starts after the one before it has failed. A wrapper counts as its call. With
+    `after_throttling`, HTTP 429 is a failure whatever the span's status.
     """
     attributes = requests.attributes
-    failures = requests.wrapper[requests.wrapped[rows_where(attributes.failed)]]
+    has_failed = attributes.failed | ((attributes.http_status == 429) & after_throttling)
+    if not has_failed.any():
+        return Groups(np.zeros(0, np.int32), np.zeros(1, np.int32))
+    failures = requests.wrapper[requests.wrapped[rows_where(has_failed)]]
     parents = requests.parent[failures]
     children = rows_where(requests.under(mask_of(parents[parents >= 0], len(requests))))
     rows = requests.wrapped[children[requests.ordinary[children]]]
@@ -108,7 +137,7 @@ def find_attempts(requests: Requests) -> Groups:
     keys = parent, requests.process[rows], attributes.name.codes[rows], kind
     alike = requests.by_start(Groups.by(rows, *keys, number_targets(requests, rows)))
     before, after = alike.rows[:-1], alike.rows[1:]
-    failed = attributes.failed[before] | attributes.failed[requests.wrapper[before]]
+    failed = has_failed[before] | has_failed[requests.wrapper[before]]
     follows = failed & (requests.start[after] >= requests.end[before])
     runs = alike.split(follows & ~_are_final(requests, before))
     return runs.keep(runs.sizes >= 2)

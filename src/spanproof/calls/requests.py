@@ -32,7 +32,7 @@ from spanproof.table.identity import NO_PARENT, Identity
 from spanproof.table.resources import same_resource
 from spanproof.table.texts import Style, Texts
 from spanproof.vocabulary.calls import SCOPE_KEYS
-from spanproof.vocabulary.habits import SCHEDULES
+from spanproof.vocabulary.habits import CONNECTS, SCHEDULES
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS
 
@@ -122,6 +122,27 @@ class Requests(Timeline):
         return np.bincount(parent + 2, minlength=parent.size + 2)[2:].astype(np.int32)
 
     @cached_property
+    def connects(self) -> Mask:
+        """The spans in which a socket is opened, or its address is looked up."""
+        return self.attributes.name.matches(CONNECTS.search) & self.timed
+
+    @cached_property
+    def n_steps(self) -> Int32:
+        """The number of children, without those that only connect."""
+        parents = self.parent[self.connects]
+        if not parents.size:
+            return self.n_children
+        n_connects = np.bincount(parents + 1, minlength=len(self) + 1)[1:]
+        return self.n_children - n_connects.astype(np.int32)
+
+    @cached_property
+    def connecting_ns(self) -> Int64:
+        """The duration of the longest child that only connects, or 0."""
+        rows, time = rows_where(self.connects & (self.parent >= 0)), np.zeros(len(self), np.int64)
+        np.maximum.at(time, self.parent[rows], self.duration[rows])
+        return time
+
+    @cached_property
     def services(self) -> frozenset[Service]:
         """Those of the whole input."""
         return SERVICES.of(self.identity)
@@ -150,9 +171,13 @@ class Requests(Timeline):
 
     def coverage(self) -> dict[str, int]:
         """What a check of requests saw, and what it could not use."""
+        calls = self.of_kind(SpanKind.CLIENT)
+        serves = self.of_kind(SpanKind.SERVER) | self.of_kind(SpanKind.CONSUMER)
+        callers = self.entry[calls]
         return {
             "spans": len(self),
-            "calls": int(np.count_nonzero(self.of_kind(SpanKind.CLIENT))),
+            "calls": int(np.count_nonzero(calls)),
+            "request_spans": int(np.count_nonzero((serves | mask_of(callers, len(self))) & ~calls)),
             "without_kind": int(np.count_nonzero(self.kind == 0)),
             "without_times": int(np.count_nonzero(~self.timed & ~self.attributes.own)),
         }
@@ -247,7 +272,7 @@ class Requests(Timeline):
         callers = self.parent[servers]
         callers = callers[self.process[callers] != self.process[servers]]
         callers, n_servers = np.unique(callers, return_counts=True)
-        proxies = callers[n_servers == self.n_children[callers]]
+        proxies = callers[n_servers == self.n_steps[callers]]
         proxies = proxies[self.kind[proxies] != SpanKind.PRODUCER]
         return self.of_kind(SpanKind.CLIENT) | mask_of(proxies, len(self))
 
@@ -262,13 +287,19 @@ class Requests(Timeline):
         return self._wrappers[1]
 
     @cached_property
+    def caller(self) -> Int32:
+        """The parent; for a call in wrappers, that of the outermost one."""
+        return self.parent[self.wrapper]
+
+    @cached_property
     def is_wrapper(self) -> Mask:
         return np.asarray(self.wrapped != np.arange(len(self), dtype=np.int32))
 
     @cached_property
     def _wrappers(self) -> tuple[Int32, Int32]:
         plain = self.of_kind(SpanKind.INTERNAL) & self.ordinary & ~self.is_served
-        rows = rows_where(self.under(plain & (self.n_children == 1)) & (self.local_parent >= 0))
+        rows = rows_where(self.under(plain & (self.n_steps == 1)) & (self.local_parent >= 0))
+        rows = rows[~self.connects[rows]]
         length = self.duration[self.parent[rows]]
         rows = rows[abs(length - self.duration[rows]) <= np.maximum(length // 10, _WRAPPER_NS)]
         # Only these rows and their parents can be wrappers, so the search is among them alone.
@@ -296,14 +327,14 @@ class Requests(Timeline):
 
     @cached_property
     def only_servers(self) -> Int32:
-        """The rows of SERVER spans that are the only child of a call, which waits for them."""
+        """The rows of SERVER spans that are the only step of a call, which waits for them."""
         attributes, rows = self.attributes, rows_where(self.of_kind(SpanKind.SERVER))
         rows = rows[(self.parent[rows] >= 0) & (self.scheduler[rows] < 0)]
         callers = self.parent[rows]
         # A build that starts a server is no proxy.
         asks = (attributes.method.codes[callers] >= 0) | (attributes.rpc_method.codes[callers] >= 0)
         asks |= self.of_kind(SpanKind.CLIENT)[callers]
-        return rows[asks & self.is_call[callers] & (self.n_children[callers] == 1)]
+        return rows[asks & self.is_call[callers] & (self.n_steps[callers] == 1)]
 
     # -- queued work
 

@@ -23,10 +23,19 @@ _LITERAL: Final = rf"{MASK}(?:\.{MASK})?"
 _LIST: Final = r"\?(?: ?, ?\?| \?)+"
 _ROWS: Final = r"(\(\?(?:, …)?\))(?: ?, ?\(\?(?:, …)?\))+"
 _JUDGED_MAX: Final = 20_000  # characters
+_CUT_MIN: Final = 250  # characters
 _BATCH_MIN: Final = 10  # values that make a list a batch, whatever else the statement asks for
 
 _SQL: Final = r"(?i)\W*(?:SELECT|INSERT|UPDATE|DELETE|WITH|MERGE|REPLACE|CALL|EXEC)\b"
 _READ: Final = r"(?i)\W*(?:SELECT|WITH|H?GET|HGETALL)\b"
+_WRITE: Final = (
+    r"(?is)\W*(?:(?:WITH\b.*?\b|.*?; ?)?(?<!FOR )(?:INSERT|UPDATE|DELETE|MERGE)|REPLACE|UPSERT"
+    r"|TRUNCATE|COPY|CALL|EXEC(?:UTE)?|CREATE|ALTER|DROP)\b"
+)
+_UNSTABLE: Final = (
+    r"(?i)\b(?:nextval|rand(?:om)?|newid|\w*uuid\w*|\w*advisory\w*) ?\("
+    r"|\bFOR (?:NO KEY )?UPDATE\b|\bNEXT VALUE FOR\b|\.nextval\b"
+)
 _BOOKKEEPING: Final = (
     r"(?i:\W*(?:BEGIN|COMMIT|ROLLBACK|START TRANSACTION|SAVEPOINT|RELEASE|PRAGMA|SHOW|DEALLOCATE"
     r"|SET (?:(?:SESSION|LOCAL|TRANSACTION|NAMES|TIME|CONSTRAINTS)(?= )|\w+(?= ?=)|\w+ TO)"
@@ -77,6 +86,30 @@ def is_read(shape: str) -> bool:
 def is_bookkeeping(shape: str) -> bool:
     """Transaction control, settings, pings, cursors and waits for a message."""
     return bool(re.match(_BOOKKEEPING, shape)) and not re.search(_LATER_WRITE, shape)
+
+
+def is_waiting(shape: str) -> bool:
+    """Whether it is bookkeeping, or waits for news by design."""
+    return is_bookkeeping(shape) or bool(re.match(r"(?i)\W*(?:LISTEN|WAIT\w*|getMore)\b", shape))
+
+
+def may_be_cut(statement: str) -> bool:
+    """Whether it ends in dots, or has a length at which SDKs and backends commonly cut."""
+    n = len(statement)
+    is_round = n >= _CUT_MIN and (n % 500 == 0 or (n + 1) & n == 0 or (n - 1) & n == 0)
+    return is_round or statement.endswith(("...", "…"))
+
+
+def is_stable_read(shape: str) -> bool:
+    """Whether it is a SELECT from tables that gives the same rows again, unless they change."""
+    text = shape[:_JUDGED_MAX]
+    is_select = re.match(r"(?is)\W*(?:SELECT|WITH)\b.*\bFROM\b", text)
+    return bool(is_select) and not re.search(_UNSTABLE, text) and not is_write(text)
+
+
+def is_write(shape: str) -> bool:
+    """Whether it may change rows."""
+    return bool(re.match(_WRITE, shape[:_JUDGED_MAX]))
 
 
 def _is_lookup(shape: str) -> bool:

@@ -7,6 +7,8 @@ A child is a *call* of its parent if all of these hold:
 - it does not extend beyond the parent on both sides;
 - it is not the CONSUMER of a PRODUCER.
 
+A SERVER span with the wrong parent counts as a child of the call that reached it (parents.py).
+
 We assume that the parent waited for a call, although a fire-and-forget task looks the same. Every
 other child is asynchronous and never delays its parent.
 
@@ -29,6 +31,9 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask, Nanoseconds
+from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.parents import find_true_callers
+from spanproof.calls.requests import Requests
 from spanproof.order.recorded import followers
 from spanproof.table.facts import has_end, has_start, parent_cycles
 from spanproof.table.identity import MISSING, Identity
@@ -152,12 +157,15 @@ def calls_of(identity: Identity) -> Calls:
     start = table.numbers("spans", "start_time_unix_nano")
     end = table.numbers("spans", "end_time_unix_nano")
     usable = has_end(table) & (end >= start) & (identity.trace >= 0)
-    cycle, _count = parent_cycles(identity.parent)
+    parents = identity.parent.copy()
+    servers, true_callers = find_true_callers(Requests(identity, CallAttributes(table)))
+    parents[servers] = true_callers
+    cycle, _count = parent_cycles(parents)
     above, parent = np.empty(usable.size, np.int32), np.empty(usable.size, np.int32)
     rank = np.empty(usable.size, np.int64)
     kinds = table.numbers("spans", "kind"), MISSING, int(SpanKind.PRODUCER), int(SpanKind.CONSUMER)
     callers(
-        identity.parent, cycle, usable.view(np.uint8), start, end, *kinds, above, parent, rank
+        parents, cycle, usable.view(np.uint8), start, end, *kinds, above, parent, rank
     )  # every edge of a cycle is cut: none of them is to be preferred
     parent[followers(table)] = -1
     return Calls(identity, usable, above, parent, rank)

@@ -19,6 +19,7 @@ from spanproof.findings.verdicts import find_harm
 from spanproof.topics.registry import BUILT_IN, Registry
 
 _ORIGIN: Final = "status.origin"
+_POISON: Final = "pattern.poison_message"
 _RESET: Final = "metric.silent_reset"
 _CYCLE: Final = "causality.cycle"
 _STALLS: Final = {
@@ -26,8 +27,11 @@ _STALLS: Final = {
     "actor": ("actor.ask_cycle",),
 }
 _EFFECTS: Final = {  # each with its possible causes, the best first
-    "pattern.gap": ("pattern.n_plus_one", "pattern.queue"),
-    "pattern.queue": ("pattern.n_plus_one",),
+    "pattern.gap": ("pattern.n_plus_one", "pattern.blocked_server", "pattern.queue"),
+    "pattern.slow_query": ("pattern.n_plus_one", "pattern.queue", "pattern.abandoned_work"),
+    "pattern.duplicate_query": ("pattern.n_plus_one",),
+    "pattern.queue": ("pattern.n_plus_one", "pattern.blocked_server", "pattern.backlog"),
+    "pattern.many_attempts": ("pattern.retry_storm",),
     "status.mismatch": ("pattern.abandoned_work",),
     _ORIGIN: ("pattern.abandoned_work",),  # only timeouts that fail no request
 }
@@ -73,6 +77,8 @@ def fold_causes(
         code, why = findings[free[0]].code, findings[place]
         if code == _RESET:
             why = _went_away(why, [findings[at].evidence for at in free])
+        elif why.code == _POISON:
+            why = _add_error(why, findings[free[0]])
         elif code in _EFFECTS:
             why = _add_cost(why, findings[free[0]])
         findings[place] = replace(
@@ -140,7 +146,8 @@ def _joined(findings: list[Finding], *, only_proved: bool) -> Iterator[Join]:
     places: dict[str, list[int]] = {}
     for at, finding in enumerate(findings):
         places.setdefault(finding.code, []).append(at)
-    for join in (_cycles, _steps, _deadlocks, _stalls, _resets, *[_effects] * (not only_proved)):
+    inferred = () if only_proved else (_effects, _retries)
+    for join in (_cycles, _steps, _deadlocks, _stalls, _resets, *inferred):
         yield from join(findings, places)
 
 
@@ -217,6 +224,20 @@ def _effects(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[
             for at in places[effect]:
                 if shared := [owners[name] for name in findings[at].operations if name in owners]:
                     yield min(shared), [at]
+
+
+def _retries(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:
+    """The errors of a poison message are one, unless other messages have them too."""
+    for at in places.get(_POISON, ()):
+        poison = findings[at]
+        own = [k for k in places.get(_ORIGIN, ()) if findings[k].operations & poison.operations]
+        if sum(findings[k].evidence["spans"] for k in own) == poison.evidence["all_failures"]:
+            yield at, own
+
+
+def _add_error(poison: Finding, origin: Finding) -> Finding:
+    details = (*poison.details, f"The error: {origin.message}", *origin.details)
+    return replace(poison, details=details, source=origin.source or poison.source)
 
 
 def _add_cost(cause: Finding, effect: Finding) -> Finding:

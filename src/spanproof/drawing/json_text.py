@@ -14,6 +14,8 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Any, Final
 
+from spanproof.findings.credentials import hide_credentials
+
 _DEPTH_MAX: Final = 64  # of evidence; JSON's own encoder gives up far deeper
 _SURROGATE: Final = re.compile("[\ud800-\udfff]")
 
@@ -29,9 +31,9 @@ def written(value: Any, *, indent: int | None = 2, compact: bool = False) -> str
 
 
 def plain(value: Any, depth: int = 0) -> Any:
-    """The value in JSON's own types; deeper than 64 it is text."""
+    """The value in JSON's own types, without credentials; deeper than 64 it is text."""
     if value is None or type(value) in (bool, int, str):
-        return value
+        return hide_credentials(value) if type(value) is str else value
     if depth > _DEPTH_MAX:
         return str(type(value).__name__)
     match value:

@@ -15,7 +15,10 @@ from spanproof.vocabulary.thresholds import Threshold
 
 K = TypeVar("K")
 RARE_CASES: Final = Threshold(
-    "rare-cases", 3, "cases below which a gap or a handled error is minor", 1
+    "rare-cases",
+    3,
+    "cases below which a gap, a slow or duplicate query or a handled error is minor",
+    1,
 )
 RARE_REQUESTS: Final = Threshold(
     "rare-requests", 20, "requests in which events can be rare, and minor findings are not listed"

@@ -13,6 +13,7 @@ import unicodedata
 from collections.abc import Mapping
 from typing import Any, Final
 
+from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.durations import count, duration, moment
 
 CHARACTERS_MAX: Final = 200  # of one name on a page; evidence keeps all of it
@@ -27,7 +28,8 @@ _NO_XML: Final = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\ufff
 
 
 def printable(text: str, n_characters_max: int = CHARACTERS_MAX) -> str:
-    """The text in one line without anything invisible; cut with "…" beyond the limit."""
+    """The text in one line without credentials or anything invisible; cut with "…" if long."""
+    text = hide_credentials(text)
     if len(text) > n_characters_max:
         text = text[: n_characters_max - 1] + "…"
     if text.isprintable():

@@ -9,6 +9,7 @@ from functools import partial
 
 from spanproof.diagnosis.causes import fold_causes
 from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
+from spanproof.findings.credentials import hide_credentials, hide_in_data
 from spanproof.findings.faults import CasesByFinding, NamedFinding
 from spanproof.findings.harm import RARE_REQUESTS, Rate, Receiver
 from spanproof.findings.spans import NamedSpan
@@ -111,12 +112,12 @@ def _name(
     named = NamedFinding(
         code=finding.code,
         severity=finding.severity,
-        message=finding.message,
+        message=hide_credentials(finding.message),
         trace_id=own[0].trace_id if own else "",
         spans=tuple(span.line for span in own),
-        evidence=evidence,
-        details=finding.details,
-        advice=finding.advice,
+        evidence=hide_in_data(evidence),
+        details=hide_in_data(finding.details),
+        advice=hide_credentials(finding.advice),
         explains=finding.explains,
         explained_by=finding.explained_by,
         subject=finding.subject,

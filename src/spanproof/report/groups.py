@@ -15,6 +15,7 @@ from spanproof.findings.verdicts import find_harm
 from spanproof.report.model import CheckResult, Report
 from spanproof.report.results import counted
 from spanproof.report.symptoms import describe_symptoms
+from spanproof.topics.requests.codes import LATER_CODES
 
 _HEADLINE_MAX: Final = 200
 _NAMED_MAX: Final = 2  # undecided properties in a headline
@@ -146,9 +147,10 @@ def advice(group: Group) -> str:
 
 
 def _has_own_advice(group: Group) -> bool:
-    """Whether "help:" stands under each finding, because one names its relation or function."""
+    """Whether "help:" stands under each finding, because one names its own code or library."""
     facts = (finding.evidence.keys() for finding in group.findings)
     is_specific = any(one >= {"relation", "fix"} or one >= {"gap_ns", "function"} for one in facts)
+    is_specific |= group.code in LATER_CODES and len({one.advice for one in group.findings}) > 1
     return is_specific and len(group.findings) > 1 and not group.explained_by
 
 
@@ -268,6 +270,11 @@ def partly_checked(report: Report) -> tuple[list[str], str]:
             reasons.append("no span has a kind, so requests and calls are not known")
         elif n := covered["without_kind"]:
             reasons.append(f"{plural(n, 'span')} without a kind, not taken for requests or calls")
+        elif covered["calls"] > 1 and not covered.get("request_spans", 1):
+            reasons.append(
+                f"no request spans: {plural(covered['calls'], 'call')} without a request, so "
+                "nothing shows which belong together; instrument the web framework or the worker"
+            )
         if n := covered["without_times"]:
             reasons.append(f"{plural(n, 'span')} without a usable start or end skipped")
     checks = [

@@ -22,7 +22,10 @@ def find_failing(
     gate: Gate,
     registry: Registry,
 ) -> set[str]:
-    """The codes that fail their checks. One that is explained whole fails only with a cause."""
+    """The codes that fail their checks. One that is explained whole fails only with a cause.
+
+    A cause that the baseline cannot know fails nothing, and so excuses nothing.
+    """
     counts = {code: n for each in judgements for code, n in each.counts.items()}
     stopped = {
         code
@@ -33,7 +36,8 @@ def find_failing(
 
     def fails(code: str) -> bool:
         by = explained.get(code, {})
-        return code in stopped and (sum(by.values()) < counts[code] or any(map(fails, by)))
+        n_explained = sum(n for cause, n in by.items() if cause not in gate.later_codes)
+        return code in stopped and (n_explained < counts[code] or any(map(fails, by)))
 
     return set(filter(fails, counts))
 

@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce
+from itertools import islice
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -163,8 +164,24 @@ def join_series(finding: Finding, series: Sequence[Finding], *details: str) -> F
 
 def number_operations(requests: Requests, rows: Int32) -> Int32:
     """A key for `tally`: equal only for spans with the same service, key and route."""
+    if not rows.size:
+        return rows
     route = name_requests(requests, rows).codes
     return number_keys(requests.service.codes[rows], find_keys(requests, rows).number, route)
+
+
+def describe_outgoing(call: Operation, rows: Iterable[int], facts: dict[str, Any]) -> Example:
+    """A case that is known by a call's service, key and route. `rows` follow its request's."""
+    facts = {"service": call.service, "operation": call.request, "call": call.label, **facts}
+    return Example(
+        (call.service, call.key),
+        [call.entry, *islice(rows, ROWS_MAX)],
+        facts,
+        route=call.request,
+        source=call.source,
+        culprit=1,
+        operations=frozenset({call.in_route}),
+    )
 
 
 def describe_call(caller: Operation, server: Operation, facts: dict[str, Any]) -> Example:

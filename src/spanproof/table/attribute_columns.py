@@ -6,7 +6,7 @@ is first asked for, and none if no record has its keys.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import Final, Literal
 
@@ -17,6 +17,8 @@ import pyarrow as pa
 from spanproof.arrays import Int32, Int64, Integers, Mask, Numbers
 from spanproof.table import views
 from spanproof.table.batches import Batches
+from spanproof.table.grouping import mask_of
+from spanproof.table.hashes import hash_columns, hash_texts
 from spanproof.table.interning import Interner
 from spanproof.table.texts import Texts, buffers_of, combine_texts, encode_texts, no_codes
 from spanproof.vocabulary.otlp import ValueType
@@ -51,6 +53,34 @@ class AttributeColumns:
         """bool[n]: rows with an attribute whose key begins with one of these."""
         ranks = np.array([key.startswith(prefixes) for key in self._keys], np.uint8)
         return self._find(ranks) >= 0
+
+    def find_keys(self, test: Callable[[str], object]) -> tuple[str, ...]:
+        """The keys that occur and pass the test, in alphabetical order."""
+        return tuple(sorted(filter(test, self._keys)))
+
+    def hash_values(self, keys: tuple[str, ...], rows: Integers) -> Int64:
+        """For these rows: a hash of all values under these keys, or −1 without any.
+
+        It is equal for equal values of any type, but only within this table.
+        """
+        hashes = np.full(rows.size, -1, np.int64)
+        if not keys or not rows.size:
+            return hashes
+        owner, key = (
+            self._table.numbers(self._name, "parent_id"),
+            self._table.codes(self._name, "key")[0],
+        )
+        own = np.flatnonzero((self._ranks(keys) > 0)[key] & mask_of(rows, self._n)[owner])
+        batch, parts = views.taken(self._batch, own), [key[own], self._types[own]]
+        parts += (views.values(batch.column("str").indices), views.values(batch.column("int")))
+        parts += (views.values(batch.column("double")).view(np.int64),)
+        parts += (views.values(batch.column("bool"), False).astype(np.int8),)
+        for column in map(batch.column, ("bytes", "ser")):
+            if column.null_count < len(column):
+                parts.append(hash_texts(value or b"" for value in column.to_pylist()))
+        sums = np.zeros(self._n, np.int64)
+        np.add.at(sums, owner[own], hash_columns(*parts))
+        return np.where(mask_of(owner[own], self._n)[rows], hash_columns(sums[rows]), hashes)
 
     def identifiers(self, keys: tuple[str, ...], rows: Integers) -> Texts:
         """For these rows: the text under the first of these keys, or the digits of its integer."""
@@ -124,7 +154,7 @@ class AttributeColumns:
         return no_codes(self._n)
 
     def _ranks(self, keys: Sequence[str]) -> npt.NDArray[np.uint8]:
-        rank = {key: len(keys) - nth for nth, key in enumerate(keys)}
+        rank = {key: min(len(keys) - nth, 255) for nth, key in enumerate(keys)}
         return np.array([rank.get(key, 0) for key in self._keys], np.uint8)
 
     def _places(self, keys: Sequence[str]) -> Int32:

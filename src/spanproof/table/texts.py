@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from enum import IntEnum
 from typing import Final, NamedTuple
@@ -94,6 +95,21 @@ class Texts(NamedTuple):
     def matches(self, test: Callable[[str], object]) -> Mask:
         """bool[n]: rows with a text for which the test's result is true."""
         return np.asarray(self.evaluate(lambda text: bool(test(text))) != 0)
+
+    def may_contain(self, words: Sequence[bytes]) -> Mask:
+        """bool[n]: true at least where the text has one of these words, in any case of ASCII.
+
+        No text is decoded, so this is much faster than `matches`.
+        """
+        used, number = self._number_used()
+        found = np.zeros(used.size + 1, np.bool_)
+        if used.size:
+            offsets, data = buffers_of(views.taken(self.dictionary, used))
+            text = data[: offsets[-1]].tobytes().lower()
+            for word in filter(text.__contains__, words):
+                places = [match.start() for match in re.finditer(re.escape(word), text)]
+                found[np.searchsorted(offsets, places, "right") - 1] = True
+        return found[number]
 
     def only(self, chosen: Mask) -> Texts:
         """The texts of the chosen rows; a column without any costs no memory."""

@@ -11,6 +11,7 @@ from spanproof.findings import Code, Severity
 from spanproof.rules import concerns
 from spanproof.rules.check import Check
 from spanproof.topics.requests.codes import CODES as REQUEST_CODES
+from spanproof.topics.requests.codes import LATER_CODES
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary import parallel, pram, turing
 
@@ -274,8 +275,8 @@ CHECKS: Final = {
             package="spanproof.topics.requests",
             codes=_select_rules("propagation"),
             question="Is each request one trace, and each trace one request?",
-            sound="no: it infers from times, paths and message ids. Its findings are warnings, "
-            "which do not fail the check",
+            sound="no: it infers from times, paths and message ids. Its findings are warnings "
+            "and notes, which do not fail the check",
             complete="for spans with kinds and attributes, above the thresholds",
             cost="O(spans log spans + attributes)",
             parts="tallied in each part; times and ids are compared by process, endpoint and "
@@ -288,11 +289,11 @@ CHECKS: Final = {
             name="pattern",
             package="spanproof.topics.requests",
             codes=_select_rules("pattern"),
-            question="Do requests lose time to N+1 calls, retries, abandoned work, gaps or queues?",
+            question="Do requests, queries, messages or agents repeat work or wait needlessly?",
             sound="yes, for the recorded times; the data cannot show whether a pattern is intended",
             complete="for spans with kinds and attributes, above the thresholds",
             cost="O(spans log spans + attributes); for queues, O(spans · servers)",
-            parts="tallied in each part; times of queues are compared by process and operation",
+            parts="tallied in each part; times are compared by process, operation and consumer",
             source="Sentry, Performance Issues; Beyer et al. 2016, Site Reliability Engineering, "
             "chapter 22",
             concerns=concerns.has_services,
@@ -302,9 +303,9 @@ CHECKS: Final = {
             name="convention",
             package="spanproof.topics.requests",
             codes=_select_rules("convention"),
-            question="Are services named, span names free of ids, and remote calls marked as such?",
-            sound="yes, for the recorded names and kinds; its findings are notes, which do not "
-            "fail the check",
+            question="Do spans have proper names and kinds, no credentials and no doubles?",
+            sound="yes, for the recorded names and kinds; credentials and doubles are inferred. "
+            "Its findings are notes, which do not fail the check",
             complete="for ids that are UUIDs, long hex words or numbers",
             cost="O(spans + attributes + bytes of the distinct names)",
             parts="tallied in each part; distinct names are counted by their hashes",
@@ -318,7 +319,7 @@ CHECKS: Final = {
 
 # Codes keep the order in which they were released, since SARIF numbers its rules by it.
 _FIRST: Final = ("causality", "skew", "structure", "race", "deadlock", "lock", "log")
-_LATER: Final = ("status.mismatch",)  # added to a check that was released
+_LATER: Final = ("status.mismatch", *LATER_CODES)  # added to a check that was released
 CODES: dict[str, Code]
 """The finding codes of all checks, each with its severity, title and advice; made at first use."""
 
@@ -326,7 +327,7 @@ CODES: dict[str, Code]
 @cache
 def _codes() -> dict[str, Code]:
     codes = {code: row for name in (*_FIRST, *CHECKS) for code, row in CHECKS[name].codes.items()}
-    return dict(sorted(codes.items(), key=lambda item: item[0] in _LATER))
+    return dict(sorted(codes.items(), key=lambda item: (item[0] in _LATER, item[0] in LATER_CODES)))
 
 
 def __getattr__(name: str) -> dict[str, Code]:

@@ -24,6 +24,14 @@ CALLEE: Final = (*PEER_SERVICE, *DB_SYSTEM, "server.address", "net.peer.name")
 CLIENT_ADDRESS: Final = ("client.address", "http.client_ip")
 ASGI_EVENT: Final = ("asgi.event.type",)
 STATEMENT: Final = ("db.query.text", "db.statement")
+# Prefixes of a query's values; the last two are those of Python's drivers and of Node's pg.
+PARAMETERS: Final = (
+    "db.query.parameter.",
+    "db.operation.parameter.",
+    "db.statement.parameters",
+    "db.postgresql.values",
+)
+DATABASE: Final = ("db.namespace", "db.name")
 SUMMARY: Final = ("db.query.summary", "db.stored_procedure.name")
 DB_OPERATION: Final = ("db.operation.name", "db.operation")
 COLLECTION: Final = (
@@ -40,12 +48,14 @@ RPC_SERVICE: Final = ("rpc.service",)
 RPC_METHOD: Final = ("rpc.method",)  # since conventions 1.39, "service/method"
 GRAPHQL_OPERATION: Final = ("graphql.operation.name",)
 SOURCE_FILE: Final = ("code.file.path", "code.filepath")
+SOURCE_FUNCTION: Final = ("code.function.name", "code.function")
 SOURCE_LINE: Final = ("code.line.number", "code.lineno")
 # Of the probe of `spanproof dev` (probe/calls.py, probe/spans.py).
 RELATION: Final = ("spanproof.orm.relation",)
 RELATION_FIX: Final = ("spanproof.orm.fix",)
 VALUES_HASH: Final = ("spanproof.query.values_hash",)
 SAMPLED: Final = ("spanproof.sampled",)
+BLOCKED_MS: Final = ("spanproof.blocked_loop.ms",)  # of an event
 DESTINATION: Final = (
     "messaging.destination.name",
     "messaging.destination",
@@ -59,11 +69,58 @@ PARTITION: Final = (
     "messaging.kafka.partition",
 )
 OFFSET: Final = ("messaging.kafka.offset", "messaging.kafka.message.offset")
+MESSAGING_SYSTEM: Final = ("messaging.system",)
+MESSAGING_STEP: Final = (
+    "messaging.operation.type",
+    "messaging.operation",
+    "messaging.operation.name",
+)
+MESSAGE_COUNT: Final = ("messaging.batch.message_count",)
+CONSUMER_GROUP: Final = (
+    "messaging.consumer.group.name",
+    "messaging.kafka.consumer.group",
+    "messaging.kafka.consumer_group",
+    "messaging.destination.subscription.name",
+)
+# Of opentelemetry-instrumentation-celery: a task that asked for a retry, and one that was delayed.
+RETRY_REASON: Final = ("celery.retry.reason",)
+DELAYED: Final = ("celery.eta",)
 AI_OPERATION: Final = ("gen_ai.operation.name",)
 MODEL: Final = ("gen_ai.request.model", "gen_ai.response.model")
 TOOL: Final = ("gen_ai.tool.name",)
+# A tool's call. After the current name come those of pydantic-ai 0, OpenInference, Traceloop and
+# Vercel's AI SDK. Traceloop gives any span a name, and a tool's span the kind "tool".
+TOOL_NAME: Final = (*TOOL, "tool.name", "ai.toolCall.name")
+TRACELOOP_KIND: Final = ("traceloop.span.kind",)
+TRACELOOP_NAME: Final = ("traceloop.entity.name",)
+TOOL_ARGUMENTS: Final = (
+    "gen_ai.tool.call.arguments",
+    "tool_arguments",
+    "input.value",
+    "traceloop.entity.input",
+    "ai.toolCall.args",
+)
+TOOL_RESULT: Final = (
+    "gen_ai.tool.call.result",
+    "tool_response",
+    "output.value",
+    "traceloop.entity.output",
+    "ai.toolCall.result",
+)
+OPENINFERENCE_KIND: Final = ("openinference.span.kind",)  # "LLM" for a call of a model
 INPUT_TOKENS: Final = ("gen_ai.usage.input_tokens", "gen_ai.usage.prompt_tokens")
 OUTPUT_TOKENS: Final = ("gen_ai.usage.output_tokens", "gen_ai.usage.completion_tokens")
+
+# Where a URL or a part of one may stand.
+ADDRESSES: Final = (
+    *URL,
+    *PATH,
+    "url.query",
+    "url.original",
+    "db.connection_string",
+    "messaging.url",
+    *PEER[:2],
+)
 
 # gRPC's status codes by number (grpc/grpc, doc/statuscodes.md). RPC_STATUS has either.
 GRPC_CODES: Final = (

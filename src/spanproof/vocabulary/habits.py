@@ -12,10 +12,10 @@ class Habit(NamedTuple):
     A span that *schedules* awaits no answer from the SERVER span below it. A *backdated* span may
     start before its parent. A *long poll* waits by design, and is often cancelled. A *probe* is a
     health check, which is searched in paths too. A span that *connects* is no request, even if it
-    is a root.
+    is a root. A *replayed* span may run again for one message by design.
     """
 
-    kind: Literal["schedules", "backdated", "long poll", "probe", "connects"]
+    kind: Literal["schedules", "backdated", "long poll", "probe", "connects", "replayed"]
     name: str
     meaning: str
     source: str
@@ -70,6 +70,12 @@ HABITS: Final = (
         "Node.js records each attempt to connect, also one outside any request",
         "recordings of opentelemetry-js-contrib's instrumentations net and dns",
     ),
+    Habit(
+        "replayed",
+        r"^(?:RunWorkflow|HandleSignal):",
+        "A Temporal worker runs a workflow's code again from its history",
+        "recordings of Temporal 1.31",
+    ),
 )
 
 
@@ -85,3 +91,4 @@ BACKDATED: Final = _compile("backdated")
 LONG_POLL: Final = _compile("long poll")
 PROBE: Final = _compile("probe")
 CONNECTS: Final = _compile("connects")
+REPLAYED: Final = _compile("replayed")

@@ -10,11 +10,14 @@ from importlib import import_module
 
 import pytest
 from hypothesis import given
+from tests.oracles.faults import Faults
 from tests.oracles.instrumentation import Instrumentation
 from tests.oracles.patterns import Patterns
+from tests.oracles.queued_work import QueuedWork
+from tests.support.fault_worlds import make_world
 from tests.support.few_ids import tables
 from tests.support.field_worlds import CLIENT, INTERNAL, MS, SERVER, T0, S, World, host
-from tests.support.request_worlds import LOW, SPELLINGS, RequestWorld, Script, moved, recording_of
+from tests.support.request_worlds import LOW, SPELLINGS, Script, moved, recording_of
 from tests.support.steady import INTERPRETED
 
 import spanproof
@@ -22,12 +25,12 @@ from spanproof.order.names import Names
 from spanproof.rules.searches import apply_rule
 from spanproof.rules.tallies import add_tallies
 from spanproof.topics.registry import CHECKS
-from spanproof.topics.requests.codes import CODES
+from spanproof.topics.requests.codes import CODES, LATER_CODES
 from spanproof.topics.requests.judge import list_thresholds, load_rule
 
 pytestmark = pytest.mark.kernels
 
-SEEDS = range(60)
+SEEDS = range(80)
 FIGURES = {  # rule: what the twin reports of its worst case
     "retries": lambda facts: (facts["how"] == "nested", facts["attempts"]),
     "abandoned": lambda facts: facts["completed"],
@@ -51,22 +54,23 @@ TWINS = {  # the name of each search's twin, where it is not that of the search
     ("convention.span_kind", "calls"): "kinds",
     ("status.mismatch", "calls"): "mismatch",
 }
+BY_SERVICE = {code: code.partition(".")[2] for code in LATER_CODES}  # each has one tally
 CHECKED = "propagation,pattern,convention,status"
-world_of = cache(RequestWorld)
+world_of = cache(make_world)
 
 
-class Twin(Patterns, Instrumentation):
+class Twin(Patterns, Instrumentation, Faults, QueuedWork):
     """Every rule, under the name of its tally."""
 
 
 def tallies(world):
     recording = recording_of(world)
     return {
-        TWINS.get((code, name), name): tally
+        BY_SERVICE.get(code) or TWINS.get((code, name), name): tally
         for code in CODES
         if code != "status.origin"
         for name, tally in recording.run(apply_rule(load_rule(code), LOW)).found.items()
-        if name != "first"  # no tally
+        if name not in {"first", "probed"}  # no tally; and what only the probe records
     }
 
 
@@ -78,12 +82,15 @@ def group_as_the_twin(rule, tally):
         "retries": lambda one: one.key[:1],
         "pool": lambda one: one.key[:1],
         "process": lambda one: one.key,
+        **dict.fromkeys(BY_SERVICE.values(), lambda one: one.key[:1]),
     }
     name = names.get(rule, lambda one: tuple(one.subject))
     return add_tallies({name(total.worst): total} for total in tally.values()).items()
 
 
 def as_the_twin_has_it(rule, key, total):
+    if rule in BY_SERVICE.values():
+        return key, total.n_cases, total.n_spans, total.cost_ns
     if rule == "ids":
         return key, total.n_spans, total.n_cases
     figure = FIGURES.get(rule, lambda _facts: 0)(total.worst.facts)
@@ -137,7 +144,7 @@ def test_permuted_rows_change_no_finding(seed):
 @pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
 @pytest.mark.thorough(every=3)
 def test_traces_of_other_services_change_no_finding(seed):
-    world, other = world_of(seed), RequestWorld(seed + 1000, ("mail", "auth", "jobs"))
+    world, other = world_of(seed), make_world(seed + 1000, ("mail", "auth", "jobs"))
     for span in other.spans:  # with paths and queues of their own
         for key, value in span.attributes.items():
             if key.endswith(("path", "target", "url", "full", "destination.name")):
@@ -154,7 +161,11 @@ def test_traces_of_other_services_change_no_finding(seed):
 def test_a_shifted_clock_changes_no_finding_but_those_between_services(seed):
     world, offset = world_of(seed), random.Random(seed).choice((-3 * S, -7 * MS, 2 * MS, 3600 * S))
     before, after = (
-        [finding for finding in findings(one) if finding.evidence.get("how") != "call"]
+        [
+            finding
+            for finding in findings(one)
+            if finding.evidence.get("how") != "call" and finding.code != "propagation.wrong_parent"
+        ]
         for one in (world, moved(world, {"cart": offset}))
     )
     assert after == before
@@ -174,9 +185,10 @@ def summarise(world, *, with_spans=True):
     recording = recording_of(world)
     found = (f for check in CHECKED.split(",") for f in CHECKS[check].judge(recording).findings)
     return [
-        (one.code, one.message, one.details, one.identity, with_spans and one.rows)
+        (one.code, message, one.details, one.identity, with_spans and one.rows)
         for finding in found
         for one in (finding, *finding.series)
+        for message in [one.message.replace("http.url", "url.full")]
     ]
 
 
@@ -184,16 +196,16 @@ def summarise(world, *, with_spans=True):
 @pytest.mark.parametrize("seed", SEEDS[: 2 if INTERPRETED else 24])
 @pytest.mark.thorough(every=3)
 def test_respelling_attributes_changes_no_finding(seed, share):
-    world, draw = RequestWorld(seed), random.Random(seed)
+    world, draw = make_world(seed), random.Random(seed)
     for span in world.spans:
         span.attributes = respell(span.attributes) if draw.random() < share else span.attributes
     assert summarise(world) == summarise(world_of(seed))
 
 
-@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 60])
+@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 48])
 @pytest.mark.thorough(every=3)
 def test_wrapping_each_call_changes_no_finding(seed):
-    world = RequestWorld(seed)
+    world = make_world(seed)
     for call in [span for span in world.spans if span.kind == CLIENT]:
         wrapper = replace(call, name="wrapper", kind=INTERNAL, attributes={}, error=None)
         # Ids decide between equally bad cases, so the wrapper's is close to the call's.

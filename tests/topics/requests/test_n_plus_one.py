@@ -382,7 +382,7 @@ def test_queries_are_called_equal_only_if_they_read_and_show_their_values(statem
     world = queries(12)
     for nth, call in enumerate(world.spans[1:]):
         call.attributes["db.query.text"] = statement.format(nth % 3)
-    (finding,) = world.findings("pattern")
+    (finding,) = world.findings("pattern.n_plus_one")
     assert finding.evidence.get("distinct_calls") == n_distinct
     assert ("only 3 distinct" in finding.message) == ("cache" in finding.advice) == bool(n_distinct)
 

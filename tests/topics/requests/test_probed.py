@@ -49,7 +49,7 @@ def test_hashes_count_the_distinct_queries(n_values, words):
     books = request(world, "/books")
     for n in range(12):
         query(world, books, n, "author", query_values_hash=f"{n % n_values:x}")
-    [finding] = world.findings("pattern")
+    [finding] = world.findings("pattern.n_plus_one")
     assert words in finding.message
     assert finding.evidence["distinct_calls"] == n_values
 

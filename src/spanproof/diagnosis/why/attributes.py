@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator
+from functools import cache
 from typing import Any, Final
 
 import numpy as np
@@ -14,6 +15,7 @@ from spanproof.diagnosis.why.changes import BEFORE, DURING, Change, Split
 from spanproof.diagnosis.why.model import Attribute
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.diagnosis.why.statistics import fisher_surprise
+from spanproof.findings.credentials import hide_value
 from spanproof.table import Table, views
 
 _SAMPLE_MAX: Final = 200  # traces of each group
@@ -114,7 +116,8 @@ def _list_attributes(table: Table, batch: str, owners: Integers) -> Iterator[tup
         codes[rows]
     ]
     chosen = views.computed("take", getattr(table, batch), views.column(rows[is_wanted]))
+    hide = cache(hide_value)
     columns = [views.listed(chosen.column(name)) for name in ("key", "str", "int", "bool")]
     for owner, key, *values in zip(nth[is_wanted].tolist(), *columns, strict=True):
         if (value := next((each for each in values if each is not None), None)) is not None:
-            yield owner, key, spell(value)
+            yield owner, key, hide(key, spell(value))

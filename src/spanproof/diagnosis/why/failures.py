@@ -22,6 +22,7 @@ from spanproof.diagnosis.why.model import Kind
 from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan, scan_operations
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.diagnosis.why.statistics import find_quantiles, fisher_surprise
+from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.durations import plural
 from spanproof.table.grouping import mask_of, rows_where
 
@@ -182,4 +183,4 @@ def _quote(scene: Scene, rows: Int32) -> str:
     message = texts[int(np.bincount(codes[rows]).argmax())].as_py().partition("\n")[0]
     status = int(np.bincount(scene.attributes.http_status[rows]).argmax())
     message = message or (f"HTTP {status}" if status >= 400 else "")
-    return f" ({message[:_MESSAGE_MAX]})" if message else ""
+    return f" ({hide_credentials(message)[:_MESSAGE_MAX]})" if message else ""

@@ -18,6 +18,7 @@ from spanproof.diagnosis.why.changes import BEFORE, DURING, NEITHER, Sides
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.diagnosis.why.telemetry import Division, Telemetry
 from spanproof.errors import UsageError, suggestion
+from spanproof.findings.credentials import hide_value
 from spanproof.table.grouping import Groups, mask_of, rows_where
 
 _VALUES_MAX: Final = 10
@@ -91,7 +92,7 @@ def _read_attribute(scene: Scene, key: str) -> tuple[Int32, list[str]]:
             f"no span or resource has the attribute {key}",
             suggestion(key, keys, "name an attribute such as service.version"),
         )
-    return np.where(own >= 0, own, inherited), list(numbers)
+    return np.where(own >= 0, own, inherited), [hide_value(key, text) for text in numbers]
 
 
 def _list_candidates(

@@ -13,6 +13,7 @@ import numpy as np
 from spanproof.arrays import Mask
 from spanproof.drawing.waterfall.model import Attributes, Contents, Event, Link
 from spanproof.errors import TraceError
+from spanproof.findings.credentials import hide_value
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.order.names import spelt
@@ -111,9 +112,10 @@ class SpanContents:
 
     def _attributes(self, batch: str, owner: int) -> Attributes:
         rows = self._owned(batch, owner)
+        keys = ((self._cell(batch, "key", row), row) for row in rows[:ATTRIBUTES_MAX])
         pairs = tuple(
-            (self._name(self._cell(batch, "key", row)), self._text(self._value(batch, row)))
-            for row in rows[:ATTRIBUTES_MAX]
+            (self._name(key), self._text(hide_value(key, self._value(batch, row))))
+            for key, row in keys
             if self._has_room()
         )
         return Attributes(pairs, len(rows) - len(pairs))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable
+from functools import cache
 from typing import Any, Final
 
 import numpy as np
@@ -11,6 +12,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Int32
 from spanproof.errors import TraceError
+from spanproof.findings.credentials import hide_credentials, hide_value, may_be_secret
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.order.names import spelt
@@ -55,10 +57,20 @@ class Texts:
         """Those of each "span", "event", "link", "resource" or "log"."""
         batch = f"{owner}_attributes"
         n_owners = getattr(table, f"{owner}s").num_rows
+        codes, dictionary = table.codes(batch, "key")
+        keys, values = dictionary.to_pylist(), np.zeros(codes.size, np.int32)
+        is_secret = np.array([*map(may_be_secret, keys), False])[codes]
+        plain, secret = np.flatnonzero(~is_secret), np.flatnonzero(is_secret)
+        values[plain] = self.add_values(views.taken(getattr(table, batch), plain))
+        apart = Texts()  # so that no secret gets into the document
+        numbers = apart.add_values(views.taken(getattr(table, batch), secret)).tolist()
+        hide, own = cache(hide_value), [*apart._numbers]
+        pairs = zip(codes[secret].tolist(), numbers, strict=True)
+        values[secret] = self.add(hide(keys[code], own[number]) for code, number in pairs)
         return Attributes(
             offsets(table.numbers(batch, "parent_id"), n_owners).tolist(),
             self.add_column(table, batch, "key"),
-            self.add_values(getattr(table, batch)).tolist(),
+            values.tolist(),
         )
 
     def to_list(self) -> list[str]:
@@ -67,7 +79,7 @@ class Texts:
         limit = next(fitting, _LIMITS[-1])
         return [
             text if len(text) <= limit and text.isprintable() else _show(text, limit)
-            for text in self._numbers
+            for text in map(hide_credentials, self._numbers)
         ]
 
     def _add_array(self, array: pa.Array, spell: Callable[[Any], str]) -> Int32:

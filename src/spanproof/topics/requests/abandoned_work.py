@@ -15,7 +15,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask, is_among
 from spanproof.calls.costs import are_long_polls
 from spanproof.calls.operation import Operation
-from spanproof.calls.outgoing import find_attempts
+from spanproof.calls.outgoing import find_attempts, find_real_ends
 from spanproof.calls.requests import Requests
 from spanproof.findings import ROWS_MAX, Finding
 from spanproof.findings.durations import plural, roughly
@@ -33,7 +33,8 @@ SHARE: Final = Threshold(
     "abandoned-share", 0.1, "that time as a share of the caller's duration", most=1
 )
 
-_HTTP_TIMEOUTS: Final = (408, 499, 504)
+_CLIENT_CLOSED, _GATEWAY_TIMEOUT = 499, 504
+_HTTP_TIMEOUTS: Final = (408, _CLIENT_CLOSED, _GATEWAY_TIMEOUT)
 _RPC_UNANSWERED: Final = ("0", "1", "4")  # OK, CANCELLED and DEADLINE_EXCEEDED
 _CANCELLATION: Final = {
     "python": "a timeout on each of its queries and calls, or asyncio.timeout()",
@@ -76,9 +77,8 @@ def tally_abandoned(part: Recording) -> Tally:
         roles = ["caller", "callee"] * (len(rows) // 2)
         example = describe_call(caller, server, facts)
         timeout = name_timeout(caller.service, attributes.name.at(caller.row), server.service)
-        return example._replace(
-            rows=rows, culprit=1, roles=roles, operations=example.operations | {timeout}
-        )
+        operations = example.operations | {timeout, server.in_request}
+        return example._replace(rows=rows, culprit=1, roles=roles, operations=operations)
 
     keys = requests.service.codes[callers], number_operations(requests, servers)
     return tally(
@@ -106,15 +106,18 @@ def _find_abandoned(requests: Requests, limits: Thresholds) -> tuple[Int32, Int6
     cancelled[calls] = (
         above[requests.parent[calls]] | above[requests.parent[requests.wrapper[calls]]]
     )
-    gave_up = (failed & (is_client | is_server)) | cancelled
+    timed_out = (status == _CLIENT_CLOSED) | (status == _GATEWAY_TIMEOUT)
+    gave_up = ((failed | timed_out) & (is_client | is_server)) | cancelled
     servers = rows_where(is_server & requests.under(gave_up & requests.ordinary))
     servers = servers[requests.scheduler[servers] < 0]
     servers = servers[(status[servers] > 0) | ~cancelled[requests.parent[servers]]]
     callers, worked = requests.parent[servers], requests.duration[servers]
     # Node.js ends the SERVER span when its client hangs up, and the handler goes on.
-    if (hung_up := unanswered[callers] & failed[callers] & ~failed[servers]).any():
-        worked = np.where(hung_up, requests.busy_until[servers] - requests.start[servers], worked)
     waited = requests.duration[callers]
+    hung_up = (unanswered & failed)[callers] | (timed_out[callers] & (2 * worked >= waited))
+    if (hung_up := rows_where(hung_up & ~failed[servers])).size:
+        own = servers[hung_up]
+        worked[hung_up] = find_real_ends(requests, own) - requests.start[own]
     least = np.maximum(limits[TIME] * MS, limits[SHARE] * waited).clip(1)
     remote = is_client[callers] | (requests.process[callers] != requests.process[servers])
     chosen = (worked - waited >= least) & remote

@@ -9,7 +9,7 @@ from typing import Final
 
 from spanproof.findings import Code, Harm, Severity
 
-CODES: Final[dict[str, Code]] = {
+_RELEASED: Final[dict[str, Code]] = {
     "pattern.retry_storm": Code(
         Severity.WARNING,
         "retries multiply across layers, or run without a pause",
@@ -128,3 +128,139 @@ CODES: Final[dict[str, Code]] = {
         live="refutable",
     ),
 }
+LATER_CODES: Final[dict[str, Code]] = {
+    "pattern.poison_message": Code(
+        Severity.NOTE,
+        "a message fails again and again",
+        "Each attempt repeats its side effects, and keeps a worker from other messages.",
+        "Fix the error, and set aside a message after a few attempts.",
+        symptom="a message keeps failing in {}",
+        harm=Harm.DAMAGE,
+        flag="keeps failing",
+        picture="lanes",
+    ),
+    "pattern.processed_twice": Code(
+        Severity.NOTE,
+        "a message is processed more than once",
+        "Its effects, such as a payment or a mail, happen twice.",
+        "Acknowledge each message as soon as its work is done and before its timeout, and skip "
+        "those whose id was processed already.",
+        symptom="messages processed twice in {}",
+        harm=Harm.DAMAGE,
+        picture="lanes",
+    ),
+    "pattern.many_attempts": Code(
+        Severity.NOTE,
+        "one call is attempted very many times",
+        "The caller waits long for an error, and the callee gets load when it is failing already.",
+        "Limit the attempts, and retry in one layer only: the limits of the HTTP client, the SDK "
+        "and your own code multiply.",
+        symptom="many attempts of one call in {}",
+        harm=Harm.DAMAGE,
+        picture="lanes",
+    ),
+    "pattern.tool_loop": Code(
+        Severity.NOTE,
+        "an agent repeats one tool call with the same arguments",
+        "Each round costs a call to the model, with a longer prompt, and brings nothing new.",
+        "Answer a repeated call with a result that tells the model to do something else, and end "
+        "the run if it goes on.",
+        symptom="an agent loops in {}",
+        harm=Harm.DAMAGE,
+        picture="lanes",
+    ),
+    "pattern.backlog": Code(
+        Severity.NOTE,
+        "messages wait for a busy consumer",
+        "Work arrives faster than it is done, so each message waits longer than the last.",
+        "Make the work faster, or do more of it at once.",
+        symptom="a backlog in {}",
+        harm=Harm.TIME_LOST,
+        picture="lanes",
+    ),
+    "pattern.blocked_server": Code(
+        Severity.NOTE,
+        "one request blocks its server, as in a blocked event loop",
+        "Every other request of that process waits, whatever its route.",
+        "Move the blocking work off the event loop, or add workers.",
+        symptom="a request blocks {}",
+        harm=Harm.TIME_LOST,
+        flag="blocks the server",
+        picture="lanes",
+        live="refutable",
+    ),
+    "pattern.slow_query": Code(
+        Severity.NOTE,
+        "a query is slow",
+        "It takes much of its request, and occupies a connection and the database meanwhile.",
+        "Look at the query's plan, and add an index or read fewer rows; if it is fast alone, it "
+        "waits for a lock.",
+        symptom="a slow query in {}",
+        harm=Harm.TIME_LOST,
+        picture="lanes",
+    ),
+    "pattern.duplicate_query": Code(
+        Severity.NOTE,
+        "a request repeats a query with the same values",
+        "Each repetition costs a round trip, and gives the rows that the request has already.",
+        "Run it once and pass the result on, or cache it for the rest of the request.",
+        symptom="duplicate queries in {}",
+        harm=Harm.TIME_LOST,
+        flag="duplicate",
+        picture="lanes",
+    ),
+    "pattern.call_in_transaction": Code(
+        Severity.NOTE,
+        "a remote call is made while a transaction is open",
+        "The transaction keeps its connection and its locks for as long as the callee takes.",
+        "Make the call before the transaction begins, or after it has committed.",
+        symptom="a remote call in a transaction in {}",
+        harm=Harm.TIME_LOST,
+        flag="in a transaction",
+        picture="lanes",
+    ),
+    "pattern.redirect": Code(
+        Severity.NOTE,
+        "calls are redirected and sent again",
+        "Each call takes two round trips.",
+        "Call the final URL directly; often a trailing slash or https is missing.",
+        symptom="redirected calls in {}",
+        harm=Harm.TIME_LOST,
+        picture="lanes",
+    ),
+    "pattern.new_connection": Code(
+        Severity.NOTE,
+        "each call opens a new connection",
+        "Each call pays for a handshake, and under load the process runs out of ports.",
+        "Keep connections alive, and share one client for all calls.",
+        symptom="a new connection for each call in {}",
+        harm=Harm.TIME_LOST,
+        picture="lanes",
+    ),
+    "propagation.wrong_parent": Code(
+        Severity.NOTE,
+        "a SERVER span is not the child of its call",
+        "Backends show a call without a callee, and charge its time to the wrong span.",
+        "Inject the context after the CLIENT span has started, and extract all of it.",
+        symptom="wrong parents below {}",
+        harm=Harm.BROKEN_TRACE,
+        picture="lanes",
+        live="refutable",
+    ),
+    "convention.credentials": Code(
+        Severity.NOTE,
+        "spans hold a password, a token or a key",
+        "Everyone who can read the traces can use it.",
+        "Stop recording it, and replace the credential.",
+        symptom="credentials in spans of {}",
+        harm=Harm.DAMAGE,
+    ),
+    "convention.instrumented_twice": Code(
+        Severity.NOTE,
+        "two libraries make a span for the same request or call",
+        "Backends count each request twice, and store twice the data.",
+        "Switch one of the two instrumentations off.",
+        picture="lanes",
+    ),
+}
+CODES: Final = _RELEASED | LATER_CODES

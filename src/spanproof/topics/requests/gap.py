@@ -117,7 +117,7 @@ def _find_inside(part: Recording) -> tuple[Suspects, Int64]:
             facts["function"] = requests.attributes.name.at(sampled[case])
             example = example._replace(source=Operation(requests, sampled[case]).source)
         around = (Operation(requests, row).in_route for row in rows)
-        return example._replace(operations=frozenset({span.in_service, *around}))
+        return example._replace(operations=frozenset({span.in_service, span.in_request, *around}))
 
     return Suspects(parent, parent, describe), gap
 
@@ -126,7 +126,7 @@ def _find_between(part: Recording) -> tuple[Suspects, Int64]:
     requests, limits = part.requests, part.thresholds
     servers = requests.only_servers
     callers = requests.parent[servers]
-    gap = requests.duration[callers] - requests.duration[servers]
+    gap = requests.duration[callers] - requests.duration[servers] - requests.connecting_ns[callers]
     chosen = gap >= np.maximum(limits[TIME] * MS, limits[SHARE] * requests.duration[callers])
     chosen &= (gap > 0) & ~requests.attributes.failed[callers] & requests.ordinary[callers]
     chosen[chosen] = ~are_idle(requests, callers[chosen])
@@ -144,7 +144,7 @@ def _find_between(part: Recording) -> tuple[Suspects, Int64]:
             "span_ns": int(requests.duration[caller.row]),
         }
         return describe_call(caller, server, facts)._replace(
-            operations=frozenset({caller.in_service, caller.in_route})
+            operations=frozenset({caller.in_service, caller.in_route, server.in_request})
         )
 
     return Suspects(callers, servers, describe), gap

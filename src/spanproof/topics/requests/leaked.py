@@ -44,6 +44,12 @@ _RESTORE: Final = {
     "go": "do not keep a span's ctx in BaseContext, ConnContext or a long-lived struct",
     "dotnet": "dispose each Activity, and start servers with Activity.Current = null",
 }
+_ASGI: Final = tuple(f"instrumentation.{name}" for name in ("asgi", "fastapi", "starlette"))
+# Sources: Kludex/uvicorn, issue 2167 and pull request 2912; python/cpython, issue 140947.
+_UVICORN: Final = (
+    "start uvicorn (0.45 or newer) with --reset-contextvars: it passes a request's context on to "
+    "the next one on a kept-alive connection"
+)
 _NEW_TRACE: Final = {
     "": "start each run as a new trace, with a link to the one before",
     "python": "start each run as a new trace: start_as_current_span(name, context=Context())",
@@ -118,6 +124,8 @@ def _tally_groups(requests: Requests, groups: Groups, heads: Int32, sizes: Int32
             "parent": head.label,
             "in_one_trace": int(sizes[case]),
         }
+        if Operation(requests, groups.first[case]).find_library(_ASGI):
+            facts["library"] = "asgi"
         rows = [head.row, *groups.members(case)[:ROWS_MAX]]
         return Example((head.service,), rows, facts, head.released[:1])
 
@@ -149,6 +157,8 @@ def _describe(how: str, total: Total) -> Finding:
     }[how]
     by_language = _NEW_TRACE if how == "chain" else _RESTORE
     advice = by_language.get(total.language, by_language[""])
+    if "library" in facts and how != "chain":
+        advice = _UVICORN
     evidence = {"how": how, "spans": n}
     total = total._replace(requests=Counter())  # its cases are the parents, not those that join
     finding = total.finding(CODES, "propagation.leaked", message, evidence, advice=advice)

@@ -104,7 +104,8 @@ def tally_storms(part: Recording) -> Tally:
         else:
             facts["pause_ns"] = int(pause[run])
         subject = Operation(requests, outer[0]).released
-        return Example(key, rows, facts, subject, call.request, call.source)
+        operations = frozenset({call.in_route, Operation(requests, innermost[storm]).in_route})
+        return Example(key, rows, facts, subject, call.request, call.source, operations=operations)
 
     return tally(
         requests,

@@ -5,6 +5,7 @@
       GET /weather        ━━━━━━━━
       GET /stocks                 ━━━━━━━━
 
+They are the children of one span, or else the calls of one request, whatever their parents.
 The spans cannot show whether a call needs the answer of the one before it.
 """
 
@@ -14,21 +15,24 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Float64, Int32
 from spanproof.calls.costs import are_on_critical_path
 from spanproof.calls.keys import (
     Basis,
     find_keys,
 )
 from spanproof.calls.operation import Operation
+from spanproof.calls.outgoing import find_calls
+from spanproof.calls.requests import Requests
 from spanproof.findings import ROWS_MAX, Finding
 from spanproof.findings.durations import roughly
 from spanproof.recording import Recording
 from spanproof.rules.searches import Rule, describe_each
 from spanproof.rules.tallies import Example, Tally, Total, number_operations, tally
-from spanproof.table.grouping import Groups, rows_where
+from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.wording import advise, name_place
-from spanproof.vocabulary.thresholds import MS, Threshold
+from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
 # The defaults of Sentry's detector (its documentation, "Consecutive HTTP").
 CALLS: Final = Threshold("serial-calls", 3, "consecutive slow reads", 2)
@@ -56,24 +60,24 @@ def tally_serial(part: Recording) -> Tally:
     reads = reads[~attributes.failed[reads] & attributes.are_gets(reads)]
     if reads.size < limits[CALLS]:
         return {}
-    parent = requests.parent[requests.wrapper]
-    busy = np.bincount(parent[reads] + 1, minlength=len(requests) + 1)[1:] >= limits[CALLS]
     keys, shape = find_keys(requests, reads), np.full(len(requests), -1, np.int32)
     is_read = (
         (keys.basis == Basis.URL) | (keys.basis == Basis.RPC) | (keys.basis == Basis.STATEMENT)
     )
     shape[reads] = np.where(is_read & ~keys.are_pages, keys.number, -1)
-    rows = rows_where(calls & np.append(busy, False)[parent])
-    children = requests.by_start(Groups.by(rows, parent[rows]))
-    before, after = children.rows[:-1], children.rows[1:]
-    pause = requests.start[after] - requests.end[before]
-    unlike = (shape[before] >= 0) & (shape[after] >= 0) & (shape[before] != shape[after])
-    runs = children.split(unlike & (pause >= 0) & (pause <= limits[PAUSE] * MS))
-    runs = runs.keep(runs.count_distinct(shape[runs.rows]) >= limits[CALLS])
-    saving = runs.sum(requests.duration[runs.rows]) - runs.max(requests.duration[runs.rows])
-    chosen = saving >= limits[SAVING] * MS
-    runs, saving = runs.keep(chosen), saving[chosen]
-    parents = parent[runs.first]
+    parent, entry = requests.caller, requests.entry
+    rows = rows_where(calls & mask_of(entry[reads], len(requests))[entry] & ~requests.connects)
+    siblings = _find_runs(requests, Groups.by(rows, parent[rows]), shape, limits)
+    rows = find_calls(requests, reads)[0]
+    rows = rows[calls[rows] & ~requests.connects[rows]]
+    others = _find_runs(requests, Groups.by(rows, entry[rows]), shape, limits)
+    others = others.keep(others.sum(mask_of(siblings.rows, len(requests))[others.rows]) == 0)
+    bounds = np.append(siblings.bounds, others.bounds[1:] + siblings.rows.size)
+    runs = Groups(np.append(siblings.rows, others.rows), bounds.astype(np.int32))
+    parents, saving = (
+        np.append(parent[siblings.first], entry[others.first]),
+        _measure_saving(requests, runs),
+    )
 
     def describe(run: int) -> Example:
         span = Operation(requests, parents[run])
@@ -105,6 +109,22 @@ def tally_serial(part: Recording) -> Tally:
         sizes=(saving,),
         cost_ns=cost,
     )
+
+
+def _find_runs(requests: Requests, calls: Groups, shape: Int32, limits: Thresholds) -> Groups:
+    """Among each group of calls. `shape` is by row, and −1 for a call that is no slow read."""
+    calls = requests.by_start(calls)
+    before, after = calls.rows[:-1], calls.rows[1:]
+    pause = requests.start[after] - requests.end[before]
+    unlike = (shape[before] >= 0) & (shape[after] >= 0) & (shape[before] != shape[after])
+    runs = calls.split(unlike & (pause >= 0) & (pause <= limits[PAUSE] * MS))
+    runs = runs.keep(runs.count_distinct(shape[runs.rows]) >= limits[CALLS])
+    return runs.keep(_measure_saving(requests, runs) >= limits[SAVING] * MS)
+
+
+def _measure_saving(requests: Requests, runs: Groups) -> Float64:
+    duration = requests.duration[runs.rows]
+    return runs.sum(duration) - runs.max(duration)
 
 
 def _describe(total: Total) -> Finding:

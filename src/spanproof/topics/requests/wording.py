@@ -19,6 +19,11 @@ def name_timeout(caller: str, name: str, callee: str) -> tuple[str, ...]:
     return "timeout", caller, name, callee
 
 
+def name_errors(service: str, name: str) -> tuple[str, ...]:
+    """The operation of spans that fail, which two rules know."""
+    return "errors", service, name
+
+
 def describe_cost(total: Total, noun: str) -> str:
     """The time on critical paths, and how many cases there are."""
     cases = f" over {plural(total.n_cases, noun)}" if total.n_cases > 1 else ""
@@ -27,6 +32,7 @@ def describe_cost(total: Total, noun: str) -> str:
     return f"; seen{cases}" if cases else ""
 
 
-def advise(general: str, by_language: Mapping[str, str], total: Total) -> str:
-    """The general advice, and then that for the language of the service's SDK."""
-    return ": ".join(filter(None, (general, by_language.get(total.language))))
+def advise(general: str, by_name: Mapping[str, str], total: Total) -> str:
+    """The general advice, and then that for the span's library, or else for its SDK's language."""
+    special = by_name.get(total.worst.facts.get("library", "")) or by_name.get(total.language)
+    return ": ".join(filter(None, (general, special)))

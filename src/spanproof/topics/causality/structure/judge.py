@@ -78,8 +78,10 @@ def _digest(limit: int | None, recording: Recording) -> _Digest:
                 is_minor = recording.call_attributes.name.take(rows).matches(LONG_POLL.search)
         for at in np.argsort(is_minor, kind="stable")[:limit].tolist():
             row, impact = int(rows[at]), Impact(Harm.MINOR if is_minor[at] else None)
-            message, involved, evidence, size = describe(row)
-            finding = Finding.of(CODES, code, message, involved, evidence, impact=impact)
+            message, involved, evidence, size, advice = describe(row)
+            finding = Finding.of(
+                CODES, code, message, involved, evidence, impact=impact, advice=advice
+            )
             findings.append(
                 finding.within(positions, nth, bool(is_minor[at]), -size, int(positions[row]))
             )

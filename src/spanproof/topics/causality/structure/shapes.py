@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache, partial
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -14,7 +15,14 @@ from spanproof.order.names import Names
 from spanproof.table.facts import parent_cycles
 from spanproof.table.identity import MISSING
 from spanproof.table.views import valid
+from spanproof.vocabulary.attributes import SDK_LANGUAGE
 from spanproof.vocabulary.otlp import FLAG_HAS_IS_REMOTE, FLAG_IS_REMOTE
+
+_NEVER_ENDS: Final = 20  # children, where no flag says in which process their parent ran
+_CLICK: Final = (
+    "look for a span that never ends: in Python, click's instrumentation usually makes one around "
+    "the command that starts the server, so set OTEL_PYTHON_DISABLED_INSTRUMENTATIONS=click"
+)
 
 
 class Fault(NamedTuple):
@@ -24,6 +32,7 @@ class Fault(NamedTuple):
     rows: tuple[int, ...]
     evidence: dict[str, object]
     size: int = 0
+    advice: str = ""
 
 
 Describe = Callable[[int], Fault]
@@ -74,6 +83,7 @@ def missing_parent(order: Order, names: Names) -> tuple[Integers, Describe]:
     )
     by_parent, ends = rows[np.lexsort((order.start[rows], group))], np.cumsum(size)
     flags = order.table.numbers("spans", "flags")
+    languages = cache(partial(order.table.attribute, "resources", SDK_LANGUAGE))
 
     def describe(row: int) -> Fault:
         at = group[np.searchsorted(rows, row)]
@@ -91,7 +101,10 @@ def missing_parent(order: Order, names: Names) -> tuple[Integers, Describe]:
             "where": where,
         }
         message = f"the parent {wanted} of {names(int(children[0]))}{others} is missing"
-        return Fault(message, tuple(children[:100].tolist()), evidence, int(children.size))
+        never_ends = children.size >= {"process": 2, "unknown": _NEVER_ENDS}.get(where, np.inf)
+        may_be_python = languages()[identity.resource[row]] in ("python", None)
+        advice = _CLICK if never_ends and may_be_python else ""
+        return Fault(message, tuple(children[:100].tolist()), evidence, int(children.size), advice)
 
     return rows[first[np.lexsort((first, -size))]], describe
 

@@ -2,7 +2,8 @@
 
 A timer's calls are roots by right, and some start inside a request by chance. So roots count only
 if chance does not explain how many do; enclosures.py decides that. Each stretch of a process that
-is cut is tested as a process of its own, and counts as one more try for chance.
+is cut is tested as a process of its own, and counts as one more try for chance. In a
+program that serves nothing, such as a script or an agent, INTERNAL spans stand for requests.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, is_in
 from spanproof.calls.attributes import WEBSOCKET
 from spanproof.calls.keys import (
     may_be_probes,
@@ -22,7 +23,7 @@ from spanproof.calls.requests import Requests
 from spanproof.findings import ROWS_MAX
 from spanproof.findings.cases import CaseColumns, Cases
 from spanproof.recording import Recording
-from spanproof.recording.steps import Columns, Sent, Steps, reduce_groups, scatter
+from spanproof.recording.steps import Columns, Sent, Steps, collect, reduce_groups, scatter
 from spanproof.rules.cases import (
     Description,
     Facts,
@@ -56,19 +57,52 @@ _HANDLER: Final = 2
 
 def search_processes() -> Steps[tuple[Tally, dict[str, int]]]:
     """Calls, or tasks with calls, that lack a parent and start inside requests of their process."""
-    stretches = yield from survey_groups(_find_members, _have_roots_and_handlers)
+    calling, serving = yield from collect(_list_processes, _unite)
+    if not calling:
+        return {}, {}
+    scripts = tuple(sorted(calling - serving))
+    members = partial(_find_members, scripts=scripts)
+    stretches = yield from survey_groups(members, _have_roots_and_handlers)
     if not stretches.wanted:
         return {}, {}
-    rows, _ = yield from scatter(partial(_send_spans, stretches))
+    rows, _ = yield from scatter(partial(_send_spans, stretches, scripts))
     found = yield from reduce_groups(rows, partial(_tally_lost, stretches.limits), merge_tallies)
     return (yield from describe_cases(found, _describe_root, (0, _describe_request))), {}
 
 
-def _find_roles(requests: Requests) -> tuple[Mask, Mask]:
-    """By row: (the roots that make calls, the spans that serve)."""
+def _list_processes(part: Recording) -> tuple[frozenset[int], frozenset[int]]:
+    """(those with roots that make calls, those with spans that serve)."""
+    requests = part.requests
+    calling, serving = (
+        frozenset(
+            requests.hashes.of_processes(Groups.by(rows, requests.process[rows]).first).tolist()
+        )
+        for rows in map(rows_where, requests.remember(_find_roles, ()))
+    )
+    return calling, serving
+
+
+def _unite(
+    first: tuple[frozenset[int], frozenset[int]], second: tuple[frozenset[int], frozenset[int]]
+) -> tuple[frozenset[int], frozenset[int]]:
+    return first[0] | second[0], first[1] | second[1]
+
+
+def _find_roles(requests: Requests, scripts: tuple[int, ...]) -> tuple[Mask, Mask]:
+    """By row: (the roots that make calls, the spans that serve).
+
+    `scripts` are processes without SERVER or CONSUMER spans. Their INTERNAL spans stand for those.
+    """
     outgoing = requests.of_kind(SpanKind.CLIENT) | requests.of_kind(SpanKind.PRODUCER)
-    calling = mask_of(requests.entry[outgoing], len(requests)) & requests.of_kind(SpanKind.INTERNAL)
+    inner = requests.of_kind(SpanKind.INTERNAL)
+    calling = mask_of(requests.entry[outgoing], len(requests)) & inner
     serves = requests.of_kind(SpanKind.SERVER) | requests.of_kind(SpanKind.CONSUMER)
+    if scripts:
+        rows = rows_where(
+            inner & requests.ordinary & ~outgoing[requests.entry] & ~requests.connects
+        )
+        rows = rows[is_in(requests.hashes.of_processes(rows), np.array(scripts))]
+        calling[rows], serves[rows] = False, True
     return (outgoing | calling) & requests.roots & requests.ordinary, serves
 
 
@@ -76,8 +110,8 @@ def _hash_processes(requests: Requests, rows: Int32) -> Columns:
     return {"group": hash_columns(requests.hashes.of_processes(rows))}
 
 
-def _find_members(requests: Requests) -> Members:
-    is_root, serves = requests.remember(_find_roles)
+def _find_members(requests: Requests, scripts: tuple[int, ...]) -> Members:
+    is_root, serves = requests.remember(_find_roles, scripts)
     rows = rows_where(is_root | serves)
     number = number_keys(requests.process[rows], is_root[rows].view(np.int8))
     return Members.of(
@@ -94,12 +128,12 @@ def _have_roots_and_handlers(processes: Groups, classes: Columns, limits: Thresh
     return np.asarray(fewer >= limits[REQUESTS])
 
 
-def _send_spans(stretches: Stretches, part: Recording) -> Sent:
+def _send_spans(stretches: Stretches, scripts: tuple[int, ...], part: Recording) -> Sent:
     requests, timed = part.requests, rows_where(part.requests.timed)
     number = number_keys(requests.process[timed])
     every = Members.of(timed, number, requests.start, partial(_hash_processes, requests))
     members, stretch = stretches.select(every)
-    rows, (is_root, serves) = members.rows, requests.remember(_find_roles)
+    rows, (is_root, serves) = members.rows, requests.remember(_find_roles, scripts)
     roots, handlers = rows_where(is_root[rows]), rows_where(serves[rows])
     handlers = handlers[_handle_requests(requests, rows[handlers], is_root)]
 

@@ -3,13 +3,15 @@
 Nothing records that, so it is inferred from the endpoints and times of calls in other traces. Calls
 and roots are paired within a stretch of their endpoint. Whether such pairs are usual is decided
 from the counts of all stretches, since among many stretches some would have them by chance.
+
+A call usually lasts at most twice as long as its root. A *slow* caller, such as one that renders a
+page meanwhile, may take any time; then nearly all of its calls must hold just one root each.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from functools import partial
-from operator import add
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -50,6 +52,7 @@ _SEVERAL: Final = 3
 _ROOT: Final = 1  # the bits of a span's role: a root may be a proxy as well
 _CLIENT: Final = 2
 _PROXY: Final = 4
+_SLOW: Final = 8  # a client that is no probe
 _SERVICES: Final = ("caller_service", "root_service")
 
 
@@ -83,12 +86,14 @@ def search_calls() -> Steps[tuple[Tally, dict[str, int]]]:
     if not stretches.wanted:
         return {}, {}
     rows, (n_roots, is_whole) = yield from scatter(partial(_send_spans, stretches), _add_roots)
-    rows, n_crowded = yield from regroup(rows, partial(_pair_roots, lists_pairs=is_whole), add)
+    pair = partial(_pair_roots, lists_pairs=is_whole)
+    rows, (n_crowded, n_calls) = yield from regroup(rows, pair, _add_counts)
     cases, pairs = yield from reduce_groups(rows, _keep_usual, _Usual.plus)
     limits = stretches.limits
     of_callee = np.array([n_roots[service] for service in cases["root_service"].tolist()])
     enough = cases["n_pairs"] >= np.maximum(limits[REQUESTS], limits[SHARE] * of_callee)
-    cases = take_rows(cases, rows_where(enough | ~cases["proxy"]))
+    cases = take_rows(cases, rows_where(enough | (cases["caller"] != _PROXY)))
+    cases = _prefer_slow(cases, n_calls, limits)
     keys = _hash_sides(cases)
 
     def gather(members: Int32) -> Cases:
@@ -106,12 +111,29 @@ def search_calls() -> Steps[tuple[Tally, dict[str, int]]]:
     return found, {"crowded_roots": n_crowded} if n_crowded else {}
 
 
+def _prefer_slow(cases: Columns, n_calls: Counter[int], limits: Thresholds) -> Columns:
+    """For each pair of services the pairs of a slow caller, if they are usual and are more."""
+    is_slow, n_pairs = cases["caller"] == _SLOW, cases["n_pairs"]
+    caller, both = (
+        number_rows(cases["caller_service"]),
+        number_rows(*(cases[name] for name in _SERVICES)),
+    )
+    n_all = np.array([n_calls[service] for service in cases["caller_service"].tolist()])
+    is_usual = np.bincount(caller, n_pairs * is_slow)[caller] >= limits[SHARE] * n_all
+    is_more = n_pairs > np.bincount(both, n_pairs * ~is_slow)[both]
+    chosen = is_slow & is_usual & is_more & (n_pairs >= limits[REQUESTS])
+    return take_rows(
+        cases, rows_where(chosen | (~is_slow & (np.bincount(both, chosen)[both] == 0)))
+    )
+
+
 def _find_members(requests: Requests) -> Members:
     is_server, service = requests.of_kind(SpanKind.SERVER), requests.service.codes
     addressed = requests.attributes.method.present | requests.attributes.rpc_method.present
-    childless = (requests.n_children == 0) & requests.ordinary & addressed
+    childless = (requests.n_steps == 0) & requests.ordinary & addressed
     role = (is_server & requests.roots & addressed) * np.int8(_ROOT)
-    role[requests.of_kind(SpanKind.CLIENT) & childless] = _CLIENT
+    clients = rows_where(requests.of_kind(SpanKind.CLIENT) & childless)
+    role[clients] = np.where(may_be_probes(requests, clients), _CLIENT, _CLIENT | _SLOW)
     proxies = rows_where(is_server & childless)
     role[proxies[~may_be_probes(requests, proxies)]] |= _PROXY
     rows = rows_where(role > 0)
@@ -154,31 +176,48 @@ def _add_roots(
     return first[0] + second[0], False
 
 
-def _pair_roots(rows: Columns, *, lists_pairs: bool) -> Sent:
-    """Counts of fits, sent by endpoint, and how many roots were crowded. Clients come first.
+def _add_counts(
+    first: tuple[int, Counter[int]], second: tuple[int, Counter[int]]
+) -> tuple[int, Counter[int]]:
+    return first[0] + second[0], first[1] + second[1]
 
-    Parts list no pairs, since all of an endpoint would have to fit in one task.
+
+def _pair_roots(rows: Columns, *, lists_pairs: bool) -> Sent:
+    """Counts of fits, sent by endpoint. Clients come before proxies.
+
+    The value is (how many roots were crowded, `_count_calls`). Parts list no pairs, since all of an
+    endpoint would have to fit in one task.
     """
     roots, crowded = rows_where(rows["role"] & _ROOT > 0), np.zeros(rows["role"].size, np.bool_)
     spans, stretch = Timeline(rows["start"], rows["end"], rows["id"]), number_rows(rows["stretch"])
     tables = []
-    for role in (_CLIENT, _PROXY):
+    for role in (_SLOW, _CLIENT, _PROXY):
         callers = rows_where(rows["role"] & role > 0)
-        fits = _find_fits(spans, rows, stretch, callers, roots)
+        fits = _find_fits(spans, rows, stretch, callers, roots, is_slow=role == _SLOW)
         crowded[fits.crowded] = True
         alike, counts = _count_fits(rows, fits, crowded)
         sides = _count_side(rows, callers, 0), _count_side(rows, roots, 1)
         counts = stack_rows(counts, *sides, _list_pairs(rows, fits, fits.are_pairs & lists_pairs))
-        counts["proxy"] = np.full(counts["group"].size, role == _PROXY)
+        counts["caller"] = np.full(counts["group"].size, role, np.int8)
         tables.append(counts)
-        usual = alike.keep(_are_usual(counts, "stretch")[: len(alike)]).rows
+        usual = alike.keep(_are_usual(counts, "stretch")[: len(alike)] & (role != _SLOW)).rows
         roots = roots[~mask_of(fits.root[usual[fits.are_pairs[usual]]], len(spans))[roots]]
     counts = stack_rows(*tables)
-    return Sent(counts["group"], counts, int(np.count_nonzero(crowded)))
+    return Sent(
+        counts["group"], counts, (int(np.count_nonzero(crowded)), _count_calls(rows, stretch))
+    )
+
+
+def _count_calls(rows: Columns, stretch: Int32) -> Counter[int]:
+    """By service: its calls to endpoints at which another service has roots."""
+    roots, calls = (rows_where(rows["role"] & role > 0) for role in (_ROOT, _SLOW))
+    own = number_rows(stretch, rows["service"])
+    n_here, n_own = (np.bincount(key[roots], minlength=key.size) for key in (stretch, own))
+    return Counter(rows["service"][calls[n_here[stretch[calls]] > n_own[own[calls]]]].tolist())
 
 
 def _find_fits(
-    spans: Timeline, rows: Columns, stretch: Int32, callers: Int32, roots: Int32
+    spans: Timeline, rows: Columns, stretch: Int32, callers: Int32, roots: Int32, *, is_slow: bool
 ) -> _Fits:
     if not callers.size or not roots.size:
         return _Fits(callers[:0], roots[:0], roots[:0])
@@ -186,7 +225,10 @@ def _find_fits(
     # A caller lasts at most twice as long as the root, so it starts at most that long before it.
     starts, start = spans.start[calls.rows], spans.start[roots]
     low = calls.search(starts, stretch[roots], start - spans.duration[roots])
-    n = calls.search(starts, stretch[roots], start + 1) - low
+    high = calls.search(starts, stretch[roots], start + 1)
+    if is_slow:
+        low = np.maximum(high - _CANDIDATES_MAX, calls.bounds[stretch[roots]])
+    n = high - low
     service, trace = rows["service"], rows["trace"]
     # Calls of the root's own service are no candidates: among them alone, nothing is left open.
     services = service[calls.rows]
@@ -198,7 +240,7 @@ def _find_fits(
     root = np.repeat(roots, n)
     caller = calls.rows[np.repeat(low - (np.cumsum(n) - n), n) + np.arange(root.size)]
     fits = spans.end[caller] >= spans.end[root]
-    fits &= spans.duration[caller] <= 2 * spans.duration[root]
+    fits &= is_slow | (spans.duration[caller] <= 2 * spans.duration[root])
     fits &= (service[caller] != service[root]) & (trace[caller] != trace[root])
     return _Fits(caller[fits], root[fits], roots[many[foreign]])
 
@@ -252,7 +294,7 @@ def _are_usual(counts: Columns, place: str) -> Mask:
     """
 
     def add_up(name: str, *by: str) -> Float64:
-        number = number_rows(*(counts[key] for key in (place, "proxy", *by)))
+        number = number_rows(*(counts[key] for key in (place, "caller", *by)))
         return np.asarray(np.bincount(number, counts[name])[number], np.float64)
 
     shares = [
@@ -264,7 +306,7 @@ def _are_usual(counts: Columns, place: str) -> Mask:
 
 
 def _keep_usual(counts: Columns) -> _Usual:
-    usual = _are_usual(counts, "group")
+    usual = _are_usual(counts, "group") | (counts["caller"] == _SLOW)
     pairs = take_rows(counts, rows_where(usual & counts["is_listed"]))
     columns = CaseColumns(pairs["start"], pairs["root"], pairs["position"])
     keys = _hash_sides(pairs)
@@ -280,13 +322,13 @@ def _keep_usual(counts: Columns) -> _Usual:
 
 def _hash_sides(rows: Columns) -> Int64:
     """Of the two services and the kind of caller."""
-    return hash_columns(rows["proxy"].view(np.int8), *(rows[name] for name in _SERVICES))
+    return hash_columns(rows["caller"], *(rows[name] for name in _SERVICES))
 
 
 def _add_cases(*tables: Columns) -> Columns:
     """A row for each pair of services and kind of caller: the worst pair, with the sums of all."""
     cases = stack_rows(*tables)
-    alike = group_rows(*(cases[name] for name in ("proxy", *_SERVICES)))
+    alike = group_rows(*(cases[name] for name in ("caller", *_SERVICES)))
     worst = find_worst(alike, [cases["duration"], cases["id"], cases["position"]])
     sums = {name: alike.sum(cases[name][alike.rows]) for name in ("n_pairs", "n_crowded")}
     return take_rows(cases, worst) | sums

@@ -277,8 +277,8 @@ def _count_distinct_reads(requests: Requests, calls: Int32, basis: Basis) -> int
         texts = attributes.statement.take(calls)
         if not statements.is_read(texts.at(0)):
             return 0
-        if (hashes := attributes.values_hash.take(calls)).present.all():
-            return len(set(hashes.codes.tolist()))
+        if (hashes := attributes.hash_query_values(calls)).min() >= 0:
+            return len(set(hashes.tolist()))
         if not statements.shows_values(texts.at(0)):
             return 0
     n_distinct = len(set(texts.codes.tolist()))

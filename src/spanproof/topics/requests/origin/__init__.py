@@ -31,6 +31,7 @@ from spanproof.calls.reasons import (
 )
 from spanproof.findings import Finding, Harm
 from spanproof.findings.cases import add_cases
+from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.durations import moment, plural
 from spanproof.findings.harm import RARE_CASES, Impact, unite
 from spanproof.findings.spans import SourceLine
@@ -51,7 +52,7 @@ from spanproof.topics.requests.origin.search import (
     find_services_at,
     list_origins,
 )
-from spanproof.topics.requests.wording import name_timeout
+from spanproof.topics.requests.wording import name_errors, name_timeout
 from spanproof.vocabulary.thresholds import Thresholds
 
 _MESSAGE_MAX: Final = 120
@@ -241,7 +242,7 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
             {
                 "caller": one.failure.service,
                 "operation": one.failure.operation,
-                "message": one.failure.message[:1000],
+                "message": hide_credentials(one.failure.message)[:1000],
                 "spans": one.n_spans,
             }
             for one in cause[:_GROUPS_MAX]
@@ -273,7 +274,8 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
             name_timeout(one.failure.service, one.failure.operation, callee)
             for one in cause
             if impact.harm is Harm.HYGIENE and TIMEOUT.search(one.failure.message[:1000])
-        ),
+        )
+        | {name_errors(*one.failure[:2]) for one in cause},
         place=f"calls to {callee}" if callee else callers[0],
         calls=tuple((caller, callee) for caller in callers if callee),
     )
@@ -304,7 +306,7 @@ def _identify(failure: Failure) -> str:
 
 def _summarise(cause: list[Origin]) -> str:
     """The message, if there is one and it is short; else the reasons in the order they came."""
-    message = cause[0].failure.message
+    message = hide_credentials(cause[0].failure.message)
     reasons = [*dict.fromkeys(one.failure.reason for one in cause)]
     if reasons[0] and (len(message) > _MESSAGE_MAX // 2 or len(reasons) > 1):
         return ", then ".join(reasons)

@@ -224,7 +224,7 @@ def _name_queue(requests: Requests, span: Operation, measures: Facts) -> Descrip
     chosen = requests.duration[children] > requests.duration[row] - measures["wait_ns"] // 2
     if (children := children[chosen & (requests.end[children] <= requests.end[row])]).size == 1:
         facts["waits_in"] = Operation(requests, children[0]).title
-    facts["side"] = "inside"
+    facts["side"], held_up = "inside", span
     if requests.kind[row] == SpanKind.CLIENT:
         answer = int(requests.answer[row])
         is_short = (
@@ -233,6 +233,7 @@ def _name_queue(requests: Requests, span: Operation, measures: Facts) -> Descrip
         )
         facts["side"] = "caller" if is_short else "callee" if answer >= 0 else "unknown"
         facts["callee"] = Operation(requests, answer).service if answer >= 0 else ""
+        held_up = Operation(requests, answer) if answer >= 0 else span
     kind = str(_kinds(requests, np.array([row], np.int32))[0])
     inner = (
         Operation(requests, child).in_route
@@ -243,7 +244,7 @@ def _name_queue(requests: Requests, span: Operation, measures: Facts) -> Descrip
         facts,
         key,
         (*span.released, kind),
-        operations=frozenset({span.in_service, span.in_route, *inner}),
+        operations=frozenset({span.in_service, span.in_route, held_up.in_request, *inner}),
     )
 
 

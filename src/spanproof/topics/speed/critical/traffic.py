@@ -23,7 +23,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
-from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.attributes import CallAttributes, drop_users
 from spanproof.calls.labels import Labels
 from spanproof.calls.trees import Calls
 from spanproof.recording import Recording
@@ -230,7 +230,9 @@ class _Roles:
         def number_host(url: str) -> int:
             return self._number(match[1]) + 1 if (match := _HOST.match(url)) else 0
 
-        peer = attributes.texts(CALLEE).take(rows).evaluate(lambda name: self._number(name) + 1)
+        peer = drop_users(attributes.texts(CALLEE).take(rows)).evaluate(
+            lambda name: self._number(name) + 1
+        )
         peer[peer == 0] = attributes.url.take(rows[peer == 0]).evaluate(number_host)
         return peer - 1
 

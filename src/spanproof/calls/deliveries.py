@@ -1,0 +1,138 @@
+"""Deliveries: the spans in which a service works on one message, job or activity.
+
+    PRODUCER send        ━
+    ├ CONSUMER process      ━━━✗               two deliveries of one message
+    └ CONSUMER process            ━━━━
+
+A *message* is its destination, its id or offset, and the span that scheduled it, as far as those
+are known. Spans that receive or settle, that handle a batch, or that take no time do not count.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.calls.requests import Requests, find_tops
+from spanproof.table.grouping import mask_of, rows_where
+from spanproof.table.hashes import hash_columns
+from spanproof.table.texts import Texts
+from spanproof.vocabulary import calls as names
+from spanproof.vocabulary.habits import REPLAYED
+from spanproof.vocabulary.otlp import SpanKind
+
+_INSTANT_NS: Final = 100_000
+_OTHER_STEPS: Final = ("receive", "poll", "settle", "ack", "nack", "commit")
+_WRAP_CALLBACKS: Final = "pika"  # the libraries whose `receive` span includes the handler
+_JOB_ID: Final = r"(?i)(?:job|task|message)[._]?id$"  # in a key, such as bullmq.job.id
+_FAILURE: Final = r"(?i)exception|fail"  # in the name of an event
+
+
+def find_deliveries(requests: Requests) -> Int32:
+    """Their rows. Some of them may turn out to name no message."""
+    attributes, is_consumer = requests.attributes, requests.of_kind(SpanKind.CONSUMER)
+    rows = rows_where((is_consumer | (requests.scheduler >= 0)) & requests.ordinary)
+    if not rows.size:
+        return rows
+    step = attributes.texts(names.MESSAGING_STEP).take(rows)
+    chosen = ~step.matches(lambda text: text.lower() in _OTHER_STEPS)
+    chosen |= attributes.library.take(rows).matches(lambda name: _WRAP_CALLBACKS in name)
+    chosen &= attributes.counts(names.MESSAGE_COUNT)[rows] <= 1
+    chosen &= (requests.duration[rows] > _INSTANT_NS) | attributes.failed[rows]
+    rows = rows[chosen & ~attributes.name.take(rows).matches(REPLAYED.search)]
+    # A second span for the same delivery lies inside the first.
+    above, own = requests.parent[rows], _hash_ids(requests, rows)
+    is_inner = mask_of(rows, len(requests) + 1)[above] & is_consumer[above]
+    is_inner &= (requests.process[above] == requests.process[rows]) & (
+        requests.start[rows] < requests.end[above]
+    )
+    is_inner[is_inner] = own[is_inner] == _hash_ids(requests, above[is_inner])
+    return rows[~is_inner]
+
+
+def read_groups(requests: Requests, rows: Int32) -> Texts:
+    """For these rows: the consumer group or subscription."""
+    return requests.attributes.texts(names.CONSUMER_GROUP).take(rows)
+
+
+def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str, np.ndarray]:
+    """Columns for all deliveries. `linked` has the spans of other parts that links name too.
+
+    own_id      a hash of the destination and the id or offset, or −1
+    message     the same with the scheduler, or −1 if neither an id nor the scheduler is known
+    job         the same, but equal for a retry that is sent as a new message
+    failed      whether the span or one of its request fails, or has an event that says so
+    scheduler   the position of that span, or −1; `sent_from` and `sent_until` are its times, and
+                `sender` is its service
+    is_delayed  whether the message is known to wait for a given time
+    """
+    rows, linked = requests.remember(find_deliveries), linked or requests
+    attributes, scheduler = requests.attributes, linked.scheduler[rows]
+    own, failed = _hash_ids(requests, rows), _find_failed(requests)[rows]
+    is_batch = linked.attributes.counts(names.MESSAGE_COUNT)[scheduler] > 1
+    position = np.where(scheduler >= 0, linked.positions[scheduler], -1)
+    is_known = (own >= 0) | ((scheduler >= 0) & ~is_batch)
+    message = np.where(is_known, hash_columns(own, position), -1)
+    first = _find_first_tries(requests, rows, failed)
+    return {
+        "own_id": own,
+        "message": message,
+        "job": np.where((own >= 0) | ~is_known, own, message[first]),
+        "failed": failed,
+        "scheduler": position,
+        "sent_from": linked.start[scheduler],
+        "sent_until": linked.end[scheduler],
+        "sender": linked.hashes.of_services(scheduler),
+        "is_delayed": attributes.has(names.DELAYED)[rows],
+    }
+
+
+def describe_senders(requests: Requests) -> dict[str, np.ndarray]:
+    """For the PRODUCER spans that name their message: its id, and the columns of a scheduler."""
+    rows = rows_where(requests.of_kind(SpanKind.PRODUCER))
+    own = _hash_ids(requests, rows)
+    rows = rows[own >= 0]
+    return {
+        "own_id": own[own >= 0],
+        "scheduler": requests.positions[rows],
+        "sent_from": requests.start[rows],
+        "sent_until": requests.end[rows],
+        "sender": requests.hashes.of_services(rows),
+    }
+
+
+def _hash_ids(requests: Requests, rows: Int32) -> Int64:
+    """Of the destination with the id, or with the partition and offset; else −1."""
+    attributes, of_texts = requests.attributes, requests.hashes.of_texts
+    own, partition, offset = map(of_texts, attributes.read_message_names(rows))
+    job = of_texts(attributes.identifiers(attributes.find_keys(re.compile(_JOB_ID).search), rows))
+    has_offset = (partition >= 0) & (offset >= 0)
+    way = np.select([has_offset, own >= 0, job >= 0], [1, 2, 3])
+    value = np.choose(way, [way, hash_columns(partition, offset), own, job])
+    destination = of_texts(attributes.destination.take(rows))
+    return np.where(way > 0, hash_columns(way, value, destination), -1)
+
+
+def _find_failed(requests: Requests) -> Mask:
+    """By entry. A job queue may catch the error, and leave the status unset."""
+    table, attributes = requests.identity.table, requests.attributes
+    events = Texts(*table.codes("events", "name")).matches(re.compile(_FAILURE).search)
+    failed = attributes.failed | attributes.has(names.RETRY_REASON)
+    failed[table.numbers("events", "parent_id")[events]] = True
+    failed[requests.entry[failed]] = True
+    inner = rows_where(failed & requests.of_kind(SpanKind.CONSUMER) & (requests.parent >= 0))
+    failed[requests.parent[inner]] |= requests.of_kind(SpanKind.CONSUMER)[requests.parent[inner]]
+    return failed
+
+
+def _find_first_tries(requests: Requests, rows: Int32, failed: Mask) -> Int32:
+    """By place: that of the failed delivery of the same name which sent it, and so on upwards."""
+    place, name = np.full(len(requests) + 1, -1, np.int32), requests.masked_name.codes[rows]
+    place[rows] = np.arange(rows.size)
+    parent = requests.parent[rows]
+    is_sent = (parent >= 0) & (parent == requests.scheduler[rows])
+    before = np.where(is_sent, place[requests.entry[parent]], np.int32(-1))
+    return find_tops(np.where(failed[before] & (name[before] == name), before, np.int32(-1)))[0]

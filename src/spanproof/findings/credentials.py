@@ -1,0 +1,133 @@
+"""What looks like a credential in a span, and text with those hidden. Patterns take linear time.
+
+Sources: OpenTelemetry's semantic conventions for `url.full`; RFC 6750, sections 2.1 and 2.3.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any, Final, NamedTuple
+
+from spanproof.vocabulary.calls import PEER
+
+HIDDEN: Final = "REDACTED"  # as the semantic conventions write it
+_TOKEN_MIN: Final = 8  # characters
+_HEADER: Final = (
+    r"(?i)(?:^|\.)(?:headers?|metadata)\.(?:(?:proxy.)?authorization|(?:set.)?cookie"
+    r"|(?:x.)?(?:\w+[-_])?(?:api.?key|(?:auth|access|private|security|vault).token))$"
+)
+_LOGIN_NAMES: Final = r"passw(?:or)?d|pwd"
+_KEY_NAMES: Final = (
+    r"(?:(?:access|refresh|id|o?auth|api|private|session|bearer|x-amz-security)[_-]?)?token"
+    r"|(?:x-)?(?:api|access|secret|private|subscription|account|sharedaccess)[_-]?key"
+    r"|(?:(?:client|api|app)[_-]?)?secret|x-(?:amz|goog)-signature"
+)
+_CHARACTER: Final = r"""[^\s&;#"'<>\\]"""
+_USER: Final = r"[^\s/@:]{0,200}+:(?!//)"
+_AFTER_USER: Final = r"(?P<value>[^\s/@?#]++(?:@[^\s/@?#]++(?=@))*+)@(?=[\w\[])"
+
+
+class _Shape(NamedTuple):
+    """`pattern` has the group `value`, and the group `name` unless the shape has a name."""
+
+    stems: tuple[str, ...]  # in lower case; a text that matches has one
+    pattern: str
+    name: str = ""
+
+
+_SHAPES: Final = (
+    _Shape(("@",), f"://{_USER}{_AFTER_USER}", "the password"),
+    _Shape(
+        ("passw", "pwd"), rf"(?i)(?<![^?&;#\s-])(?P<name>{_LOGIN_NAMES})=(?P<value>{_CHARACTER}++)"
+    ),
+    _Shape(
+        ("token=", "key=", "secret=", "signature="),
+        rf"(?i)(?:(?<![^?&;#])|(?<=--))(?P<name>{_KEY_NAMES})=(?P<value>{_CHARACTER}{{{_TOKEN_MIN},}}+)",
+    ),
+    _Shape(("key=",), r"(?<![^?&])(?P<name>key)=(?P<value>AIza[\w-]{30,}+)"),  # Google's API keys
+    _Shape(("/bot",), r"/bot(?P<value>\d{6,}+(?::|%3A)[\w-]{30,}+)", "the bot's token"),  # Telegram
+)
+_IN_MESSAGES: Final = _Shape(
+    ("bearer ", "basic "),
+    r"\b(?:Bearer|Basic) (?=[a-zA-Z.-]*+[\d=_])(?P<value>[\w.~+/-]{16,}+=*+)",
+    "a header",
+)
+STEMS: Final = tuple(dict.fromkeys(stem.encode() for shape in _SHAPES for stem in shape.stems))
+"""In lower case. `name_credential` finds nothing in a text without any of these."""
+
+_NOT_SHOWN: Final = (
+    r"(?is)(?:\w+ )?(?:.*(?:redacted|masked|filtered|hidden|scrubbed|removed).*|(?:[*x?.…]|%2A)*+"
+    r"|[\[<{].*[]>}]|%5B.*%5D|(?:\$\d++|[:@][a-z]\w*+)[,)]?"
+    r"|(?:%s|%\(\w+\)s|\?)[,)]?)"  # also SQL's placeholders
+)
+_MAY_HAVE: Final = re.compile(r"[=@]|Bearer |Basic |/bot")
+_HOSTS: Final = (*PEER, "http.host")  # some instrumentations leave a URL's user in them
+_DEPTH_MAX: Final = 64
+
+
+def is_secret_header(key: str) -> bool:
+    """Whether this attribute records a header whose whole value is a credential."""
+    return bool(re.search(_HEADER, key))
+
+
+def is_shown(value: str) -> bool:
+    """Whether a value is there, and not a mark for one that was left out."""
+    return not re.fullmatch(_NOT_SHOWN, value)
+
+
+def is_secret_key(key: str) -> bool:
+    """Whether this attribute's whole value is a credential, to judge by its key."""
+    name = key.rpartition(".")[2]
+    is_named = re.fullmatch(f"(?i){_LOGIN_NAMES}|{_KEY_NAMES}|authorization", name)
+    return is_secret_header(key) or (bool(is_named) and not key.startswith("spanproof."))
+
+
+def may_be_secret(key: str) -> bool:
+    """Whether `hide_value` may hide more than `hide_credentials` under this key."""
+    return key in _HOSTS or is_secret_key(key)
+
+
+def name_credential(key: str, text: str) -> str:
+    """The parameter of this attribute's URL or address that has one, "the password", or ""."""
+    found = _find(_SHAPES, f"://{text}" if key in _HOSTS else text)
+    return next((name for name, _match in found), "")
+
+
+def hide_value(key: str, text: str) -> str:
+    """The value of an attribute, as it may be shown."""
+    is_short_token = len(text) < _TOKEN_MIN and not re.search(f"(?i){_LOGIN_NAMES}", key)
+    if text and not is_short_token and is_secret_key(key):
+        return HIDDEN
+    return hide_credentials(f"://{text}")[3:] if key in _HOSTS else hide_credentials(text)
+
+
+def hide_credentials(text: str) -> str:
+    """Call it before a text is cut, since a part of a credential may not look like one."""
+    if not _MAY_HAVE.search(text):
+        return text
+    matches = [match for _name, match in _find((*_SHAPES, _IN_MESSAGES), text)]
+    pieces, at = [], 0
+    for start, end in sorted(match.span("value") for match in matches):
+        pieces += [text[at:start], HIDDEN] * (start >= at)
+        at = max(at, end)
+    return "".join(pieces) + text[at:]
+
+
+def hide_in_data(value: Any, depth: int = 0) -> Any:
+    """Plain data with the credentials in its texts hidden. Values of other types stay."""
+    if type(value) is str:
+        return hide_credentials(value)
+    if depth < _DEPTH_MAX and type(value) is dict:
+        return {key: hide_in_data(own, depth + 1) for key, own in value.items()}
+    if depth < _DEPTH_MAX and type(value) in (list, tuple):
+        return type(value)(hide_in_data(own, depth + 1) for own in value)
+    return value
+
+
+def _find(shapes: tuple[_Shape, ...], text: str) -> Iterator[tuple[str, re.Match[str]]]:
+    lower = text.lower()
+    for stems, pattern, name in shapes:
+        for match in re.finditer(pattern, text) if any(map(lower.__contains__, stems)) else ():
+            if is_shown(match["value"]):
+                yield name or match["name"], match

@@ -1,0 +1,121 @@
+"""Blocked servers: while one request runs, its process serves no other.
+
+    POST /login     ━━━━━━━━━━━━━━━━━━            nothing else starts or ends meanwhile
+    GET /books    ━━━━················━━
+    GET /health          ·············━━          waits before its SERVER span
+
+The probe of `spanproof dev` sees a blocked event loop, and the function that blocks it. Other
+spans only show that the process serves one request at a time (holds.py).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from functools import reduce
+from typing import Final
+
+from spanproof.calls.operation import Operation
+from spanproof.findings import Finding
+from spanproof.findings.durations import plural, roughly
+from spanproof.findings.spans import SourceLine
+from spanproof.recording import Recording
+from spanproof.rules.searches import Across, Rule
+from spanproof.rules.tallies import Example, Tally, Total, number_operations, tally
+from spanproof.topics.requests.blocked_server.holds import HOLDS, TIME, search_holds
+from spanproof.topics.requests.codes import CODES
+from spanproof.topics.requests.wording import advise, name_place
+from spanproof.vocabulary.thresholds import MS, Thresholds
+
+_NAMED_MAX: Final = 3
+_OFF_THE_LOOP: Final = {
+    "python": "await asyncio.to_thread(…)",
+    "nodejs": "the function's asynchronous form, or a worker thread",
+}
+
+
+def tally_probed(part: Recording) -> Tally:
+    """By service and route. A case is a time that the loop did not turn; its cost, that time."""
+    requests = part.requests
+    blocks = requests.attributes.find_blocked_loops()
+    rows = requests.entry[blocks.spans]
+
+    def describe(case: int) -> Example:
+        request, path = Operation(requests, rows[case]), blocks.file.at(case)
+        facts = {
+            "how": "probe",
+            "service": request.service,
+            "operation": request.request,
+            "function": blocks.function.at(case),
+            "held_ns": int(blocks.ms[case]) * MS,
+        }
+        source = SourceLine(path, int(blocks.line[case])) if path else None
+        key, operations = (request.service, request.request), frozenset({request.in_request})
+        return Example(key, [request.row], facts, source=source, operations=operations)
+
+    if not rows.size:
+        return {}
+    keys, sizes = (number_operations(requests, rows),), (blocks.ms, blocks.line)
+    return tally(requests, rows, keys, describe, sizes=sizes, cost_ns=blocks.ms * MS)
+
+
+def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
+    """A finding for each route that blocks. What the probe saw says more than what is inferred."""
+    routes: dict[tuple[str, ...], list[Total]] = {}
+    for total in (*found["probed"].values(), *found["held"].values()):
+        routes.setdefault(total.worst.key[:2], []).append(total)
+    for key, totals in routes.items():
+        is_probed = totals[0].worst.facts["how"] == "probe"
+        whole = totals[0] if is_probed else reduce(Total.plus, totals)
+        operations = frozenset().union(*(one.worst.operations for one in totals))
+        whole = whole._replace(worst=whole.worst._replace(key=key, operations=operations))
+        victims = [one.worst.facts["victim"] for one in totals[is_probed:]]
+        yield _describe_probed(whole) if is_probed else _describe_held(whole, victims)
+
+
+def _describe_probed(total: Total) -> Finding:
+    facts, n = total.worst.facts, total.n_cases
+    message = (
+        f"{name_place(total)} blocks the event loop for {'up to ' * (n > 1)}"
+        f"{roughly(facts['held_ns'])}, in {facts['function'] or 'its own code'}"
+        f"{f' (seen {n:,} times)' * (n > 1)}"
+    )
+    advice = f"run {facts['function'] or 'that code'} in a thread: {_OFF_THE_LOOP['python']}"
+    return total.finding(
+        CODES,
+        "pattern.blocked_server",
+        message,
+        {"holds": n, "servers": 1},
+        details=("No other request of that process makes progress meanwhile.",),
+        advice=advice,
+        is_of_worst_case=True,
+    )
+
+
+def _describe_held(total: Total, victims: list[str]) -> Finding:
+    facts, routes = total.worst.facts, [*dict.fromkeys(victims)]
+    message = (
+        f"{facts['service'] or 'a server'} serves 1 at a time while {facts['operation']} runs: "
+        f"{plural(total.n_spans, 'call')} wait for it, and lose {roughly(total.cost_ns)} in all"
+    )
+    named = ", ".join(routes[:_NAMED_MAX]) + ", …" * (len(routes) > _NAMED_MAX)
+    detail = (
+        f"{total.n_cases:,} such requests hold up the process, for up to "
+        f"{roughly(facts['held_ns'])}. Those that wait belong to {named}."
+    )
+    advice = advise("move the blocking work off the event loop", _OFF_THE_LOOP, total)
+    total = total._replace(worst=total.worst._replace(roles=("blocks", "waits")))
+    return total.finding(
+        CODES,
+        "pattern.blocked_server",
+        message,
+        {"holds": total.n_cases, "waiting": total.n_spans, "servers": 1},
+        details=(detail,),
+        advice=f"{advice}; if there is no event loop, add workers, or let the caller open more connections",
+    )
+
+
+RULE: Final = Rule(
+    {"probed": tally_probed, "held": Across("blocked servers", search_holds)},
+    list_blockers,
+    (TIME, HOLDS),
+)

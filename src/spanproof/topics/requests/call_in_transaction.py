@@ -1,0 +1,172 @@
+"""Calls in transactions: a request waits for another service while its transaction is open.
+
+    POST /invoices   ━━━━━━━━━━━━━━━━━━━━━━
+      BEGIN           ━
+      UPDATE           ━━
+      POST mail          ━━━━━━━━━━━━━━━━
+      COMMIT                             ━━
+
+SQLite holds nothing before the first write, so there only later calls count.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Int32, Mask
+from spanproof.calls import statements
+from spanproof.calls.gen_ai import GenAi
+from spanproof.calls.keys import Keys
+from spanproof.calls.operation import Operation
+from spanproof.calls.outgoing import find_calls
+from spanproof.calls.requests import Requests
+from spanproof.findings import Finding
+from spanproof.findings.durations import roughly
+from spanproof.recording import Recording
+from spanproof.rules.searches import Rule, describe_each
+from spanproof.rules.shares import Key, count_calls, keep_usual
+from spanproof.rules.tallies import (
+    Example,
+    Tally,
+    Total,
+    describe_outgoing,
+    number_operations,
+    tally,
+)
+from spanproof.table.grouping import Groups, mask_of, rows_where
+from spanproof.topics.requests.codes import CODES
+from spanproof.topics.requests.wording import describe_cost, name_place
+from spanproof.vocabulary.otlp import SpanKind
+from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
+
+TIME: Final = Threshold("transaction-call-ms", 100.0, "median duration of a call in a transaction")
+
+# The names that begin with "sql." are those of otelsql, for Go.
+_BEGIN: Final = (
+    r"(?i)\W*(?:(?:BEGIN|START TRANSACTION)\b(?!.*\b(?:END|BATCH)\b)|sql\.conn\.begin_tx$)"
+)
+_END: Final = r"(?i)\W*(?:sql\.tx\.)?(?:COMMIT|ROLLBACK)\b(?!.*\bTO\b)"
+_WORDS_MAX: Final = 200  # characters at the start of a statement that are looked at
+
+
+class _Enclosed(NamedTuple):
+    """Remote calls, each with the spans that begin and end its transaction."""
+
+    calls: Int32
+    keys: Keys
+    begins: Int32
+    ends: Int32
+
+
+def tally_enclosed(part: Recording) -> Tally:
+    """By service, key and route. A case is a call; its cost, its duration."""
+    requests = part.requests
+    is_slow = requests.duration >= part.thresholds[TIME] * MS
+    slow = rows_where(is_slow & requests.of_kind(SpanKind.CLIENT) & (requests.local_parent >= 0))
+    if not (slow := slow[_are_remote(requests, slow)]).size:
+        return {}
+    if not (found := _find_enclosed(requests, slow)):
+        return {}
+    calls, begins, ends = (one[is_slow[found.calls]] for one in (found.calls, *found[2:]))
+
+    def describe(case: int) -> Example:
+        call, begin = Operation(requests, calls[case]), Operation(requests, begins[case])
+        facts: dict[str, object] = {
+            "call_ns": int(requests.duration[call.row]),
+            "transaction_ns": int(requests.end[ends[case]] - requests.start[begin.row]),
+        }
+        if source := requests.attributes.read_source(begin.row):
+            facts["begins_at"] = str(source)
+        example = describe_outgoing(call, [begin.row, call.row, ends[case]], facts)
+        return example._replace(culprit=2, roles=("", "begins", "remote call", "ends"))
+
+    keys, time = (number_operations(requests, calls),), requests.duration[calls]
+    return tally(requests, calls, keys, describe, sizes=(time,), cost_ns=time)
+
+
+def _are_remote(requests: Requests, rows: Int32) -> Mask:
+    """Calls of HTTP, RPC and models. A database may be called by HTTP too."""
+    attributes = requests.attributes
+    if not rows.size:
+        return np.zeros(0, np.bool_)
+    asks = attributes.method.present | attributes.rpc_method.present | GenAi(attributes).present
+    return asks[rows] & ~attributes.is_database[rows]
+
+
+def _find_control(requests: Requests, rows: Int32) -> tuple[Mask, Mask]:
+    """Of these calls: (those that begin a transaction, those that end one)."""
+    attributes = requests.attributes
+    text = attributes.statement.take(rows).otherwise(attributes.db_operation.take(rows))
+    name = attributes.name.take(rows).only(~text.present & ~attributes.method.present[rows])
+    role = sum(one.evaluate(_read_role) for one in (text, name)) * ~attributes.failed[rows]
+    return role == 1, role == 2
+
+
+def _read_role(text: str) -> int:
+    return 1 if re.match(_BEGIN, text[:_WORDS_MAX]) else 2 * bool(re.match(_END, text[:_WORDS_MAX]))
+
+
+def _find_enclosed(requests: Requests, near: Int32) -> _Enclosed | None:
+    """In the requests of these spans; None if those have no transaction."""
+    beside = mask_of(requests.entry[near], len(requests))[requests.entry]
+    near = rows_where(beside & requests.is_call)
+    if not (near := near[_find_control(requests, near)[0]]).size:
+        return None
+    calls, keys = find_calls(requests, near)
+    in_request = requests.by_start(Groups.by(calls, requests.entry[calls]))
+    rows, attributes = in_request.rows, requests.attributes
+    begins, ends = _find_control(requests, rows)
+    control, remote = rows_where(begins | ends), rows_where(_are_remote(requests, rows))
+    at = np.searchsorted(control, remote)
+    is_inner = (at > 0) & (at < control.size)
+    remote, before, after = remote[is_inner], control[at[is_inner] - 1], control[at[is_inner]]
+    chosen = begins[before] & ends[after] & (in_request.number[before] == in_request.number[after])
+    chosen &= requests.end[rows[remote]] <= requests.start[rows[after]] + MS
+    is_lazy = attributes.db_system.take(rows[before]).matches("sqlite".__eq__)
+    if (chosen & is_lazy).any():
+        n_writes = np.cumsum(attributes.statement.take(rows).matches(statements.is_write))
+        chosen &= ~is_lazy | (n_writes[remote] > n_writes[before])
+    found, before, after = (rows[places[chosen]] for places in (remote, before, after))
+    return _Enclosed(found, keys.take(np.searchsorted(calls, found)), before, after)
+
+
+def _count_enclosed(part: Recording, _wanted: frozenset[Key]) -> Counter[Key]:
+    calls = rows_where(part.requests.of_kind(SpanKind.CLIENT))
+    found = _find_enclosed(part.requests, calls[_are_remote(part.requests, calls)])
+    return count_calls(part.requests, found.calls, found.keys) if found else Counter()
+
+
+def _is_usual(n_slow: int, n_all: int, _limits: Thresholds) -> bool:
+    return 2 * n_slow >= n_all
+
+
+def _describe(total: Total) -> Finding:
+    facts, n = total.worst.facts, total.n_cases
+    message = (
+        f"{name_place(total)} keeps a transaction open while it waits {'up to ' * (n > 1)}"
+        f"{roughly(facts['call_ns'])} for {facts['call']}{describe_cost(total, 'call') * (n > 1)}"
+    )
+    begins = f" begins at {facts['begins_at']} and" if "begins_at" in facts else ""
+    detail = (
+        f"The transaction{begins} holds its connection and its locks for "
+        f"{roughly(facts['transaction_ns'])}."
+    )
+    return total.finding(
+        CODES,
+        "pattern.call_in_transaction",
+        message,
+        {"calls": n},
+        details=(detail,),
+        is_of_worst_case=True,
+    )
+
+
+RULE: Final = Rule(
+    {"calls": keep_usual("calls in transactions", tally_enclosed, _count_enclosed, _is_usual)},
+    describe_each(_describe),
+    (TIME,),
+)

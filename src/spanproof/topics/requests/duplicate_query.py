@@ -1,0 +1,182 @@
+"""Duplicate queries: a request runs one SELECT with the same values again and again.
+
+    GET /page              ━━━━━━━━━━━━━━━━━━━━
+      SELECT site, id = 1   ━━    ━━      ━━
+
+A write or a commit in between may change the result, so the count begins anew after it. Values are
+known if the statement has them, if its parameters were recorded, or from the probe's hash.
+Queries at once may go to as many shards, unless their host, port and database are recorded.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.calls import statements
+from spanproof.calls.operation import Operation
+from spanproof.calls.outgoing import find_calls
+from spanproof.calls.requests import Requests
+from spanproof.findings import Finding, Harm
+from spanproof.findings.harm import RARE_CASES, Impact
+from spanproof.recording import Recording
+from spanproof.rules.cases import number_rows
+from spanproof.rules.searches import Rule
+from spanproof.rules.tallies import (
+    Example,
+    Tally,
+    Total,
+    describe_outgoing,
+    find_worst,
+    join_routes,
+    join_series,
+    number_operations,
+    tally,
+)
+from spanproof.table.grouping import Groups, rows_where
+from spanproof.topics.requests.codes import CODES
+from spanproof.topics.requests.n_plus_one.series import POLL
+from spanproof.topics.requests.wording import describe_cost, name_place
+from spanproof.vocabulary.otlp import SpanKind
+from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
+
+QUERIES: Final = Threshold("duplicate-queries", 3, "equal queries in one request", 2)
+MAJOR: Final = Threshold("duplicate-queries-major", 5, "equal queries that are not minor", 2)
+
+_ENDS_SNAPSHOT: Final = r"(?i)\W*(?:COMMIT|ROLLBACK)\b"
+
+
+def tally_duplicates(part: Recording) -> Tally:
+    """By service, key and route. A case is a request; its cost, all runs but each first one."""
+    requests, limits = part.requests, part.thresholds
+    suspects, value = _find_suspects(requests, limits[QUERIES])
+    if not suspects.size:
+        return {}
+    calls, keys = find_calls(requests, suspects)
+    in_request = requests.by_start(Groups.by(calls, requests.entry[calls]))
+    rows, number = in_request.rows, np.full(len(requests), -1, np.int32)
+    number[suspects] = value
+    key = keys.number[np.searchsorted(calls, rows)]
+    n_writes, places = (
+        np.cumsum(_may_write(requests, rows).astype(np.int32)),
+        rows_where(number[rows] >= 0),
+    )
+    runs = Groups.by(places, number[rows[places]], key[places], n_writes[places])
+    idle = _sum_idle_time(requests, in_request)[runs.rows]
+    n_pauses = runs.sum((runs.position > 0) & (idle - np.roll(idle, 1) >= limits[POLL] * MS))
+    runs = Groups(rows[runs.rows], runs.bounds)
+    is_poll = 2 * n_pauses >= runs.sizes - 1
+    is_one_database = np.min(requests.attributes.identify_databases(runs.first), axis=0) >= 0
+    n_counted = np.where(is_one_database, runs.sizes, requests.cover(runs)[1])
+    runs = runs.keep((n_counted >= limits[QUERIES]) & ~is_poll)
+    if not len(runs):
+        return {}
+    operation = number_operations(requests, runs.first)
+    cases = Groups.by(np.arange(len(runs)), requests.entry[runs.first], operation)
+    longest = find_worst(cases, [runs.sizes, requests.tiebreak[runs.first]])
+    first, cost = runs.first[longest], runs.sum(requests.duration[runs.rows] * (runs.position > 0))
+
+    def describe(case: int) -> Example:
+        own = runs.members(longest[case])
+        lines = map(requests.attributes.read_source, own[: 10 * MAJOR.default].tolist())
+        sources = [str(line) for line in dict.fromkeys(lines) if line]
+        facts = {"queries": int(own.size)} | ({"sources": sources[:4]} if sources[1:] else {})
+        return describe_outgoing(Operation(requests, own[1]), own, facts)._replace(culprit=2)
+
+    return tally(
+        requests,
+        first,
+        (operation[longest],),
+        describe,
+        marked=(first, requests.entry[first]),
+        sizes=(runs.sizes[longest],),
+        n_spans=cases.sum(runs.sizes[cases.rows]),
+        cost_ns=cases.sum(cost[cases.rows]),
+    )
+
+
+def _find_suspects(requests: Requests, n_min: int) -> tuple[Int32, Int32]:
+    """(reads that their request repeats with equal values, a number for each set of equal ones)."""
+    attributes, statement = requests.attributes, requests.attributes.statement
+    rows = rows_where(requests.of_kind(SpanKind.CLIENT) & statement.present & ~attributes.failed)
+    alike = Groups.by(rows, requests.entry[rows], statement.codes[rows])
+    if not (rows := alike.keep(alike.sizes >= n_min).rows).size:
+        return rows, rows
+    values = attributes.hash_query_values(rows)
+    is_known = (values >= 0) | statement.take(rows).only(values < 0).matches(_is_complete)
+    is_known &= statement.take(rows).only(is_known).matches(statements.is_stable_read)
+    rows, values = rows[is_known], values[is_known]
+    if not rows.size:
+        return rows, rows
+    database = attributes.identify_databases(rows)
+    number = number_rows(requests.entry[rows], statement.codes[rows], values, *database)
+    is_repeated = np.bincount(number)[number] >= n_min
+    return rows[is_repeated], number[is_repeated]
+
+
+def _is_complete(statement: str) -> bool:
+    """Whether it shows all its values. Those at the end of a cut statement are not known."""
+    return statements.shows_values(statement) and not statements.may_be_cut(statement)
+
+
+def _may_write(requests: Requests, calls: Int32) -> Mask:
+    attributes = requests.attributes
+    text = attributes.statement.take(calls).otherwise(attributes.db_operation.take(calls))
+    return text.matches(lambda one: statements.is_write(one) or re.match(_ENDS_SNAPSHOT, one))
+
+
+def _sum_idle_time(requests: Requests, calls: Groups) -> Int64:
+    """By place: a running sum of the time in which the request had no open call."""
+    until = np.roll(requests.end[calls.find_leaders(requests.end[calls.rows])], 1)
+    return np.cumsum((requests.start[calls.rows] - until).clip(0) * (calls.position > 0))
+
+
+def _describe(limits: Thresholds, total: Total) -> Finding:
+    facts = total.worst.facts
+    message = (
+        f"{facts['queries']:,} queries with the same values in one request: {name_place(total)} "
+        f"repeats {facts['call']}{describe_cost(total, 'request')}"
+    )
+    harm = Harm.MINOR if facts["queries"] < limits[MAJOR] else None
+    sources = facts.get("sources")
+    return total.finding(
+        CODES,
+        "pattern.duplicate_query",
+        message,
+        {"requests": total.n_cases},
+        details=(f"They are made at {', '.join(sources)}.",) if sources else (),
+        impact=Impact(harm, rare_below=limits[RARE_CASES]),
+        is_of_worst_case=True,
+    )
+
+
+def list_duplicates(found: Mapping[str, Tally], limits: Thresholds) -> Iterator[Finding]:
+    """An ORM may load one object with several statements, which are then repeated equally often."""
+    loads: dict[tuple[object, ...], list[Finding]] = {}
+    for finding in join_routes(found["queries"], partial(_describe, limits)):
+        key = (
+            finding.rows[0],
+            finding.evidence["queries"],
+            finding.source,
+            finding.evidence["requests"],
+        )
+        loads.setdefault(key, []).append(finding)
+    for findings in loads.values():
+        findings.sort(key=lambda finding: finding.identity)
+        lead, *others = findings
+        if others:
+            cost = sum(finding.impact.cost_ns for finding in findings)
+            details = (f"It also repeats {finding.evidence['call']}" for finding in others)
+            series = [one for finding in findings for one in finding.series or [finding]]
+            lead = replace(lead, impact=lead.impact._replace(cost_ns=cost))
+            lead = join_series(lead, series, *details)
+        yield lead
+
+
+RULE: Final = Rule({"queries": tally_duplicates}, list_duplicates, (QUERIES, MAJOR))

@@ -1,0 +1,80 @@
+"""Many attempts: one span makes the same call very often, each time after a failure.
+
+    POST /ask    ━━━━━━━━━━━━━━━━━━━━━━━━━━━━━━
+      POST /chat  ✗ ✗  ✗    ✗ ✗  ✗    ✗ ✗  ✗
+
+Usually several layers retry, and only the innermost makes spans.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from spanproof.calls.keys import may_be_probes
+from spanproof.calls.operation import Operation
+from spanproof.calls.outgoing import LONG_POLL_NS, find_attempts
+from spanproof.findings import Finding
+from spanproof.findings.durations import roughly
+from spanproof.recording import Recording
+from spanproof.rules.searches import Rule, describe_each
+from spanproof.rules.tallies import (
+    Example,
+    Tally,
+    Total,
+    describe_outgoing,
+    number_operations,
+    tally,
+)
+from spanproof.topics.requests.codes import CODES
+from spanproof.topics.requests.wording import name_place
+from spanproof.vocabulary.thresholds import Threshold
+
+ATTEMPTS: Final = Threshold("many-attempts", 20, "attempts of one call under one span", 2)
+
+
+def tally_attempts(part: Recording) -> Tally:
+    """By service, key and route. A case is a run; its cost, the time after the first attempt."""
+    requests, least = part.requests, part.thresholds[ATTEMPTS]
+    if requests.n_children.max(initial=0) < least:
+        return {}
+    runs = find_attempts(requests, after_throttling=True)
+    runs = runs.keep((runs.sizes >= least) & requests.is_call[runs.first])
+    if not len(runs):
+        return {}
+    # Waiting for a server to start, and polling for news, repeat by design.
+    is_brief = runs.median(requests.duration[runs.rows]) < LONG_POLL_NS
+    is_answered = runs.max(requests.attributes.http_status[runs.rows]) > 0
+    runs = runs.keep((is_brief | is_answered) & ~may_be_probes(requests, runs.first))
+    first, last = runs.first, runs.last
+
+    def describe(case: int) -> Example:
+        facts = {
+            "attempts": int(runs.sizes[case]),
+            "run_ns": int(requests.end[last[case]] - requests.start[first[case]]),
+        }
+        return describe_outgoing(Operation(requests, first[case]), runs.members(case), facts)
+
+    return tally(
+        requests,
+        first,
+        (number_operations(requests, first),),
+        describe,
+        marked=(first, last),
+        sizes=(runs.sizes,),
+        n_spans=runs.sizes,
+        cost_ns=requests.end[last] - requests.end[first],
+    )
+
+
+def _describe(total: Total) -> Finding:
+    facts, n = total.worst.facts, total.n_cases
+    message = (
+        f"{facts['attempts']:,} attempts for one call: {name_place(total)} tries {facts['call']} "
+        f"for {roughly(facts['run_ns'])}{f' (seen {n:,} times)' * (n > 1)}"
+    )
+    return total.finding(
+        CODES, "pattern.many_attempts", message, {"runs": n}, is_of_worst_case=True
+    )
+
+
+RULE: Final = Rule({"runs": tally_attempts}, describe_each(_describe), (ATTEMPTS,))

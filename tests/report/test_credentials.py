@@ -1,0 +1,139 @@
+"""Credentials are found by their names, and no report, page or webhook shows their values."""
+
+import json
+import time
+
+import pytest
+from tests.support.field_worlds import CLIENT, SERVER, T0, host
+from tests.support.request_worlds import Script
+from tests.support.server import running_server
+from tests.support.web import serving
+
+from spanproof import cli
+from spanproof.findings.credentials import hide_credentials, hide_value
+
+SECRET = "made0up1value2abcdef"
+WEB, MAPS = host("web"), host("maps")
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "name"),
+    [
+        ("url.full", f"https://a:{SECRET}@maps/x", "the password"),
+        ("url.full", f"redis://:{SECRET}@cache", "the password"),
+        ("server.address", f"a:{SECRET}@maps", "the password"),
+        ("url.query", f"a=1&access_token={SECRET}", "access_token"),
+        ("http.target", f"/x?apiKey={SECRET}#top", "apiKey"),
+        ("http.url", f"https://maps/x?key=AIza{SECRET * 2}", "key"),
+        ("url.path", f"/bot1234567:{SECRET * 2}/send", "the bot's token"),
+        ("db.connection_string", f"Server=db;Password={SECRET};", "Password"),
+        ("http.request.header.authorization", [f"Bearer {SECRET}"], "header"),
+        ("http.response.header.set_cookie", f"id={SECRET}", "header"),
+        ("http.request.header.x-api-key", [SECRET], "header"),
+        ("url.full", "https://REDACTED:REDACTED@maps/x?token=REDACTED", None),
+        ("url.full", "https://a:***@maps/x?token=%5BFiltered%5D&api_key=********", None),
+        ("url.full", "https://maps:8080/users/ann@example.com?to=bob@example.com", None),
+        ("url.full", "https://maps/x?page_token=0123456789&key=0123456789&token=short", None),
+        ("http.request.header.authorization", ["[REDACTED]"], None),
+        ("http.request.header.accept", ["application/json"], None),
+    ],
+)
+def test_a_credential_is_named_and_hidden(key, value, name):
+    world = Script()
+    world.add(WEB, "GET", CLIENT, 0, 5, None, {key: value})
+    assert [one.evidence["name"] for one in world.findings("convention")] == [name] * bool(name)
+    assert SECRET not in hide_value(key, json.dumps(value) if type(value) is list else value)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "UPDATE users SET password=%s, token=$1 WHERE pwd=:pwd AND password=?",
+        "nginx:1.25@sha256:0123456789abcdef by ann@example.com at http://db:5432…",
+        "Basic authentication_is_required, Bearer tokens-are-accepted-too",
+    ],
+)
+def test_other_text_stays(text):
+    assert hide_credentials(text.replace("_is_", "-is-")) == text.replace("_is_", "-is-")
+
+
+@pytest.mark.parametrize("unit", ["://a:", "://a:b@", "?token=", "Bearer ", "password=", "a:…"])
+def test_a_long_text_takes_no_quadratic_time(unit):
+    assert hide_credentials(unit * 50_000 + "…@")
+
+
+def make_world(first=0, slowness=1):
+    """Failing calls in a loop, with the secret wherever instrumentations put one."""
+    world, url = Script(first), f"https://ann:{SECRET}@maps/route?access_token={SECRET}"
+    asked = {"http.request.method": "GET", "url.full": url, "server.address": f"ann:{SECRET}@maps"}
+    served = {"http.request.header.cookie": [f"id={SECRET}{slowness}"], "user.password": SECRET}
+    for at in range(first, first + 30_000, 1000):
+        request = world.add(WEB, "GET /", SERVER, at, 100 * slowness, None, served)
+        error = f"{'failed ' * (at // 1000 % 16)}for {url} with Authorization: Bearer {SECRET}"
+        for nth in range(6):
+            events = ({"exception.message": error, "exception.stacktrace": f"Error: {error}"},)
+            more = {"error": error, "exceptions": events}
+            world.add(WEB, f"fetch {url}", CLIENT, at + 9 * nth, 8, request, asked, **more)
+        world.add(
+            WEB, "query", CLIENT, at + 60, 9, request, {"server.address": asked["server.address"]}
+        )
+    return world
+
+
+def encode(world):
+    return b"".join(span.encoded() for span in world.spans)
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        *(
+            f"check a.pb --all --format {one}"
+            for one in ("text", "json", "html", "markdown", "sarif", "junit")
+        ),
+        *(
+            f"{one} a.pb --format {form}"
+            for one in ("critical-path", "info")
+            for form in ("text", "json")
+        ),
+        *(f"why a.pb b.pb --format {one}" for one in ("text", "json", "html")),
+        "show a.pb TRACE",
+        "draw a.pb --trace TRACE --format svg",
+        "why a.pb b.pb --json --by user.password",
+        "check a.pb -q --write-baseline out",
+        "draw a.pb --trace TRACE",
+    ],
+)
+def test_no_command_shows_a_credential(words, tmp_path, monkeypatch, capfd):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "a.pb").write_bytes(encode(world := make_world()))
+    (tmp_path / "b.pb").write_bytes(encode(make_world(60_000, 3)))
+    cli.main(words.replace("TRACE", world.spans[0].trace.hex()).split())
+    out, errors = capfd.readouterr()
+    written = out + errors + "".join(file.read_text() for file in tmp_path.glob("out"))
+    assert len(written) > 100, written
+    assert SECRET[:6] not in written
+
+
+def test_convert_keeps_the_data(tmp_path, capfd):
+    (tmp_path / "a.pb").write_bytes(encode(make_world()))
+    cli.main(["convert", str(tmp_path / "a.pb"), "-", "--format", "otlp-jsonl"])
+    assert f"access_token={SECRET}" in capfd.readouterr().out
+
+
+@pytest.mark.thorough
+def test_a_server_shows_no_credential_but_stores_it(tmp_path):
+    world = make_world((time.time_ns() - T0) // 10**6 - 40_000)
+    trace = world.spans[0].trace.hex()
+    with serving(lambda _asked: b"") as hook:
+        with running_server(tmp_path, "--webhook", hook.url) as server:
+            server.post("/v1/traces", encode(world))
+            server.wait_for_line("convention.credentials")
+            views = ("findings", "services", "search", f"traces/{trace}")
+            answers = [server.get(f"/api/view/{view}") for view in views]
+            answers.append(server.get("/api/findings"))
+            assert SECRET.encode() in server.get(f"/api/v3/traces/{trace}")[1]
+        assert [status for status, _body in answers] == [200] * len(answers)
+        shown = b"".join(body for _status, body in answers) + "".join(server.lines).encode()
+        assert hook.requests
+        assert SECRET[:6].encode() not in shown + b"".join(one.body for one in hook.requests)
