@@ -32,6 +32,8 @@ from tests.oracles.requests import (
     url,
 )
 
+MOST, REDIRECTS = 0.501, (301, 307, 308)
+
 
 def sums(cases):
     """Of (a span of the service, spans, cost) for each case."""
@@ -79,7 +81,7 @@ class Faults(Spans):
 
         is_work = re.compile("UPDATE|SELECT a").match
         queries = [s for s in self.calls() if is_work(statement(s) or "") and not failed(s)]
-        return sums((s, 1, time(s)) for s in keep_usual(filter(is_slow, queries), queries, 0.5))
+        return sums((s, 1, time(s)) for s in keep_usual(filter(is_slow, queries), queries, MOST))
 
     def duplicate_query(self):
         def identify(query):
@@ -113,8 +115,8 @@ class Faults(Spans):
         for calls in self._requests():
             inside, is_open = None, False
             for call in calls:
-                control = not failed(call) and statement(call)
-                if control == "BEGIN":
+                control = statement(call)
+                if control == "BEGIN" and not failed(call):
                     inside, is_open = [], get(call, "db.system.name") != "sqlite"
                 elif control in {"COMMIT", "ROLLBACK"}:
                     enclosed += [one for one in inside or [] if one.end <= call.start + MS]
@@ -123,7 +125,7 @@ class Faults(Spans):
                     inside.append(call)
                 is_open |= is_write(call)
         slow = [s for s in enclosed if length(s) >= self.limits.transaction_call_ms * MS]
-        return sums((call, 1, length(call)) for call in keep_usual(slow, enclosed, 0.5))
+        return sums((call, 1, length(call)) for call in keep_usual(slow, enclosed, MOST))
 
     def many_attempts(self):
         return sums(
@@ -133,19 +135,21 @@ class Faults(Spans):
         )
 
     def redirect(self):
-        cost, moved, limits = {}, [], self.limits
+        cost, moved, follow, limits = {}, [], set(), self.limits
         for every in self._requests():
             calls = [call for call in every if call_key(call)[1] == "url"]
             for nth, call in enumerate(calls):
                 later = [one for one in calls[nth + 1 :] if one.start >= call.end - MS]
                 later = later or calls[nth + 1 :][-1:]
                 is_followed = later and later[0].start - call.end <= limits.redirect_ms * MS
+                if is_followed and status(call) in REDIRECTS and status(later[0]) not in REDIRECTS:
+                    follow.add(id(later[0]))
                 answers = [one for one in self.children(call) if one.kind == SERVER]
                 own = answers if 200 <= status(call) < 300 else [call] * bool(is_followed)
-                if redirects := [one for one in own if status(one) in {301, 307, 308}]:
+                if redirects := [one for one in own if status(one) in REDIRECTS]:
                     moved.append(call)
                     cost[id(call)] = length(redirects[0])
-        every = self.calls(with_roots=True)
+        every = [call for call in self.calls(with_roots=True) if id(call) not in follow]
         usual = keep_usual(moved, every, limits.redirect_share, limits.redirect_calls)
         return sums((call, 1, cost[id(call)]) for call in usual)
 
@@ -201,7 +205,16 @@ class Faults(Spans):
             apart = abs(first.start - second.start) + abs(first.end - second.end)
             overlap = first.start < second.end and second.start < first.end
             same = first.on is second.on and endpoint(first) == endpoint(second)
-            return same and overlap and apart <= max(2 * MS, length(first) // 10)
+            return (
+                same
+                and overlap
+                and apart
+                <= max(
+                    2 * MS,
+                    max(length(first), length(second))
+                    // (10 if first.library == second.library else 2),
+                )
+            )
 
         def count_callees(call):
             return sum(child.kind == SERVER for child in self.children(call)) == 1

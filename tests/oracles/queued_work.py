@@ -7,6 +7,7 @@ from statistics import median
 
 from tests.oracles.faults import sums
 from tests.oracles.requests import (
+    CLIENT,
     CONSUMER,
     MS,
     PRODUCER,
@@ -41,12 +42,13 @@ def consumer(span):
     return service(span), get(span, "messaging.consumer.group.name"), operation(span)
 
 
-def job(span):
-    return own_id(span) or (scheduler(span) and id(scheduler(span)))
-
-
 def message(span):
-    return job(span) and (own_id(span), id(scheduler(span)))
+    place = get(span, "messaging.destination.name"), str(get(span, "messaging.kafka.offset"))
+    return (own_id(span) or scheduler(span)) and (own_id(span), id(scheduler(span)), *place)
+
+
+def job(span):
+    return own_id(span) or message(span)
 
 
 class QueuedWork(Spans):
@@ -56,7 +58,9 @@ class QueuedWork(Spans):
         return [span for span in self.of_kind(CONSUMER) if length(span) or failed(span)]
 
     def _fails(self, delivery):
-        return any(failed(span) for span in self.spans if entry(span) is delivery)
+        return failed(delivery) or any(
+            failed(s) and s.kind != CLIENT for s in self.children(delivery)
+        )
 
     def _is_overtaken(self, runs):
         def overtakes(first, second):
@@ -77,6 +81,8 @@ class QueuedWork(Spans):
             )
             together = min(s.start for s in born) < max(s.end for s in died) + 500 * MS
             spread = len({id(run.on) for run in runs}) == len(runs) and together
+            is_retried = sum(map(self._fails, runs)) >= len(runs) - 1
+            spread &= not is_retried or last.start - first.start < 100 * MS
             at_once = last.start < min(first.start + 100 * MS, first.end)
             is_copy = at_once or (spread and not self._is_overtaken(runs))
             return len(runs) > 1 and is_copy and not consumer(first)[1]
@@ -116,6 +122,7 @@ class QueuedWork(Spans):
             waits = []
             for own in by(fresh, lambda s, p=processes: id(s.on) * (len(p[id(s.on)]) > 1)).values():
                 least = min(span.start - sender(span).start for span in own)
+                least -= int(median(length(sender(span)) for span in own))
                 waits += [(span, 1, span.start - sender(span).end - least) for span in own]
             late = [case for case in waits if case[2] >= limits.backlog_ms * MS]
             if len(late) < limits.backlog_messages:
@@ -140,6 +147,7 @@ class QueuedWork(Spans):
         own = {id(one): [span for span in spans if entry(span) is one] for one in requests}
         servers = [span for span in self.only_servers() if id(span) in own]
         arrivals = [(s, lost) for s in servers if (lost := self.lose(s)) >= least]
+        arrivals *= len(arrivals) < len(requests)
         sure, against, by_stalls, n_harmful = [], [], [], 0
         for since, until in pairwise(sorted(t for s in spans for t in (s.start, s.end))):
             if until - since < least:

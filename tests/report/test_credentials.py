@@ -1,6 +1,9 @@
 """Credentials are found by their names, and no report, page or webhook shows their values."""
 
+import base64
+import gzip
 import json
+import re
 import time
 
 import pytest
@@ -21,6 +24,16 @@ WEB, MAPS = host("web"), host("maps")
     [
         ("url.full", f"https://a:{SECRET}@maps/x", "the password"),
         ("url.full", f"redis://:{SECRET}@cache", "the password"),
+        ("url.full", f"https://ann@example.com:{SECRET}@maps/x", "the password"),
+        ("db.connection_string", f"postgresql://a:{SECRET}@/shop?host=/run", "the password"),
+        ("db.connection_string", f"Server=db;Password = {SECRET};", "Password"),
+        ("db.connection_string", f"host=db password='a {SECRET}'", "password"),
+        ("db.connection_string", f"DSN=db;PWD={{a;{SECRET}}}", "PWD"),
+        ("http.request.header.cookie", f"id={SECRET}; banner=hidden", "header"),
+        ("http.request.header.cookie", "id=***; theme=***", None),
+        ("error.message", f"bad token={SECRET}, PGPASSWORD={SECRET}, bearer {SECRET}", None),
+        ("error.message", f"cannot resolve ann:{SECRET}@maps", None),
+        ("http.request.headers", json.dumps({"Authorization": [SECRET]}), None),
         ("server.address", f"a:{SECRET}@maps", "the password"),
         ("url.query", f"a=1&access_token={SECRET}", "access_token"),
         ("http.target", f"/x?apiKey={SECRET}#top", "apiKey"),
@@ -49,15 +62,19 @@ def test_a_credential_is_named_and_hidden(key, value, name):
     "text",
     [
         "UPDATE users SET password=%s, token=$1 WHERE pwd=:pwd AND password=?",
-        "nginx:1.25@sha256:0123456789abcdef by ann@example.com at http://db:5432…",
-        "Basic authentication_is_required, Bearer tokens-are-accepted-too",
+        "UPDATE users SET password=?,name=?,email=? WHERE id=?",
+        "connect(host, password=None) with page_token=0123456789",
+        "docker://nginx:1.25@sha256:0123456789abcdef by ann@example.com at http://db:5432…",
+        "Basic authentication-is-required, Bearer tokens-are-accepted-too",
     ],
 )
 def test_other_text_stays(text):
-    assert hide_credentials(text.replace("_is_", "-is-")) == text.replace("_is_", "-is-")
+    assert hide_credentials(text) == text
 
 
-@pytest.mark.parametrize("unit", ["://a:", "://a:b@", "?token=", "Bearer ", "password=", "a:…"])
+@pytest.mark.parametrize(
+    "unit", ["://a:", "://a:b@", "?token=", "Bearer ", "password=", " a:", '"token":"', "pwd = "]
+)
 def test_a_long_text_takes_no_quadratic_time(unit):
     assert hide_credentials(unit * 50_000 + "…@")
 
@@ -77,6 +94,8 @@ def make_world(first=0, slowness=1):
         world.add(
             WEB, "query", CLIENT, at + 60, 9, request, {"server.address": asked["server.address"]}
         )
+        bot = {"http.request.method": "GET", "url.full": f"https://t.me/bot1234567:{SECRET * 2}/a"}
+        world.add(WEB, "GET", CLIENT, at + 70, 20, request, bot)
     return world
 
 
@@ -111,6 +130,10 @@ def test_no_command_shows_a_credential(words, tmp_path, monkeypatch, capfd):
     cli.main(words.replace("TRACE", world.spans[0].trace.hex()).split())
     out, errors = capfd.readouterr()
     written = out + errors + "".join(file.read_text() for file in tmp_path.glob("out"))
+    for packed in re.findall(r'"otlp":"([^"]+)"', written):  # the download inside a page
+        written += (unpacked := gzip.decompress(base64.b64decode(packed)).decode())
+        assert "access_token=REDACTED" in unpacked
+    assert ("resourceSpans" in written) >= words.endswith("html")
     assert len(written) > 100, written
     assert SECRET[:6] not in written
 

@@ -6,9 +6,10 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from tests.support.fault_worlds import make_world
 from tests.support.faults import describe
 from tests.support.parts import in_parts, plan_of
-from tests.support.request_worlds import LOW, RequestWorld
+from tests.support.request_worlds import LOW
 from tests.support.shop_runs import RECORDED
 
 from spanproof.findings.histogram import BINS_MAX, STEPS_NS, add_histograms, count_times
@@ -16,7 +17,18 @@ from spanproof.recording import Recording
 from spanproof.report.assembly import assemble
 from spanproof.report.judging import apply_plan, judge
 
-COUNTS = ("waiting", "roots", "storms", "requests", "gaps", "calls", "spans")  # keys of evidence
+COUNTS = (
+    "messages",
+    "runs",
+    "holds",
+    "waiting",
+    "roots",
+    "storms",
+    "requests",
+    "gaps",
+    "calls",
+    "spans",
+)  # keys of evidence
 
 
 @pytest.mark.parametrize("seed", range(20))
@@ -41,7 +53,7 @@ def list_findings(recording):
     "seed", [0, 1, *(pytest.param(k, marks=pytest.mark.long) for k in range(2, 40))]
 )
 def test_cases_agree_with_the_evidence_and_with_those_of_parts(seed):
-    table = RequestWorld(seed).table
+    table = make_world(seed).table
     recording = Recording(table, names=False)
     whole = list_findings(recording)
     assert whole

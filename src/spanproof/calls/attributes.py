@@ -23,6 +23,9 @@ from spanproof.vocabulary.otlp import StatusCode
 SERVER_ERROR: Final = 500
 WEBSOCKET: Final = 101
 _GRPC_NUMBERS: Final = {name: str(number) for number, name in enumerate(names.GRPC_CODES)}
+HIDDEN_VALUE: Final = re.compile(
+    r"(?i)\?|\*+|[\W_]*+(?:redacted|masked|filtered|hidden|scrubbed\b.*)[\W_]*"
+)
 _ORIGIN: Final = re.compile(r"(\w+)://(?:[^/?#]*@)?(\[[^]]*]|[^/?#:]*)(?::(\d+))?")
 _LINE_MAX: Final = 10**9 - 1
 
@@ -186,7 +189,8 @@ class CallAttributes(AttributeColumns):
     def hash_query_values(self, rows: Integers) -> Int64:
         """For these rows: equal for one process's queries with equal values; −1 if unrecorded."""
         keys = self.find_keys(lambda key: key.startswith((*names.PARAMETERS, *names.VALUES_HASH)))
-        return self.hash_values(keys, rows)
+        is_hidden = self.texts(keys[:1]).take(rows).matches(HIDDEN_VALUE.fullmatch)
+        return np.where(is_hidden, -1, self.hash_values(keys, rows))
 
     def identify_databases(self, rows: Integers) -> tuple[Int32, Int32, Int32]:
         """For these rows: the codes of the host, the port and the database's name, or −1."""

@@ -27,7 +27,10 @@ from spanproof.vocabulary.otlp import SpanKind
 _INSTANT_NS: Final = 100_000
 _OTHER_STEPS: Final = ("receive", "poll", "settle", "ack", "nack", "commit")
 _WRAP_CALLBACKS: Final = "pika"  # the libraries whose `receive` span includes the handler
-_JOB_ID: Final = r"(?i)(?:job|task|message)[._]?id$"  # in a key, such as bullmq.job.id
+_JOB_ID: Final = (  # a key of a job queue's own instrumentation, such as bullmq.job.id
+    r"(?i)^(?:messaging\.)?(?:bull(?:mq)?|dramatiq|rq|arq|huey|taskiq|sidekiq|oban|pgboss)\."
+    r"(?:job|task|message)[._]?id$"
+)
 _FAILURE: Final = r"(?i)exception|fail"  # in the name of an event
 
 
@@ -44,12 +47,12 @@ def find_deliveries(requests: Requests) -> Int32:
     chosen &= (requests.duration[rows] > _INSTANT_NS) | attributes.failed[rows]
     rows = rows[chosen & ~attributes.name.take(rows).matches(REPLAYED.search)]
     # A second span for the same delivery lies inside the first.
-    above, own = requests.parent[rows], _hash_ids(requests, rows)
+    above, own = requests.parent[rows], requests.remember(_hash_ids)[rows]
     is_inner = mask_of(rows, len(requests) + 1)[above] & is_consumer[above]
     is_inner &= (requests.process[above] == requests.process[rows]) & (
         requests.start[rows] < requests.end[above]
     )
-    is_inner[is_inner] = own[is_inner] == _hash_ids(requests, above[is_inner])
+    is_inner[is_inner] = own[is_inner] == requests.remember(_hash_ids)[above[is_inner]]
     return rows[~is_inner]
 
 
@@ -64,18 +67,20 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
     own_id      a hash of the destination and the id or offset, or −1
     message     the same with the scheduler, or −1 if neither an id nor the scheduler is known
     job         the same, but equal for a retry that is sent as a new message
-    failed      whether the span or one of its request fails, or has an event that says so
+    failed      whether the span or its handler's span fails, or has an event that says so
     scheduler   the position of that span, or −1; `sent_from` and `sent_until` are its times, and
-                `sender` is its service
+                `sender` is its process
     is_delayed  whether the message is known to wait for a given time
     """
     rows, linked = requests.remember(find_deliveries), linked or requests
     attributes, scheduler = requests.attributes, linked.scheduler[rows]
-    own, failed = _hash_ids(requests, rows), _find_failed(requests)[rows]
+    own, failed = requests.remember(_hash_ids)[rows], _find_failed(requests)[rows]
     is_batch = linked.attributes.counts(names.MESSAGE_COUNT)[scheduler] > 1
     position = np.where(scheduler >= 0, linked.positions[scheduler], -1)
     is_known = (own >= 0) | ((scheduler >= 0) & ~is_batch)
-    message = np.where(is_known, hash_columns(own, position), -1)
+    place = attributes.destination.take(rows), attributes.read_message_names(rows).offset
+    message = hash_columns(own, position, *map(requests.hashes.of_texts, place))
+    message = np.where(is_known, message, -1)
     first = _find_first_tries(requests, rows, failed)
     return {
         "own_id": own,
@@ -85,7 +90,7 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
         "scheduler": position,
         "sent_from": linked.start[scheduler],
         "sent_until": linked.end[scheduler],
-        "sender": linked.hashes.of_services(scheduler),
+        "sender": linked.hashes.of_processes(scheduler),
         "is_delayed": attributes.has(names.DELAYED)[rows],
     }
 
@@ -93,19 +98,23 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
 def describe_senders(requests: Requests) -> dict[str, np.ndarray]:
     """For the PRODUCER spans that name their message: its id, and the columns of a scheduler."""
     rows = rows_where(requests.of_kind(SpanKind.PRODUCER))
-    own = _hash_ids(requests, rows)
+    own = requests.remember(_hash_ids)[rows]
     rows = rows[own >= 0]
     return {
         "own_id": own[own >= 0],
         "scheduler": requests.positions[rows],
         "sent_from": requests.start[rows],
         "sent_until": requests.end[rows],
-        "sender": requests.hashes.of_services(rows),
+        "sender": requests.hashes.of_processes(rows),
     }
 
 
-def _hash_ids(requests: Requests, rows: Int32) -> Int64:
-    """Of the destination with the id, or with the partition and offset; else −1."""
+def _hash_ids(requests: Requests) -> Int64:
+    """By row: of the destination with the id, or with the partition and offset; else −1.
+
+    All are read at once, since only numbers from one dictionary can be compared.
+    """
+    rows = rows_where(requests.of_kind(SpanKind.PRODUCER) | requests.of_kind(SpanKind.CONSUMER))
     attributes, of_texts = requests.attributes, requests.hashes.of_texts
     own, partition, offset = map(of_texts, attributes.read_message_names(rows))
     job = of_texts(attributes.identifiers(attributes.find_keys(re.compile(_JOB_ID).search), rows))
@@ -113,18 +122,20 @@ def _hash_ids(requests: Requests, rows: Int32) -> Int64:
     way = np.select([has_offset, own >= 0, job >= 0], [1, 2, 3])
     value = np.choose(way, [way, hash_columns(partition, offset), own, job])
     destination = of_texts(attributes.destination.take(rows))
-    return np.where(way > 0, hash_columns(way, value, destination), -1)
+    hashes = np.full(len(requests), -1, np.int64)
+    hashes[rows] = np.where(way > 0, hash_columns(way, value, destination), -1)
+    return hashes
 
 
 def _find_failed(requests: Requests) -> Mask:
-    """By entry. A job queue may catch the error, and leave the status unset."""
+    """A job queue may catch the error of the handler's span, and leave its own status unset."""
     table, attributes = requests.identity.table, requests.attributes
     events = Texts(*table.codes("events", "name")).matches(re.compile(_FAILURE).search)
     failed = attributes.failed | attributes.has(names.RETRY_REASON)
     failed[table.numbers("events", "parent_id")[events]] = True
-    failed[requests.entry[failed]] = True
-    inner = rows_where(failed & requests.of_kind(SpanKind.CONSUMER) & (requests.parent >= 0))
-    failed[requests.parent[inner]] |= requests.of_kind(SpanKind.CONSUMER)[requests.parent[inner]]
+    steps = rows_where(failed & (requests.parent >= 0) & ~requests.of_kind(SpanKind.CLIENT))
+    steps = steps[requests.process[steps] == requests.process[requests.parent[steps]]]
+    failed[requests.parent[steps[requests.scheduler[steps] < 0]]] = True
     return failed
 
 

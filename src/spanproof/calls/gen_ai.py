@@ -10,17 +10,19 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
-from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.attributes import HIDDEN_VALUE, CallAttributes
 from spanproof.calls.requests import Requests
 from spanproof.table.grouping import number_keys, rows_where
 from spanproof.table.texts import Texts, combine_texts
 from spanproof.vocabulary import calls as names
 
-# OpenAI's and Anthropic's ids have a digit or a capital, which a name such as call_center lacks.
-_CALL_ID: Final = r"""\b(?:call|toolu)_(?=[a-z_]*+[\dA-Z])\w++|call_?[iI]d\W{1,8}[\w-]++"""
+# OpenAI's and Anthropic's ids are long and have a digit or a capital, unlike call_center or call_1.
+_CALL_ID: Final = (
+    r"\b(?:call|toolu)_(?=[a-z_]*+[\dA-Z])\w{6,}+|(?i:tool_?(?:call|use)_?id)\W{1,8}[\w-]++"
+    r"|\bid\W{1,8}call_\w++"
+)
 _MODEL_OPERATIONS: Final = ("chat", "text_completion", "generate_content", "embeddings")
 _UUID: Final = r"[\da-f]{8}-[\da-f-]{27}"
-_HIDDEN: Final = r"(?i)\W*_*(?:redacted|hidden|masked)_*\W*"
 _LANGCHAIN_INPUT: Final = r'\{"input_str": ("(?:[^"\\]|\\.)*+")'  # Traceloop adds the step's number
 
 
@@ -67,6 +69,7 @@ def find_tool_calls(requests: Requests, n_min: int) -> ToolCalls:
     is_tool = attributes.texts(names.TRACELOOP_KIND).matches("tool".__eq__)
     name = attributes.texts(names.TOOL_NAME)
     name = name.otherwise(attributes.texts(names.TRACELOOP_NAME).only(is_tool))
+    is_tool |= attributes.texts(names.OPENINFERENCE_KIND).matches("TOOL".__eq__)
     rows = rows_where((name.present | is_tool) & requests.ordinary)
     if rows.size < n_min:
         return ToolCalls(rows[:0], name.take(rows[:0]), *np.zeros((2, 0), np.int64))
@@ -94,9 +97,13 @@ def _simplify_arguments(text: str) -> str:
     """Without the id of the call. Any other id may be an argument."""
     if wrapped := re.match(_LANGCHAIN_INPUT, text):
         text = wrapped[1]
-    return "" if re.fullmatch(_HIDDEN, text) else re.sub(_CALL_ID, "#", text)
+    return "" if HIDDEN_VALUE.fullmatch(text) else re.sub(_CALL_ID, "#", text)
 
 
 def _simplify_result(text: str) -> str:
     """Without the ids of the call and of the message that holds the result."""
-    return "" if re.fullmatch(_HIDDEN, text) else re.sub(f"{_CALL_ID}|{_UUID}", "#", text)
+    return (
+        ""
+        if HIDDEN_VALUE.fullmatch(text)
+        else re.sub(rf"{_CALL_ID}|\bcall_\d++|{_UUID}", "#", text)
+    )

@@ -19,6 +19,7 @@ from spanproof.calls.keys import Basis, Keys, find_keys, number_targets
 from spanproof.calls.requests import Requests, find_tops
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.vocabulary.otlp import SpanKind
+from spanproof.vocabulary.thresholds import MS
 
 LONG_POLL_NS: Final = 10**10  # calls that last as long wait for news, and need no pause
 _RETRYABLE: Final = (408, 425, 429)
@@ -118,15 +119,15 @@ def _drop_twins(requests: Requests, groups: Groups) -> Groups:
     return groups.only(~(other & (groups.sum(overlaps) > 0)[groups.number]))
 
 
-def find_attempts(requests: Requests, *, after_throttling: bool = False) -> Groups:
+def find_attempts(requests: Requests, *, leniently: bool = False) -> Groups:
     """Each run of attempts, in their order.
 
     *Attempts* are two or more children of one span, equal in process, name, kind and target, each
     of which starts after the one before it has failed. A wrapper counts as its call. With
-    `after_throttling`, HTTP 429 is a failure whatever the span's status.
+    `leniently`, HTTP 429 is a failure whatever the span's status, and a start may be rounded down.
     """
     attributes = requests.attributes
-    has_failed = attributes.failed | ((attributes.http_status == 429) & after_throttling)
+    has_failed = attributes.failed | ((attributes.http_status == 429) & leniently)
     if not has_failed.any():
         return Groups(np.zeros(0, np.int32), np.zeros(1, np.int32))
     failures = requests.wrapper[requests.wrapped[rows_where(has_failed)]]
@@ -138,7 +139,7 @@ def find_attempts(requests: Requests, *, after_throttling: bool = False) -> Grou
     alike = requests.by_start(Groups.by(rows, *keys, number_targets(requests, rows)))
     before, after = alike.rows[:-1], alike.rows[1:]
     failed = has_failed[before] | has_failed[requests.wrapper[before]]
-    follows = failed & (requests.start[after] >= requests.end[before])
+    follows = failed & (requests.start[after] + (MS - 1) * leniently >= requests.end[before])
     runs = alike.split(follows & ~_are_final(requests, before))
     return runs.keep(runs.sizes >= 2)
 

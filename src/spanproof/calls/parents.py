@@ -21,6 +21,7 @@ from spanproof.vocabulary.thresholds import MS
 
 _SHARE: Final = 0.8
 _CANDIDATES_MAX: Final = 64  # calls that start last before a SERVER span
+_CHUNK: Final = 8192  # SERVER spans whose candidates are in memory at once
 _DEPTH_MAX: Final = 50  # of a call below the recorded parent
 
 
@@ -31,11 +32,19 @@ def find_true_callers(requests: Requests) -> tuple[Int32, Int32]:
         return servers, servers
     trace = requests.identity.trace
     by_trace = requests.by_start(Groups.numbered(calls, trace[calls], int(trace.max()) + 1))
-    starts = requests.start[by_trace.rows]  # Node.js rounds starts down
-    high = by_trace.search(starts, trace[servers], requests.start[servers] + MS)
-    n = np.minimum(high - by_trace.bounds[trace[servers]], _CANDIDATES_MAX)
+    chunks = (servers[at : at + _CHUNK] for at in range(0, servers.size, _CHUNK))
+    fits = [_find_fits(requests, chunk, by_trace) for chunk in chunks]
+    servers, calls = map(np.concatenate, zip(*fits, strict=True))
+    return servers, calls
+
+
+def _find_fits(requests: Requests, servers: Int32, calls: Groups) -> tuple[Int32, Int32]:
+    """`calls` are by trace and start."""
+    trace, starts = requests.identity.trace[servers], requests.start[calls.rows]
+    high = calls.search(starts, trace, requests.start[servers] + MS)  # Node.js rounds starts down
+    n = np.minimum(high - calls.bounds[trace], _CANDIDATES_MAX)
     server = np.repeat(servers, n)
-    call = by_trace.rows[np.repeat(high - np.cumsum(n), n) + np.arange(server.size)]
+    call = calls.rows[np.repeat(high - np.cumsum(n), n) + np.arange(server.size)]
     for test in (_overlap, _agree, _are_below_parents):
         chosen = test(requests, server, call)
         server, call = server[chosen], call[chosen]

@@ -28,14 +28,21 @@ _BATCH_MIN: Final = 10  # values that make a list a batch, whatever else the sta
 
 _SQL: Final = r"(?i)\W*(?:SELECT|INSERT|UPDATE|DELETE|WITH|MERGE|REPLACE|CALL|EXEC)\b"
 _READ: Final = r"(?i)\W*(?:SELECT|WITH|H?GET|HGETALL)\b"
+_CHANGE: Final = r"(?:INSERT|UPDATE|DELETE|MERGE)\b"
 _WRITE: Final = (
-    r"(?is)\W*(?:(?:WITH\b.*?\b|.*?; ?)?(?<!FOR )(?:INSERT|UPDATE|DELETE|MERGE)|REPLACE|UPSERT"
-    r"|TRUNCATE|COPY|CALL|EXEC(?:UTE)?|CREATE|ALTER|DROP)\b"
+    rf"(?i)^\W*+(?:{_CHANGE}|(?:REPLACE|UPSERT|TRUNCATE|COPY|CALL|EXEC(?:UTE)?|CREATE|ALTER|DROP)\b)"
+    rf"|[;()] ?{_CHANGE}"  # after another statement, or in or after WITH
 )
 _UNSTABLE: Final = (
-    r"(?i)\b(?:nextval|rand(?:om)?|newid|\w*uuid\w*|\w*advisory\w*) ?\("
+    r"(?i)(?:\b(?:nextval|rand(?:om)?|newid)|uuid(?:_generate)?(?:_?v\d)?|advisory\w{0,20}+) ?\("
     r"|\bFOR (?:NO KEY )?UPDATE\b|\bNEXT VALUE FOR\b|\.nextval\b"
 )
+_WAITS: Final = (
+    r"(?i)\W*+(?:(?:BEGIN|START|COMMIT|ROLLBACK|LISTEN|WAIT\w*|[PS]?SUBSCRIBE|getMore"
+    r"|B[LRZ]\w*(?:POP|MOVE)\w*|XREAD\w*)\b|SELECT \?[\s;]*$)"
+)
+_STRING: Final = r"'(?!(?:\?|%s|\*+)')(?:[^']|'')*+'"  # but for one that stands for a value
+_OTHER_PLACEHOLDER: Final = r"[?]|%[a-z(]|(?<![\w:])[$:@]\w|\{\w*+[:}]|'\*+'|\[POSTCOMPILE"
 _BOOKKEEPING: Final = (
     r"(?i:\W*(?:BEGIN|COMMIT|ROLLBACK|START TRANSACTION|SAVEPOINT|RELEASE|PRAGMA|SHOW|DEALLOCATE"
     r"|SET (?:(?:SESSION|LOCAL|TRANSACTION|NAMES|TIME|CONSTRAINTS)(?= )|\w+(?= ?=)|\w+ TO)"
@@ -89,11 +96,22 @@ def is_bookkeeping(shape: str) -> bool:
 
 
 def is_waiting(shape: str) -> bool:
-    """Whether it is bookkeeping, or waits for news by design."""
-    return is_bookkeeping(shape) or bool(re.match(r"(?i)\W*(?:LISTEN|WAIT\w*|getMore)\b", shape))
+    """Whether it controls a transaction, pings, or waits for news by design."""
+    return bool(re.match(_WAITS, shape))
 
 
-def may_be_cut(statement: str) -> bool:
+def drop_comments(statement: str) -> str:
+    """Only its start is kept, if it is very long."""
+    return " ".join(re.sub(_COMMENT, " ", statement[:_JUDGED_MAX]).split())
+
+
+def has_all_values(statement: str) -> bool:
+    """Whether it has no placeholder of any driver, and was not cut."""
+    text = drop_comments(re.sub(_STRING, "''", statement))
+    return not re.search(_OTHER_PLACEHOLDER, text) and not _may_be_cut(statement)
+
+
+def _may_be_cut(statement: str) -> bool:
     """Whether it ends in dots, or has a length at which SDKs and backends commonly cut."""
     n = len(statement)
     is_round = n >= _CUT_MIN and (n % 500 == 0 or (n + 1) & n == 0 or (n - 1) & n == 0)
@@ -102,14 +120,14 @@ def may_be_cut(statement: str) -> bool:
 
 def is_stable_read(shape: str) -> bool:
     """Whether it is a SELECT from tables that gives the same rows again, unless they change."""
-    text = shape[:_JUDGED_MAX]
-    is_select = re.match(r"(?is)\W*(?:SELECT|WITH)\b.*\bFROM\b", text)
+    text = drop_comments(shape)
+    is_select = re.match(r"(?is)\W*+(?:SELECT|WITH)\b.*\bFROM\b", text)
     return bool(is_select) and not re.search(_UNSTABLE, text) and not is_write(text)
 
 
 def is_write(shape: str) -> bool:
     """Whether it may change rows."""
-    return bool(re.match(_WRITE, shape[:_JUDGED_MAX]))
+    return bool(re.search(_WRITE, drop_comments(shape)))
 
 
 def _is_lookup(shape: str) -> bool:

@@ -14,26 +14,29 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Any, Final
 
-from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.credentials import hide_in_data
 
 _DEPTH_MAX: Final = 64  # of evidence; JSON's own encoder gives up far deeper
 _SURROGATE: Final = re.compile("[\ud800-\udfff]")
 
 
-def written(value: Any, *, indent: int | None = 2, compact: bool = False) -> str:
+def written(
+    value: Any, *, indent: int | None = 2, compact: bool = False, hides: bool = True
+) -> str:
     """Plain data as JSON that every parser reads and every file can hold.
 
-    `compact`: one line, without spaces.
+    `compact`: one line, without spaces. `hides`: without credentials.
     """
     layout: dict[str, Any] = {"separators": (",", ":")} if compact else {"indent": indent}
-    text = json.dumps(plain(value), ensure_ascii=False, allow_nan=False, **layout)
+    data = hide_in_data(plain(value)) if hides else plain(value)
+    text = json.dumps(data, ensure_ascii=False, allow_nan=False, **layout)
     return _SURROGATE.sub(lambda m: f"\\u{ord(m[0]):04x}", text) + "\n"
 
 
 def plain(value: Any, depth: int = 0) -> Any:
-    """The value in JSON's own types, without credentials; deeper than 64 it is text."""
+    """The value in JSON's own types; deeper than 64 it is text."""
     if value is None or type(value) in (bool, int, str):
-        return hide_credentials(value) if type(value) is str else value
+        return value
     if depth > _DEPTH_MAX:
         return str(type(value).__name__)
     match value:

@@ -24,12 +24,13 @@ _KEY_NAMES: Final = (
     r"|(?:(?:client|api|app)[_-]?)?secret|x-(?:amz|goog)-signature"
 )
 _CHARACTER: Final = r"""[^\s&;#"'<>\\]"""
-_USER: Final = r"[^\s/@:]{0,200}+:(?!//)"
-_AFTER_USER: Final = r"(?P<value>[^\s/@?#]++(?:@[^\s/@?#]++(?=@))*+)@(?=[\w\[])"
+_WORD: Final = r"""[^\s&;#"'<>\\,)]"""  # outside a URL
+_QUOTED: Final = r"""'[^']{1,200}+'|"[^"]{1,200}+"|\{[^}]{1,200}+\}"""
+_AT_HOST: Final = r"@(?!sha256:)(?=[\w\[/])"
 
 
 class _Shape(NamedTuple):
-    """`pattern` has the group `value`, and the group `name` unless the shape has a name."""
+    """`pattern` has the group `value`. A finding names the shape, or else its group `name`."""
 
     stems: tuple[str, ...]  # in lower case; a text that matches has one
     pattern: str
@@ -37,31 +38,58 @@ class _Shape(NamedTuple):
 
 
 _SHAPES: Final = (
-    _Shape(("@",), f"://{_USER}{_AFTER_USER}", "the password"),
     _Shape(
-        ("passw", "pwd"), rf"(?i)(?<![^?&;#\s-])(?P<name>{_LOGIN_NAMES})=(?P<value>{_CHARACTER}++)"
+        ("@",),
+        rf"://[^\s/:?#]{{0,200}}+:(?P<value>[^\s/@?#]++(?:@[^\s/@?#]++(?=@))*+){_AT_HOST}",
+        "the password",
+    ),
+    _Shape(("passw", "pwd"), rf"(?i)(?<=[?&#])(?P<name>{_LOGIN_NAMES})=(?P<value>{_CHARACTER}++)"),
+    _Shape(  # in a connection string
+        ("passw", "pwd"),
+        rf"(?i)(?<![^;\s])(?P<name>{_LOGIN_NAMES})(?:=| = (?=\S*+(?<=[;'])|\S++$))"
+        rf"(?P<value>{_QUOTED}|{_WORD}++)",
     ),
     _Shape(
         ("token=", "key=", "secret=", "signature="),
-        rf"(?i)(?:(?<![^?&;#])|(?<=--))(?P<name>{_KEY_NAMES})=(?P<value>{_CHARACTER}{{{_TOKEN_MIN},}}+)",
+        rf"(?i)(?<![^?&;#])(?P<name>{_KEY_NAMES})=(?P<value>{_CHARACTER}{{{_TOKEN_MIN},}}+)",
     ),
     _Shape(("key=",), r"(?<![^?&])(?P<name>key)=(?P<value>AIza[\w-]{30,}+)"),  # Google's API keys
-    _Shape(("/bot",), r"/bot(?P<value>\d{6,}+(?::|%3A)[\w-]{30,}+)", "the bot's token"),  # Telegram
+    _Shape(  # Telegram's; a label has masked the number
+        ("/bot", "/{id}:"),
+        r"/(?:bot\d*+|(?:bot)?\{id\})(?::|%3A)(?P<value>[\w{}-]{25,}+)",
+        "the bot's token",
+    ),
 )
-_IN_MESSAGES: Final = _Shape(
-    ("bearer ", "basic "),
-    r"\b(?:Bearer|Basic) (?=[a-zA-Z.-]*+[\d=_])(?P<value>[\w.~+/-]{16,}+=*+)",
-    "a header",
+_RANDOM: Final = r"(?=[a-zA-Z._-]*+\d)"  # what follows has a digit, which few words have
+_IN_MESSAGES: Final = (  # these are only hidden
+    _Shape(
+        ("bearer ", "basic "), rf"(?i)\b(?:Bearer|Basic) {_RANDOM}(?P<value>[\w.~+/-]{{16,}}+=*+)"
+    ),
+    _Shape(
+        ("passw", "pwd", "token=", "key=", "secret="),
+        rf"(?i)(?:{_LOGIN_NAMES}|(?<![a-z])(?<!page_)(?:{_KEY_NAMES}))={_RANDOM}"
+        rf"(?P<value>{_WORD}{{{_TOKEN_MIN},}}+)",
+    ),
+    _Shape(
+        ("@",),
+        rf"(?<![^\s'\"(])(?!mailto|sips?:)[\w.-]++:{_RANDOM}(?P<value>[\w.~+-]{{12,}}+){_AT_HOST}",
+    ),
+    _Shape(("@",), rf"://{_RANDOM}(?P<value>[\w-]{{20,}}+){_AT_HOST}"),  # a token as the user
+    _Shape(  # in JSON
+        ("passw", "token", "key", "secret", "authorization", "cookie"),
+        rf'(?i)"(?:{_LOGIN_NAMES}|{_KEY_NAMES}|authorization|(?:set-)?cookie)": ?\[?'
+        rf'"(?P<value>(?:[^"\\]|\\.){{{_TOKEN_MIN},}}+)"',
+    ),
 )
 STEMS: Final = tuple(dict.fromkeys(stem.encode() for shape in _SHAPES for stem in shape.stems))
 """In lower case. `name_credential` finds nothing in a text without any of these."""
 
 _NOT_SHOWN: Final = (
-    r"(?is)(?:\w+ )?(?:.*(?:redacted|masked|filtered|hidden|scrubbed|removed).*|(?:[*x?.…]|%2A)*+"
-    r"|[\[<{].*[]>}]|%5B.*%5D|(?:\$\d++|[:@][a-z]\w*+)[,)]?"
-    r"|(?:%s|%\(\w+\)s|\?)[,)]?)"  # also SQL's placeholders
+    r"(?is)(?:\w+ )?['\"]?(?:.*(?:redacted|\*\*\*).*|(?:[*x?.…]|%2A)*+|\{[a-z_]*+\}|<[^>]*+>"
+    r"|(?:%5B|\W)*+(?:masked|filtered|hidden|scrubbed|removed)\b.*"
+    r"|none|null|true|false|\$\d++|[:@][a-z_]++|%s|%\(\w++\)?s?)['\"]?"  # also SQL's placeholders
 )
-_MAY_HAVE: Final = re.compile(r"[=@]|Bearer |Basic |/bot")
+_MAY_HAVE: Final = re.compile(r'[=@]|(?i:bearer|basic) |/bot|\{id\}:|":')
 _HOSTS: Final = (*PEER, "http.host")  # some instrumentations leave a URL's user in them
 _DEPTH_MAX: Final = 64
 
@@ -74,6 +102,11 @@ def is_secret_header(key: str) -> bool:
 def is_shown(value: str) -> bool:
     """Whether a value is there, and not a mark for one that was left out."""
     return not re.fullmatch(_NOT_SHOWN, value)
+
+
+def shows_header(value: str) -> bool:
+    """The same for a header, whose cookies may be left out one by one."""
+    return any(is_shown(re.sub(r"^\s*[\w.-]+=(?=[^=])", "", part)) for part in value.split(";"))
 
 
 def is_secret_key(key: str) -> bool:
@@ -106,7 +139,7 @@ def hide_credentials(text: str) -> str:
     """Call it before a text is cut, since a part of a credential may not look like one."""
     if not _MAY_HAVE.search(text):
         return text
-    matches = [match for _name, match in _find((*_SHAPES, _IN_MESSAGES), text)]
+    matches = [match for _name, match in _find((*_SHAPES, *_IN_MESSAGES), text)]
     pieces, at = [], 0
     for start, end in sorted(match.span("value") for match in matches):
         pieces += [text[at:start], HIDDEN] * (start >= at)
@@ -130,4 +163,4 @@ def _find(shapes: tuple[_Shape, ...], text: str) -> Iterator[tuple[str, re.Match
     for stems, pattern, name in shapes:
         for match in re.finditer(pattern, text) if any(map(lower.__contains__, stems)) else ():
             if is_shown(match["value"]):
-                yield name or match["name"], match
+                yield name or match.groupdict().get("name", ""), match

@@ -10,6 +10,7 @@ import spanproof
 
 WEB, STOCK = host("web"), host("stock")
 ONE_ROW = "SELECT a FROM t WHERE id = 7"
+PLACEHOLDERS = (":ID", "$id", "{id:UInt32}", "%d", "'?'", "@P1")
 ONE_DATABASE = {"server.address": "db", "server.port": 5432, "db.namespace": "shop"}
 
 
@@ -30,7 +31,10 @@ def list_codes(world, only="pattern,propagation,convention,status"):
 @pytest.mark.parametrize(
     ("statement", "lengths", "request_ms", "is_found"),
     [
-        (ONE_ROW, (500, 1), 2000, True),
+        (ONE_ROW, (500, 500, 1), 2000, True),
+        (ONE_ROW, (500, 2), 2000, False),
+        ("report", (500,), 600, True),
+        ("SUBSCRIBE news", (5000,), 5001, False),
         (ONE_ROW, (499, 499), 600, False),
         (ONE_ROW, (900, 1, 1), 1000, False),
         (ONE_ROW, (500, 500), 2001, False),
@@ -58,6 +62,10 @@ def test_the_wait_for_a_connection_makes_no_slow_query():
         (ONE_ROW, None, 5, "UPDATE t SET a = 1", False),
         (ONE_ROW, None, 5, "WITH x AS (DELETE FROM t RETURNING a) SELECT a FROM x", False),
         (ONE_ROW, None, 5, "COMMIT", False),
+        (ONE_ROW, None, 5, "-- name: Touch :exec\nUPDATE t SET a = $1", False),
+        ("SELECT a::text FROM t WHERE b LIKE '%smith: ?%'", None, 5, "", True),
+        *((f"SELECT a FROM t WHERE b = {one}", None, 5, "", False) for one in PLACEHOLDERS),
+        ("SELECT a FROM t WHERE id = $1", ("db.query.parameter.0", "???"), 5, "", False),
         (ONE_ROW, None, 200, "SELECT b FROM u WHERE c = $1", False),  # a poll
         (f"{ONE_ROW} FOR UPDATE", None, 5, "", False),
         ("SELECT nextval('ids') FROM t", None, 5, "", False),
@@ -128,6 +136,7 @@ def test_duplicates_and_slow_queries_of_a_loop_are_its_effects():
         ("postgresql", "BEGIN|SAVEPOINT a|ROLLBACK TO SAVEPOINT a|call|COMMIT", True),
         ("postgresql", "BEGIN|COMMIT|call|BEGIN|COMMIT", False),
         ("postgresql", "BEGIN|call", False),
+        ("postgresql", "/* app */ BEGIN|call|END", True),
         ("oracle", "BEGIN refresh(); END;|call|COMMIT", False),
         ("sqlite", "BEGIN|SELECT 1|call|COMMIT", False),
         ("sqlite", "BEGIN|INSERT INTO t VALUES (?)|call|COMMIT", True),
@@ -166,6 +175,7 @@ def test_many_attempts(place, n, pause, codes):
     [
         (301, 5, 6, "span", True),
         (308, 5, 5, "inside", True),
+        (308, 5, 5, "port", True),
         (301, 4, 4, "span", False),
         (301, 5, 7, "span", False),
         (302, 9, 9, "span", False),
@@ -180,8 +190,8 @@ def test_a_redirect_on_most_calls(status, n_moved, n_all, follows, is_found):
         shown = 200 if follows == "inside" else got
         call = world.add(WEB, "GET", CLIENT, at, 10, request, asks("stock/a", shown))
         serve(world, at + 1, 2, call, "/a", STOCK, got)
-        if follows == "span":
-            world.add(WEB, "GET", CLIENT, at + 11, 10, request, asks("stock/a/"))
+        if place := {"span": "stock/a/", "port": "stock:443/a"}.get(follows):
+            world.add(WEB, "GET", CLIENT, at + 11, 10, request, asks(place))
     assert list_codes(world) == ["pattern.redirect"] * is_found
 
 
@@ -239,6 +249,8 @@ def as_gen_ai(arguments, result="none"):
         (lambda n: {"tool.name": "search", "input.value": f'{{"id": "call_A{n}"}}'}, True),
         (as_traceloop, True),
         (lambda n: as_gen_ai(["private", n]), False),
+        (lambda n: as_gen_ai(f"transcripts/call_{n}.txt"), False),
+        (lambda _: as_gen_ai("[Scrubbed due to 'auth']"), False),
         (lambda n: as_gen_ai("private", f"page {n}"), False),
         (lambda n: as_gen_ai(f"0000000{n}-1111-2222-3333-444444444444"), False),
         (lambda _: {"tool.name": "search", "input.value": "__REDACTED__"}, False),
@@ -267,12 +279,13 @@ def test_a_tool_loop_has_equal_arguments_and_results(describe, is_found):
     ],
 )
 def test_two_libraries_record_one_call(kind, outer, inner, is_found):
-    world, prefix = Script(), "opentelemetry.instrumentation."
+    world = Script()
     for at in (0, 100, 200):
-        call = world.add(WEB, "a", kind, at, 50, serve(world, at, 60), outer, library=f"{prefix}a")
-        world.add(WEB, "b", kind, at + 1, 48, call, inner, library=f"{prefix}b")
-    advice = [one.advice.rpartition(" ")[2] for one in world.findings("convention")]
-    assert advice == ["OTEL_PYTHON_DISABLED_INSTRUMENTATIONS=b"] * is_found
+        call = world.add(WEB, "a", kind, at, 50, serve(world, at, 60), outer, library="a")
+        call = world.add(WEB, "b", kind, at + 9, 35, call, inner, library="b")
+        serve(world, at + 10, 5, call, "/a", STOCK)
+    advice = [one.advice for one in world.findings("convention.instrumented_twice")]
+    assert advice == ["switch off a, and keep b, which sends the trace context"] * is_found
 
 
 @pytest.mark.parametrize(

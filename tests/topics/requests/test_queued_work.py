@@ -78,6 +78,8 @@ def test_a_delivery_may_fail_without_an_error_status(sign):
         (WORKER, 2000, GROUP, {"messaging.consumer.group.name": "audit"}, None),
         (WORKER, 2000, {}, {"messaging.operation.type": "settle"}, None),
         (WORKER, 2000, {"bullmq.job.id": 1}, {"bullmq.job.id": 2}, None),
+        (WORKER, 2000, {"messaging.kafka.offset": 1}, {"messaging.kafka.offset": 2}, None),
+        (WORKER, 2000, *({"messaging.destination.name": name} for name in "ab"), None),
     ],
 )
 def test_two_deliveries_of_one_message(second, delay, first_more, second_more, how):
@@ -131,7 +133,7 @@ def test_a_backlog_is_a_growing_wait_for_a_busy_consumer(start, work, offset, is
     found = [
         (one.evidence["wait_ns"], one.evidence["servers"]) for one in world.findings("pattern")
     ]
-    assert found == [(5799 * MS, 1)] * is_found
+    assert found == [(5800 * MS, 1)] * is_found
 
 
 def serve(world, path, start, length, parent=None):
@@ -201,3 +203,47 @@ def test_a_cause_that_an_old_baseline_lacks_excuses_no_new_error(tmp_path):
     (path := tmp_path / "known.json").write_text(json.dumps(known))
     report = spanproof.check(world.table, baseline=path, fail_on="bug")
     assert [one.check for one in report.checks if one.verdict.exit_status] == ["status"]
+
+
+def test_a_handled_call_and_an_application_s_own_id_make_no_poison_message():
+    world = Script()
+    for at in range(0, 5000, 1000):
+        world.add(WORKER, "run", CONSUMER, at + 5, 50, send(world, at), {"app.job.id": 1}, error="")
+    sent = send(world, 0)
+    for at in range(5000, 10_000, 1000):
+        run = world.add(WORKER, "other", CONSUMER, at, 50, sent)
+        world.add(WORKER, "GET", CLIENT, at, 9, run, asks("cache/a", 404), error="")
+    assert list_codes(world) == ["pattern.processed_twice"]
+
+
+def test_a_message_that_fails_on_each_replica_in_turn_is_no_broadcast():
+    world = Script()
+    sent = send(world, 0)
+    for nth in range(5):
+        world.add(host("worker", f"w{nth}"), "run", CONSUMER, 100 * nth + 5, 20, sent, error="")
+    assert list_codes(world) == ["pattern.poison_message"]
+
+
+def test_numbers_as_ids_find_their_senders_in_any_order():
+    world, queue = Script(), {"messaging.destination.name": "mail"}
+    for nth in range(30):
+        named = queue | {"messaging.message.id": nth}
+        world.spans.insert(0, send(world, 100 * nth, named))
+        world.spans.pop()
+        world.add(WORKER, "run", CONSUMER, 100 * nth + 5, 90, None, named)
+    assert list_codes(world) == []
+
+
+def test_the_clock_of_one_sender_makes_no_backlog():
+    world, senders = Script(), (WEB, host("web", "late", offset_ns=-3 * S))
+    for nth in range(40):
+        sent = world.add(senders[nth % 2], "send", PRODUCER, 100 * nth, 1)
+        world.add(WORKER, "run", CONSUMER, 100 * nth + 5, 90, sent)
+    assert list_codes(world) == []
+
+
+def test_a_distant_caller_does_not_wait_for_the_server():
+    world = Script()
+    for at in range(0, 5000, 160):
+        serve(world, "/a", at + 60, 150, world.add(WEB, "GET", CLIENT, at, 270, None, asks("w/a")))
+    assert list_codes(world) == []

@@ -18,6 +18,7 @@ from spanproof.order.tree import reading_order
 from spanproof.page.documents.embedded import Excerpt
 from spanproof.page.documents.findings import Mark
 from spanproof.page.trace.document import LOGS_MAX, describe_traces
+from spanproof.page.trace.hiding import hide_in_table
 from spanproof.page.trace.selection import find_spans, select_traces
 from spanproof.recording import Recording
 from spanproof.table import Table
@@ -113,7 +114,7 @@ def _pack(spans: Table, logs: Logs) -> bytes:
     lines = _BoundedBuffer()
     try:
         for table in filter(len, (spans, logs)):
-            write_json(table, lines)
+            write_json(hide_in_table(table), lines)
             lines.write(b"\n")
     except OverflowError:
         return b""

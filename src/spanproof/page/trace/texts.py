@@ -4,23 +4,21 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable
-from functools import cache
 from typing import Any, Final
 
 import numpy as np
 import pyarrow as pa
 
 from spanproof.arrays import Int32
-from spanproof.errors import TraceError
-from spanproof.findings.credentials import hide_credentials, hide_value, may_be_secret
+from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.order.names import spelt
 from spanproof.page.documents.trace import Attributes
+from spanproof.page.trace.hiding import hide_in_attributes, spell_nested
 from spanproof.table import Table, views
 from spanproof.table.batches import Batches, offsets
 from spanproof.table.identity import raw_ids
-from spanproof.table.values import python_value
 
 CHARACTERS_MAX: Final = 12_000_000
 _LIMITS: Final = (20_000, 2000, 200, 64)  # of one text: the first with which all of them fit
@@ -57,20 +55,10 @@ class Texts:
         """Those of each "span", "event", "link", "resource" or "log"."""
         batch = f"{owner}_attributes"
         n_owners = getattr(table, f"{owner}s").num_rows
-        codes, dictionary = table.codes(batch, "key")
-        keys, values = dictionary.to_pylist(), np.zeros(codes.size, np.int32)
-        is_secret = np.array([*map(may_be_secret, keys), False])[codes]
-        plain, secret = np.flatnonzero(~is_secret), np.flatnonzero(is_secret)
-        values[plain] = self.add_values(views.taken(getattr(table, batch), plain))
-        apart = Texts()  # so that no secret gets into the document
-        numbers = apart.add_values(views.taken(getattr(table, batch), secret)).tolist()
-        hide, own = cache(hide_value), [*apart._numbers]
-        pairs = zip(codes[secret].tolist(), numbers, strict=True)
-        values[secret] = self.add(hide(keys[code], own[number]) for code, number in pairs)
         return Attributes(
             offsets(table.numbers(batch, "parent_id"), n_owners).tolist(),
             self.add_column(table, batch, "key"),
-            values.tolist(),
+            self.add_values(hide_in_attributes(getattr(table, batch))).tolist(),
         )
 
     def to_list(self) -> list[str]:
@@ -100,15 +88,8 @@ def _show(text: str, limit: int) -> str:
     return "\n".join(printable(line, 2 * limit) for line in lines) + rest
 
 
-def _spell_nested(wire: bytes) -> str:
-    try:
-        return json.dumps(python_value(wire), ensure_ascii=False, default=bytes.hex)
-    except (RecursionError, TraceError):
-        return "… (nested too deeply to show)"
-
-
 _SPELLINGS: Final[dict[str, Callable[[Any], str]]] = {
-    "ser": _spell_nested,  # first, because a scalar may have it too
+    "ser": spell_nested,  # first, because a scalar may have it too
     "str": str,
     "int": str,
     "double": repr,

@@ -89,11 +89,15 @@ def find_backlogs(limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
 
 
 def _measure_waits(rows: Columns, queue: Int32) -> Int64:
-    """Beyond the shortest one. Processes that got one message each are compared with each other."""
-    process = number_rows(queue, rows["process"])
-    process = np.where(np.bincount(process)[process] > 1, process, -1)
-    alike, least = group_rows(queue, process, rows["sender"]), np.empty(queue.size, np.int64)
-    least[alike.rows] = -alike.max((rows["sent_from"] - rows["start"])[alike.rows])[alike.number]
+    """Beyond the shortest one. Processes with one message each are compared with each other.
+
+    A message may arrive before its send has ended, so the shortest wait counts from its start.
+    """
+    sides = (number_rows(queue, rows[name]) for name in ("process", "sender"))
+    alike = group_rows(queue, *(np.where(np.bincount(own)[own] > 1, own, -1) for own in sides))
+    own, least = take_rows(rows, alike.rows), np.empty(queue.size, np.int64)
+    usual_send = alike.median(own["sent_until"] - own["sent_from"]).astype(np.int64)
+    least[alike.rows] = (-alike.max(own["sent_from"] - own["start"]) - usual_send)[alike.number]
     return np.asarray(rows["start"] - rows["sent_until"] - least)
 
 

@@ -49,8 +49,8 @@ TIME: Final = Threshold("transaction-call-ms", 100.0, "median duration of a call
 _BEGIN: Final = (
     r"(?i)\W*(?:(?:BEGIN|START TRANSACTION)\b(?!.*\b(?:END|BATCH)\b)|sql\.conn\.begin_tx$)"
 )
-_END: Final = r"(?i)\W*(?:sql\.tx\.)?(?:COMMIT|ROLLBACK)\b(?!.*\bTO\b)"
-_WORDS_MAX: Final = 200  # characters at the start of a statement that are looked at
+_END: Final = r"(?i)\W*(?:sql\.tx\.)?(?:(?:COMMIT|ROLLBACK)\b(?!.*\bTO\b)|END;?$)"
+_START_MAX: Final = 400  # characters at the start of a statement that are looked at
 
 
 class _Enclosed(NamedTuple):
@@ -102,12 +102,13 @@ def _find_control(requests: Requests, rows: Int32) -> tuple[Mask, Mask]:
     attributes = requests.attributes
     text = attributes.statement.take(rows).otherwise(attributes.db_operation.take(rows))
     name = attributes.name.take(rows).only(~text.present & ~attributes.method.present[rows])
-    role = sum(one.evaluate(_read_role) for one in (text, name)) * ~attributes.failed[rows]
-    return role == 1, role == 2
+    role = sum(one.evaluate(_read_role) for one in (text, name))
+    return (role == 1) & ~attributes.failed[rows], role == 2
 
 
 def _read_role(text: str) -> int:
-    return 1 if re.match(_BEGIN, text[:_WORDS_MAX]) else 2 * bool(re.match(_END, text[:_WORDS_MAX]))
+    words = statements.drop_comments(text[:_START_MAX])
+    return 1 if re.match(_BEGIN, words) else 2 * bool(re.match(_END, words))
 
 
 def _find_enclosed(requests: Requests, near: Int32) -> _Enclosed | None:
@@ -141,7 +142,7 @@ def _count_enclosed(part: Recording, _wanted: frozenset[Key]) -> Counter[Key]:
 
 
 def _is_usual(n_slow: int, n_all: int, _limits: Thresholds) -> bool:
-    return 2 * n_slow >= n_all
+    return 2 * n_slow > n_all
 
 
 def _describe(total: Total) -> Finding:

@@ -259,7 +259,7 @@ LATER_CODES: Final[dict[str, Code]] = {
         Severity.NOTE,
         "two libraries make a span for the same request or call",
         "Backends count each request twice, and store twice the data.",
-        "Switch one of the two instrumentations off.",
+        "Switch one of the two off, and keep the one that sends the trace context.",
         picture="lanes",
     ),
 }

@@ -167,6 +167,8 @@ def are_broadcasts(spans: Timeline, rows: Columns, messages: Groups) -> Mask:
     born, died = -lives.max(-spans.start[lives.rows]), lives.max(spans.end[lives.rows])
     is_spread &= born[process[last]] < died[process[first]] + _OVERLAP_NS
     is_spread &= messages.sum(find_overtaken(spans, rows, messages)) == 0
+    is_retried = messages.sum(rows["failed"][messages.rows]) >= messages.sizes - 1
+    is_spread &= ~is_retried | (spans.start[last] - spans.start[first] < _AT_ONCE_NS)
     at_once = spans.start[last] - spans.start[first] < _AT_ONCE_NS
     at_once &= spans.start[last] < spans.end[first]
     is_copied = (messages.sizes > 1) & (is_spread | at_once) & ~rows["has_group"][first]

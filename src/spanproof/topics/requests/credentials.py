@@ -18,7 +18,7 @@ from spanproof.arrays import Int32
 from spanproof.calls.attributes import CallAttributes
 from spanproof.calls.operation import Operation
 from spanproof.findings import Finding
-from spanproof.findings.credentials import STEMS, is_secret_header, is_shown, name_credential
+from spanproof.findings.credentials import STEMS, is_secret_header, name_credential, shows_header
 from spanproof.findings.durations import plural
 from spanproof.recording import Recording
 from spanproof.rules.searches import Rule, describe_each
@@ -29,8 +29,8 @@ from spanproof.topics.requests.codes import CODES
 
 _HEADER: Final = "header"
 _STOP_CAPTURING: Final = {
-    "python": "add it to OTEL_INSTRUMENTATION_HTTP_CAPTURE_HEADERS_SANITIZE_FIELDS",
-    "nodejs": "take it out of headersToSpanAttributes",
+    "python": "set OTEL_INSTRUMENTATION_HTTP_CAPTURE_HEADERS_SANITIZE_FIELDS={}",
+    "nodejs": "take {} out of headersToSpanAttributes",
 }
 
 
@@ -57,7 +57,7 @@ def tally_credentials(part: Recording) -> Tally:
 def _find_credentials(attributes: CallAttributes) -> Iterator[tuple[str, Int32, Texts]]:
     """(an attribute, the spans with a credential in it, its name). A span's URL counts once."""
     for key in attributes.find_keys(is_secret_header):
-        rows = rows_where(attributes.texts_or_lists((key,)).matches(is_shown))
+        rows = rows_where(attributes.texts_or_lists((key,)).matches(shows_header))
         yield key, rows, encode_texts([_HEADER]).take(np.zeros(rows.size, np.int32))
     is_new = ~attributes.own
     for key, texts in attributes.list_addresses():
@@ -78,7 +78,8 @@ def _describe(total: Total) -> Finding:
     )
     cure = "send it in a header that is not recorded, or redact it before the span is exported"
     if name == _HEADER:
-        cure = _STOP_CAPTURING.get(total.language, "stop recording that header")
+        header = attribute.rpartition(".")[2].replace("_", "-")
+        cure = _STOP_CAPTURING.get(total.language, "stop recording the header {}").format(header)
     return total.finding(
         CODES,
         "convention.credentials",

@@ -49,6 +49,7 @@ from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 QUERIES: Final = Threshold("duplicate-queries", 3, "equal queries in one request", 2)
 MAJOR: Final = Threshold("duplicate-queries-major", 5, "equal queries that are not minor", 2)
 
+_READS: Final = r"(?i)\W*(?:SELECT|BEGIN|H?GET|find)"
 _ENDS_SNAPSHOT: Final = r"(?i)\W*(?:COMMIT|ROLLBACK)\b"
 
 
@@ -87,7 +88,7 @@ def tally_duplicates(part: Recording) -> Tally:
         lines = map(requests.attributes.read_source, own[: 10 * MAJOR.default].tolist())
         sources = [str(line) for line in dict.fromkeys(lines) if line]
         facts = {"queries": int(own.size)} | ({"sources": sources[:4]} if sources[1:] else {})
-        return describe_outgoing(Operation(requests, own[1]), own, facts)._replace(culprit=2)
+        return describe_outgoing(Operation(requests, own[1]), own, facts)
 
     return tally(
         requests,
@@ -109,7 +110,9 @@ def _find_suspects(requests: Requests, n_min: int) -> tuple[Int32, Int32]:
     if not (rows := alike.keep(alike.sizes >= n_min).rows).size:
         return rows, rows
     values = attributes.hash_query_values(rows)
-    is_known = (values >= 0) | statement.take(rows).only(values < 0).matches(_is_complete)
+    is_known = (values >= 0) | statement.take(rows).only(values < 0).matches(
+        statements.has_all_values
+    )
     is_known &= statement.take(rows).only(is_known).matches(statements.is_stable_read)
     rows, values = rows[is_known], values[is_known]
     if not rows.size:
@@ -120,15 +123,17 @@ def _find_suspects(requests: Requests, n_min: int) -> tuple[Int32, Int32]:
     return rows[is_repeated], number[is_repeated]
 
 
-def _is_complete(statement: str) -> bool:
-    """Whether it shows all its values. Those at the end of a cut statement are not known."""
-    return statements.shows_values(statement) and not statements.may_be_cut(statement)
-
-
 def _may_write(requests: Requests, calls: Int32) -> Mask:
+    """A query without a statement may do anything, unless it says that it reads."""
     attributes = requests.attributes
-    text = attributes.statement.take(calls).otherwise(attributes.db_operation.take(calls))
-    return text.matches(lambda one: statements.is_write(one) or re.match(_ENDS_SNAPSHOT, one))
+    statement = attributes.statement.take(calls)
+    other = attributes.summary.take(calls).otherwise(attributes.db_operation.take(calls))
+    writes = statement.matches(
+        lambda text: (
+            statements.is_write(text) or re.match(_ENDS_SNAPSHOT, statements.drop_comments(text))
+        )
+    )
+    return writes | other.only(~statement.present).matches(lambda text: not re.match(_READS, text))
 
 
 def _sum_idle_time(requests: Requests, calls: Groups) -> Int64:

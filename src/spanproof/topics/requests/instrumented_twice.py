@@ -11,7 +11,6 @@ The spans of two libraries for one call of a language model are twins too, if th
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from typing import Final
 
@@ -39,11 +38,7 @@ SHARE: Final = Threshold(
 )
 
 _KINDS: Final = ("", "SERVER", "CLIENT", "LLM")
-_APART_NS: Final = 2 * MS  # by which the starts and ends of twins may differ in all; or by a tenth
-_SWITCHES: Final = {  # by the scope's name without that of the instrumentation
-    "opentelemetry.instrumentation.": "OTEL_PYTHON_DISABLED_INSTRUMENTATIONS",
-    "@opentelemetry/instrumentation-": "OTEL_NODE_DISABLED_INSTRUMENTATIONS",
-}
+_APART_NS: Final = 2 * MS  # by which the starts and ends of twins may always differ in all
 
 
 def tally_twins(part: Recording) -> Tally:
@@ -53,11 +48,13 @@ def tally_twins(part: Recording) -> Tally:
 
     def describe(case: int) -> Example:
         span, twin = Operation(requests, first[case]), int(second[case])
+        senders = (row for row in (span.row, twin) if requests.answer[row] not in (-1, twin))
         facts = {
             "service": span.service,
             "operation": span.label,
             "kind": _name_kind(requests, span.row)[1],
             "libraries": [library.at(span.row), library.at(twin)],
+            "sends_context": next((library.at(row) for row in senders), None),
         }
         key = _name_kind(requests, span.row)
         return Example(key, [span.row, twin], facts, culprit=1, roles=("", "twin"))
@@ -67,7 +64,8 @@ def tally_twins(part: Recording) -> Tally:
         requests.remember(_find_kinds)[first],
         library.codes[first],
     )
-    return tally(requests, first, keys, describe, marked=(second, first))
+    has_callee = (requests.answer[first] >= 0) | (requests.answer[second] >= 0)
+    return tally(requests, first, keys, describe, marked=(second, first), sizes=(has_callee,))
 
 
 def _find_kinds(requests: Requests) -> Integers:
@@ -138,7 +136,11 @@ def _are_simultaneous(requests: Requests, first: Int32, second: Int32) -> Mask:
     start, end = requests.start, requests.end
     apart = abs(start[first] - start[second]) + abs(end[first] - end[second])
     overlap = (start[second] < end[first]) & (start[first] < end[second])
-    return overlap & (apart <= np.maximum(_APART_NS, requests.duration[first] // 10))
+    longer = np.maximum(requests.duration[first], requests.duration[second])
+    library = requests.attributes.library.codes
+    # One library may record a call from an earlier step, and until its body has been read.
+    most = np.where(library[first] != library[second], longer // 2, longer // 10)
+    return overlap & (apart <= np.maximum(_APART_NS, most))
 
 
 def _are_alike(requests: Requests, first: Int32, second: Int32) -> Mask:
@@ -189,20 +191,14 @@ def _describe(total: Total) -> Finding:
         details = (f"Both are made by {first}.",)
         advice = "set up that instrumentation once: the SDK starts twice, or it is installed twice"
     elif first and second:
-        details, advice = (f"They are made by {first} and {second}.",), _advise(first, second)
+        details = (f"They are made by {first} and {second}.",)
+        if (kept := facts["sends_context"]) in (first, second):
+            other = second if kept == first else first
+            advice = f"switch off {other}, and keep {kept}, which sends the trace context"
     evidence = {f"{noun}s": n}
     return total.finding(
         CODES, "convention.instrumented_twice", message, evidence, details=details, advice=advice
     )
-
-
-def _advise(*libraries: str) -> str:
-    for library in reversed(libraries):
-        for prefix, variable in _SWITCHES.items():
-            if re.fullmatch(rf"{re.escape(prefix)}[\w-]+", library):
-                name = library.removeprefix(prefix)
-                return f"switch one of them off: with automatic instrumentation, {variable}={name}"
-    return ""
 
 
 RULE: Final = Rule(

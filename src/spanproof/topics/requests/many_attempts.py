@@ -10,9 +10,13 @@ from __future__ import annotations
 
 from typing import Final
 
+import numpy as np
+
+from spanproof.arrays import Mask
 from spanproof.calls.keys import may_be_probes
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import LONG_POLL_NS, find_attempts
+from spanproof.calls.requests import Requests
 from spanproof.findings import Finding
 from spanproof.findings.durations import roughly
 from spanproof.recording import Recording
@@ -25,8 +29,10 @@ from spanproof.rules.tallies import (
     number_operations,
     tally,
 )
+from spanproof.table.grouping import Groups
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.wording import name_place
+from spanproof.vocabulary.habits import LONG_POLL
 from spanproof.vocabulary.thresholds import Threshold
 
 ATTEMPTS: Final = Threshold("many-attempts", 20, "attempts of one call under one span", 2)
@@ -37,14 +43,12 @@ def tally_attempts(part: Recording) -> Tally:
     requests, least = part.requests, part.thresholds[ATTEMPTS]
     if requests.n_children.max(initial=0) < least:
         return {}
-    runs = find_attempts(requests, after_throttling=True)
+    runs = find_attempts(requests, leniently=True)
     runs = runs.keep((runs.sizes >= least) & requests.is_call[runs.first])
     if not len(runs):
         return {}
     # Waiting for a server to start, and polling for news, repeat by design.
-    is_brief = runs.median(requests.duration[runs.rows]) < LONG_POLL_NS
-    is_answered = runs.max(requests.attributes.http_status[runs.rows]) > 0
-    runs = runs.keep((is_brief | is_answered) & ~may_be_probes(requests, runs.first))
+    runs = runs.keep(~may_be_probes(requests, runs.first) & ~_are_polls(requests, runs))
     first, last = runs.first, runs.last
 
     def describe(case: int) -> Example:
@@ -64,6 +68,13 @@ def tally_attempts(part: Recording) -> Tally:
         n_spans=runs.sizes,
         cost_ns=requests.end[last] - requests.end[first],
     )
+
+
+def _are_polls(requests: Requests, runs: Groups) -> Mask:
+    path = requests.attributes.read_paths(runs.first)
+    is_named = path.matches(lambda text: LONG_POLL.search(f"GET {text}"))
+    is_named |= requests.attributes.name.take(runs.first).matches(LONG_POLL.search)
+    return np.asarray(is_named & (runs.median(requests.duration[runs.rows]) >= LONG_POLL_NS))
 
 
 def _describe(total: Total) -> Finding:

@@ -61,7 +61,7 @@ def find_repeats(_limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         return rows["position"][own[:ROWS_MAX]], facts | {"deliveries": int(own.size)}
 
     cases = take_rows(rows, messages.first)
-    columns = CaseColumns(cases["start"], rows["position"][messages.last], cases["position"])
+    columns = CaseColumns(cases["start"], cases["position"], rows["position"][messages.last])
     return tally_rows(
         cases,
         describe,
@@ -89,7 +89,6 @@ def _describe(total: Total) -> Finding:
         advice = advise("make the timeout longer than the longest run", _TIMEOUTS, total)
     elif timeout := _TIMEOUTS.get(facts["library"]):
         advice = f"raise {timeout}, and skip messages whose id was processed already"
-    total = total._replace(worst=total.worst._replace(culprit=1))
     return total.finding(
         CODES,
         "pattern.processed_twice",

@@ -15,7 +15,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, is_among
+from spanproof.arrays import Int32, is_among, is_in, without
 from spanproof.calls.keys import Basis
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import find_calls
@@ -49,8 +49,7 @@ _REDIRECTS: Final = (301, 307, 308)
 def tally_redirects(part: Recording) -> Tally:
     """By service, key and route. A case is a call; its cost, the span that has the redirect."""
     requests, status = part.requests, part.requests.attributes.http_status
-    moved = rows_where(requests.ordinary & (status // 100 == 3))
-    if not (moved := moved[is_among(status[moved], _REDIRECTS)]).size:
+    if not (moved := _find_moved(requests)).size:
         return {}
     answers = moved[requests.of_kind(SpanKind.SERVER)[moved] & (requests.parent[moved] >= 0)]
     answers = answers[status[requests.parent[answers]] // 100 == 2]
@@ -74,6 +73,12 @@ def tally_redirects(part: Recording) -> Tally:
     return tally(requests, rows, (operation,), describe, sizes=(cost,), cost_ns=cost)
 
 
+def _find_moved(requests: Requests) -> Int32:
+    status = requests.attributes.http_status
+    rows = rows_where(requests.ordinary & (status // 100 == 3))
+    return rows[is_among(status[rows], _REDIRECTS)]
+
+
 def _find_followed(
     requests: Requests, calls: Int32, moved: Int32, limits: Thresholds
 ) -> tuple[Int32, Int32]:
@@ -91,9 +96,13 @@ def _find_followed(
 
 
 def _count_calls(part: Recording, _wanted: frozenset[Key]) -> Counter[Key]:
+    """Without those that follow a redirect: with another scheme or port, they have the same key."""
     requests = part.requests
     http = rows_where(requests.is_call & requests.attributes.method.present)
-    return count_calls(requests, *find_calls(requests, http))
+    (calls, keys), moved = find_calls(requests, http), _find_moved(requests)
+    then = _find_followed(requests, calls[keys.basis == Basis.URL], moved, part.thresholds)[1]
+    places = rows_where(~is_in(calls, without(then, moved)))
+    return count_calls(requests, calls[places], keys.take(places))
 
 
 def _is_usual(n_moved: int, n_all: int, limits: Thresholds) -> bool:

@@ -101,7 +101,7 @@ def _count_queries(part: Recording, wanted: frozenset[Key]) -> Counter[Key]:
 
 
 def _is_usual(n_slow: int, n_all: int, _limits: Thresholds) -> bool:
-    return 2 * n_slow >= n_all
+    return 2 * n_slow > n_all
 
 
 def _describe(limits: Thresholds, total: Total) -> Finding:

@@ -53,7 +53,7 @@ def tally_loops(part: Recording) -> Tally:
         }
         rows = [call.entry, *runs.members(case)[:ROWS_MAX]]
         key, operations = (call.service, tools.name.at(places[case])), frozenset({call.in_route})
-        return Example(key, rows, facts, source=call.source, culprit=2, operations=operations)
+        return Example(key, rows, facts, source=call.source, culprit=1, operations=operations)
 
     return tally(
         requests,

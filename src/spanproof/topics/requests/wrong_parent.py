@@ -23,7 +23,7 @@ from spanproof.topics.requests.wording import name_place
 
 _INJECT: Final = {
     "python": "call propagate.inject(headers) inside the CLIENT span's with block",
-    "nodejs": "call propagation.inject(context.active(), headers) inside its startActiveSpan",
+    "nodejs": "start the CLIENT span with startActiveSpan, and call propagation.inject inside it",
 }
 
 

@@ -94,8 +94,9 @@ def _describe_probed(total: Total) -> Finding:
 def _describe_held(total: Total, victims: list[str]) -> Finding:
     facts, routes = total.worst.facts, [*dict.fromkeys(victims)]
     message = (
-        f"{facts['service'] or 'a server'} serves 1 at a time while {facts['operation']} runs: "
-        f"{plural(total.n_spans, 'call')} wait for it, and lose {roughly(total.cost_ns)} in all"
+        f"{facts['service'] or 'a server'} serves requests 1 at a time while "
+        f"{facts['operation']} runs: {plural(total.n_spans, 'call')} wait for it, and lose "
+        f"{roughly(total.cost_ns)} in all"
     )
     named = ", ".join(routes[:_NAMED_MAX]) + ", …" * (len(routes) > _NAMED_MAX)
     detail = (
@@ -110,7 +111,7 @@ def _describe_held(total: Total, victims: list[str]) -> Finding:
         message,
         {"holds": total.n_cases, "waiting": total.n_spans, "servers": 1},
         details=(detail,),
-        advice=f"{advice}; if there is no event loop, add workers, or let the caller open more connections",
+        advice=f"{advice}; without an event loop, allow more workers or connections",
     )
 
 

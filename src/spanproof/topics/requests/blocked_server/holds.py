@@ -168,12 +168,14 @@ def _tally_stretch(limits: Thresholds, rows: Columns) -> Tally:
     position, route = rows["position"], rows["route"]
     entry = np.searchsorted(position, rows["entry"]).clip(max=position.size - 1)
     request = np.where((position[entry] == rows["entry"]) & (route >= 0), entry, -1)
+    # If every request loses that much, its callers are only far away.
+    is_far = (rows["lost_ns"][request == np.arange(request.size)] > 0).all()
     process = _Process(
         rows["start"],
         rows["end"],
         request.astype(np.int32),
         rows["is_call"],
-        rows["lost_ns"] * (request >= 0),
+        rows["lost_ns"] * ((request >= 0) & ~is_far),
         int(limits[TIME] * MS),
     )
     holder, victim, lost, held = _find_holds(process, route, limits[HOLDS])

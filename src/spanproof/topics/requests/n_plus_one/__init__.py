@@ -130,6 +130,8 @@ def _describe(total: Total, more: str = "") -> Finding:
         advice = "send all items as one batch or pipeline"
     if "relation" in facts:
         advice = _advise_eager_loading([total])
+    elif n_distinct == 1:
+        advice = "run it once and pass the result on, or cache it for the rest of the request"
     elif few:
         advice = f"cache each result for the rest of the request, or {advice}"
     detail = (

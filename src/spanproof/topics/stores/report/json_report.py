@@ -27,7 +27,7 @@ def render(histories: Sequence[Judged]) -> str:
         "verdict": overall(histories).value,
         "histories": [_history(judged) for judged in histories],
     }
-    return written(content)
+    return written(content, hides=False)  # a counterexample needs its values
 
 
 def line(judged: Judged) -> str:
@@ -40,7 +40,7 @@ def line(judged: Judged) -> str:
         "reasons": {level: a.reason + a.proviso for level, a in answers if a.reason},
         **_provisos(judged),
     }
-    return written(told, indent=None)
+    return written(told, indent=None, hides=False)
 
 
 def evidence_of(judged: Judged, level: str) -> dict[str, Any]:
