@@ -153,7 +153,6 @@ class QueuedWork(Spans):
             if until - since < least:
                 continue
             waiting = [one for one in arrivals if until <= one[0].start <= until + least // 2]
-            n_harmful += bool(waiting)
             pauses, calls = [], []
             for request in (r for r in requests if r.start <= since and until <= r.end):
                 times = [t for s in own[id(request)] for t in (s.start, s.end)]
@@ -166,6 +165,8 @@ class QueuedWork(Spans):
                 )
                 pauses.append((request, before, after, bool(open_)))
                 calls += open_
+            together = len(pauses) > 1 and all(p[2] <= until + least // 2 for p in pauses)
+            n_harmful += bool(waiting or together)
             tight = [p[0] for p in pauses if since - p[1] <= MS and p[2] - until <= MS]
             by_stalls += [(tight[0], *one) for one in waiting if len(tight) == 1]
             working = [pause for pause in pauses if not pause[3]]

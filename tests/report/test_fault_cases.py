@@ -17,18 +17,10 @@ from spanproof.recording import Recording
 from spanproof.report.assembly import assemble
 from spanproof.report.judging import apply_plan, judge
 
-COUNTS = (
-    "messages",
-    "runs",
-    "holds",
-    "waiting",
-    "roots",
-    "storms",
-    "requests",
-    "gaps",
-    "calls",
-    "spans",
-)  # keys of evidence
+COUNTS = (  # keys of evidence
+    *("messages", "runs", "holds", "waiting", "roots", "storms", "requests", "gaps", "calls"),
+    *("spans", "queries"),
+)
 
 
 @pytest.mark.parametrize("seed", range(20))

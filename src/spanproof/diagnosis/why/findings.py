@@ -3,6 +3,7 @@
 A pattern such as a queue appears when a threshold is crossed, which chance can do. So it is a cause
 by itself only in an operation that is new. Elsewhere it is evidence for a measured change.
 Retries and abandoned work count by themselves too, if a request failed and no span did before.
+The codes that were added after `why` was released are only evidence, and change no exit status.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from spanproof.diagnosis.why.model import Kind
 from spanproof.diagnosis.why.statistics import fisher_surprise
 from spanproof.findings import Severity
 from spanproof.table.grouping import rows_where
+from spanproof.topics.requests.codes import LATER_CODES
 
 _KINDS: Final = {"pattern.queue": Kind.QUEUE, "pattern.n_plus_one": Kind.CALLS}
 _AT_CALLEE: Final = ("pattern.abandoned_work", "pattern.retry_storm")
@@ -59,7 +61,7 @@ def place_findings(
                 has_failed and is_repeated and not scene.failed[split.side == BEFORE].any()
             )
         else:
-            stands_alone = is_new
+            stands_alone = is_new and finding.code not in LATER_CODES
         if not stands_alone and service not in changed:
             continue
         rows = during if is_new else np.union1d(rows[scene.operation[rows] == operation], [row])

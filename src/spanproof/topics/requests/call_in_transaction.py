@@ -102,7 +102,7 @@ def _find_control(requests: Requests, rows: Int32) -> tuple[Mask, Mask]:
     attributes = requests.attributes
     text = attributes.statement.take(rows).otherwise(attributes.db_operation.take(rows))
     name = attributes.name.take(rows).only(~text.present & ~attributes.method.present[rows])
-    role = sum(one.evaluate(_read_role) for one in (text, name))
+    role = text.evaluate(_read_role) + name.evaluate(_read_role)
     return (role == 1) & ~attributes.failed[rows], role == 2
 
 

@@ -59,7 +59,7 @@ HOLDS: Final = Threshold("blocked-requests", 3, "requests of one route that do s
 _MOVES: Final = 20  # a request moves within this fraction of TIME after a stall: 5 ms
 _RESUMES: Final = 2  # and those that waited for it within this one: 50 ms
 _USUAL: Final = 0.25  # of a route's requests
-_MOST: Final = 2 / 3  # of the stalls after which an arrival starts
+_MOST: Final = 2 / 3  # of the stalls that hold up a request
 _LONG, _WAITS = 1, 2  # the classes of a survey: long requests; long calls and arrivals
 
 
@@ -272,9 +272,13 @@ class _Stalls:
         return _Holds(holder[hold], self.calls[call], time[hold], time[hold]), holder[~is_met]
 
     def count_harmful(self) -> int:
-        """The stalls after which an arrival starts."""
+        """The stalls after which an arrival starts, or several requests all go on together."""
         process, soon = self._process, self.until + self._process.least // _RESUMES
-        return distinct(_find_between(process.start[process.lost_ns > 0], self.until, soon)[0]).size
+        arrivals = _find_between(process.start[process.lost_ns > 0], self.until, soon)[0]
+        n_open = _find_open(self.begins, self.ends, self.since)[0]
+        n_moved = np.bincount(_find_between(self.ends, self.until, soon)[0], minlength=soon.size)
+        is_harmful = mask_of(arrivals, soon.size) | ((n_open > 1) & (n_moved == n_open))
+        return int(np.count_nonzero(is_harmful))
 
     def find_arrivals(self) -> _Holds:
         """The holds in which a pause is just a stall, and arrivals start after it."""
