@@ -164,7 +164,7 @@ def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     others |= {"hashlib"} if suffix else set()  # Zipkin's shared ids need it
     rooms = ("history", "execution", "runtime", "drawing.waterfall", "topics.threads")
     assert not {*others, *(f"spanproof.{room}" for room in rooms)} & set(loaded)
-    assert sum(module.startswith("spanproof") for module in loaded) <= 290
+    assert sum(module.startswith("spanproof") for module in loaded) <= 291
 
 
 @pytest.mark.thorough

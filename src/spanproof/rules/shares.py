@@ -34,6 +34,11 @@ def keep_usual(subject: str, find: Within, count: Count, is_usual: IsUsual) -> A
     return Across(subject, partial(_search, find, count, is_usual))
 
 
+def are_most(n_cases: int, n_all: int, _limits: Thresholds) -> bool:
+    """Whether more than half are cases. Unlike a median, this adds up over parts."""
+    return 2 * n_cases > n_all
+
+
 def count_calls(requests: Requests, calls: Int32, keys: Keys) -> Counter[Key]:
     """By service and key, as `describe_outgoing` has them."""
     alike = Groups.by(np.arange(calls.size), requests.service.codes[calls], keys.number)

@@ -28,7 +28,7 @@ from spanproof.findings import Finding
 from spanproof.findings.durations import roughly
 from spanproof.recording import Recording
 from spanproof.rules.searches import Rule, describe_each
-from spanproof.rules.shares import Key, count_calls, keep_usual
+from spanproof.rules.shares import Key, are_most, count_calls, keep_usual
 from spanproof.rules.tallies import (
     Example,
     Tally,
@@ -41,7 +41,7 @@ from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.wording import describe_cost, name_place
 from spanproof.vocabulary.otlp import SpanKind
-from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
+from spanproof.vocabulary.thresholds import MS, Threshold
 
 TIME: Final = Threshold("transaction-call-ms", 100.0, "median duration of a call in a transaction")
 
@@ -141,10 +141,6 @@ def _count_enclosed(part: Recording, _wanted: frozenset[Key]) -> Counter[Key]:
     return count_calls(part.requests, found.calls, found.keys) if found else Counter()
 
 
-def _is_usual(n_slow: int, n_all: int, _limits: Thresholds) -> bool:
-    return 2 * n_slow > n_all
-
-
 def _describe(total: Total) -> Finding:
     facts, n = total.worst.facts, total.n_cases
     message = (
@@ -167,7 +163,7 @@ def _describe(total: Total) -> Finding:
 
 
 RULE: Final = Rule(
-    {"calls": keep_usual("calls in transactions", tally_enclosed, _count_enclosed, _is_usual)},
+    {"calls": keep_usual("calls in transactions", tally_enclosed, _count_enclosed, are_most)},
     describe_each(_describe),
     (TIME,),
 )

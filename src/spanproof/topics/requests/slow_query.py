@@ -25,7 +25,7 @@ from spanproof.findings.durations import roughly
 from spanproof.findings.harm import RARE_CASES, Impact
 from spanproof.recording import Recording
 from spanproof.rules.searches import Rule
-from spanproof.rules.shares import Key, count_calls, keep_usual
+from spanproof.rules.shares import Key, are_most, count_calls, keep_usual
 from spanproof.rules.tallies import (
     Example,
     Tally,
@@ -100,10 +100,6 @@ def _count_queries(part: Recording, wanted: frozenset[Key]) -> Counter[Key]:
     return count_calls(requests, *_find_queries(requests, rows[~is_other]))
 
 
-def _is_usual(n_slow: int, n_all: int, _limits: Thresholds) -> bool:
-    return 2 * n_slow > n_all
-
-
 def _describe(limits: Thresholds, total: Total) -> Finding:
     facts, n = total.worst.facts, total.n_cases
     message = (
@@ -125,7 +121,7 @@ def _describe(limits: Thresholds, total: Total) -> Finding:
 
 
 RULE: Final = Rule(
-    {"queries": keep_usual("slow queries", tally_slow, _count_queries, _is_usual)},
+    {"queries": keep_usual("slow queries", tally_slow, _count_queries, are_most)},
     lambda found, limits: join_routes(found["queries"], partial(_describe, limits)),
     (TIME, SHARE),
 )

@@ -5,7 +5,7 @@
     GET /health          ·············━━          waits before its SERVER span
 
 The probe of `spanproof dev` sees a blocked event loop, and the function that blocks it. Other
-spans only show that the process serves one request at a time (holds.py).
+spans only show that the process serves one request at a time (stalls.py).
 """
 
 from __future__ import annotations
