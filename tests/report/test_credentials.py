@@ -35,6 +35,7 @@ WEB, MAPS = host("web"), host("maps")
         ("error.message", f"cannot resolve ann:{SECRET}@maps", None),
         ("http.request.headers", json.dumps({"Authorization": [SECRET]}), None),
         ("server.address", f"a:{SECRET}@maps", "the password"),
+        ("url.full", f"https://blobs/x?sv=1&sig={SECRET}", None),
         ("url.query", f"a=1&access_token={SECRET}", "access_token"),
         ("http.target", f"/x?apiKey={SECRET}#top", "apiKey"),
         ("http.url", f"https://maps/x?key=AIza{SECRET * 2}", "key"),
@@ -75,8 +76,9 @@ def test_other_text_stays(text):
 @pytest.mark.parametrize(
     "unit", ["://a:", "://a:b@", "?token=", "Bearer ", "password=", " a:", '"token":"', "pwd = "]
 )
-def test_a_long_text_takes_no_quadratic_time(unit):
-    assert hide_credentials(unit * 50_000 + "…@")
+def test_a_credential_is_hidden_after_a_long_text_of_near_matches(unit):
+    hidden = hide_credentials(f"{unit * 50_000}…@ https://maps/x?api_key={SECRET}")
+    assert hidden.endswith(" https://maps/x?api_key=REDACTED")
 
 
 def make_world(first=0, slowness=1):

@@ -75,6 +75,7 @@ _IN_MESSAGES: Final = (  # these are only hidden
         rf"(?<![^\s'\"(])(?!mailto|sips?:)[\w.-]++:{_RANDOM}(?P<value>[\w.~+-]{{12,}}+){_AT_HOST}",
     ),
     _Shape(("@",), rf"://{_RANDOM}(?P<value>[\w-]{{20,}}+){_AT_HOST}"),  # a token as the user
+    _Shape(("sig=",), rf"(?<![^?&])sig=(?P<value>{_CHARACTER}{{{_TOKEN_MIN},}}+)"),  # Azure's URLs
     _Shape(  # in JSON
         ("passw", "token", "key", "secret", "authorization", "cookie"),
         rf'(?i)"(?:{_LOGIN_NAMES}|{_KEY_NAMES}|authorization|(?:set-)?cookie)": ?\[?'
