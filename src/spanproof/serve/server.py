@@ -81,7 +81,7 @@ class Server:
                 directory, options.retention, notify=self._notify, seal_bytes=options.segment_bytes
             )
             stack.callback(self._writer.close)
-            self._reader = StoreReader(directory)
+            self._reader = StoreReader(directory, skips_hidden=True)
             self._receiver = Receiver(self._writer.append, options.limits, self._notify)
             workers = Workers()
             self._imports = ImportRoute(self._receiver, workers)

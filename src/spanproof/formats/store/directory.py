@@ -6,7 +6,10 @@
     NUMBER-MARKER.segment      a sealed log
     evicted-END-SPANS-BYTES-UNTIL   the totals of `Evicted`
     written-FIRST-LAST         the files with these numbers have held records
+    hidden-…, deleted-…        the numbers of a `Clearing`: what a user has hidden or deleted
     damaged/                   bytes that could not be read as records
+    index/NUMBER-MARKER.zip    the span index of a log or segment, which is derived from it
+    findings/, decisions.json  what the server has found, and what users have decided about it
 
 Every other name is ignored. Totals and numbers are in the names of empty files because renaming is
 atomic and needs no room: eviction must work on a full disk.
@@ -27,17 +30,22 @@ VERSION: Final = 1
 FORMAT: Final = "FORMAT"
 LOCK: Final = "LOCK"
 DAMAGED: Final = "damaged"
+INDEX: Final = "index"
+FINDINGS: Final = "findings"
+HIDDEN: Final = "hidden"
+DELETED: Final = "deleted"
 LOG: Final = ".log"
 SEGMENT: Final = ".segment"
 PARTIAL: Final = "writing.partial"  # a file before it is renamed into place
 PROBE: Final = "probe.partial"
 _DATA_NAME: Final = re.compile(r"([0-9]{10})-[0-9a-f]{16}\.(?:log|segment)")
 _EVICTED_NAME: Final = re.compile(r"evicted-([0-9]+)-([0-9]+)-([0-9]+)-([0-9]+)")
+_CLEARING_NAME: Final = re.compile(r"(hidden|deleted)((?:-[0-9]+){7})")
 _WRITTEN_NAME: Final = re.compile(r"written-([0-9]{10})-([0-9]{10})")
 
 
 class Evicted(NamedTuple):
-    """The totals of all that retention has ever removed."""
+    """The totals of all that was ever removed, by retention or at a user's request."""
 
     end: int = 0  # no record before this position is left
     spans: int = 0
@@ -50,6 +58,34 @@ class Evicted(NamedTuple):
         return "evicted-" + "-".join(map(str, self))
 
 
+class Mark(NamedTuple):
+    """Where and when a user started afresh.
+
+    Unless the clock was set back, records before `end` arrived by `time`, and the others later.
+    """
+
+    end: int = 0  # the records before this position are concerned; it is the start of a file
+    time: int = 0  # ns since the epoch
+
+
+class Clearing(NamedTuple):
+    """A mark with its totals. They are in one name, so that one renaming changes them all."""
+
+    before: Evicted = Evicted()  # all records before the mark, whether still stored or not
+    time: int = 0
+    deleted_spans: int = 0  # of `before`, what users have deleted rather than retention
+    deleted_bytes: int = 0
+
+    @property
+    def mark(self) -> Mark:
+        """Its position and time."""
+        return Mark(self.before.end, self.time)
+
+    def name_file(self, kind: str) -> str:
+        """The name of the file that holds it, as HIDDEN or DELETED."""
+        return "-".join(map(str, (kind, *self.before, *self[1:])))
+
+
 class Listing(NamedTuple):
     """A directory's logs and segments at one moment."""
 
@@ -57,6 +93,19 @@ class Listing(NamedTuple):
     evicted: Evicted
     leftovers: list[str]  # evicted, but not yet removed
     written: list[range]  # the numbers of the files that have held records, ascending
+    hiding: Clearing
+    deletion: Clearing
+    unlisted: Evicted  # all records before `files`: evicted, or hidden from this reader
+
+    @property
+    def hidden(self) -> Mark:
+        """What the page and the API do not show."""
+        return self.hiding.mark
+
+    @property
+    def deleted(self) -> Mark:
+        """The latest deletion by a user. `evicted` includes it."""
+        return self.deletion.mark
 
 
 def is_store(path: str | os.PathLike[str]) -> bool:
@@ -115,14 +164,33 @@ def parse_marker(path: Path) -> bytes:
     return bytes.fromhex(path.stem.partition("-")[2])
 
 
+def locate_index(directory: Path, name: str) -> Path:
+    """The path of the span index of a log or segment. Retention deletes it with that file."""
+    return directory / INDEX / f"{name.partition('.')[0]}.zip"
+
+
 def list_names(directory: Path) -> list[str]:
     """The names in a directory, in the system's order."""
     return os.listdir(directory)  # noqa: PTH208 - making paths of them would slow every lookup
 
 
-def parse_names(names: Iterable[str]) -> Listing:
+def list_settled_names(directory: Path, expected: list[str] | None = None) -> list[str]:
+    """The names, once two passes agree: one may miss both names of a file that is renamed."""
+    while (names := list_names(directory)) != expected:
+        expected = names
+    return names
+
+
+def read_marks(directory: Path) -> tuple[Mark, Mark]:
+    """What is hidden, and what was deleted. Raises OSError."""
+    listing = parse_names(list_settled_names(directory))
+    return listing.hidden, listing.deleted
+
+
+def parse_names(names: Iterable[str], *, skips_hidden: bool = False) -> Listing:
     """Sort a directory's names by what they are."""
     data, evicted, ranges = [], Evicted(), []
+    clearings = {HIDDEN: Clearing(), DELETED: Clearing()}
     for name in names:
         if match := _DATA_NAME.fullmatch(name):
             data.append((int(match[1]), name.endswith(LOG), name))
@@ -130,12 +198,21 @@ def parse_names(names: Iterable[str]) -> Listing:
             evicted = max(evicted, Evicted(*map(int, match.groups())))
         elif match := _WRITTEN_NAME.fullmatch(name):
             ranges.append((int(match[1]), int(match[2]), name))
-    first = evicted.end // POSITIONS_PER_FILE
-    files = {number: name for number, _, name in sorted(data) if number >= first}
+        elif match := _CLEARING_NAME.fullmatch(name):
+            numbers = [int(number) for number in match[2].split("-")[1:]]
+            clearing = Clearing(Evicted(*numbers[:4]), *numbers[4:])
+            clearings[match[1]] = max(clearings[match[1]], clearing)
+    hiding, deletion = clearings[HIDDEN], clearings[DELETED]
+    evicted = max(evicted, deletion.before)  # a crash may have come between the two renamings
+    if hiding.before.end <= deletion.before.end:
+        hiding = Clearing()
+    unlisted = max(evicted, hiding.before) if skips_hidden else evicted
+    first, shown = evicted.end // POSITIONS_PER_FILE, unlisted.end // POSITIONS_PER_FILE
+    files = {number: name for number, _, name in sorted(data) if number >= shown}
     leftovers = [name for number, _, name in data if number < first]
     leftovers += [name for _, last, name in ranges if last < first]
     written = [range(start, last + 1) for start, last, _ in sorted(ranges) if last >= first]
-    return Listing(files, evicted, leftovers, written)
+    return Listing(files, evicted, leftovers, written, hiding, deletion, unlisted)
 
 
 def list_damage(directory: Path) -> list[str]:

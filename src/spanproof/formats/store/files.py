@@ -9,7 +9,13 @@ from typing import Final, TypeVar
 
 import numpy as np
 
-from spanproof.formats.store.directory import LOG, Listing, list_damage, list_names, parse_names
+from spanproof.formats.store.directory import (
+    LOG,
+    Listing,
+    list_damage,
+    list_settled_names,
+    parse_names,
+)
 from spanproof.formats.store.filters import Filters
 from spanproof.formats.store.inventory import list_lost
 from spanproof.formats.store.logs import Log
@@ -22,10 +28,13 @@ _DAMAGE_LINES_MAX: Final = 1000
 
 
 class StoreFiles:
-    """Opens each file once, and follows it from log to segment. Thread-safe."""
+    """Opens each file once, and follows it from log to segment. Thread-safe.
 
-    def __init__(self, directory: Path) -> None:
-        self._directory = directory
+    With `skips_hidden`, the listing begins after what a user has hidden.
+    """
+
+    def __init__(self, directory: Path, *, skips_hidden: bool = False) -> None:
+        self._directory, self._skips_hidden = directory, skips_hidden
         self._lock = threading.Lock()
         self._names: list[str] = []
         self._listing = parse_names(())
@@ -45,12 +54,10 @@ class StoreFiles:
     def refresh(self) -> Listing:
         """List the directory."""
         with self._lock:
-            names = self._names
-            # One pass may miss both the old and the new name of a file that is being replaced.
-            while (again := list_names(self._directory)) != names:
-                names = again
+            names = list_settled_names(self._directory, self._names)
             if names != self._names:
-                self._names, self._listing = names, parse_names(names)
+                self._names = names
+                self._listing = parse_names(names, skips_hidden=self._skips_hidden)
                 present = set(self._listing.files.values())
                 self._opened = {n: one for n, one in self._opened.copy().items() if n in present}
             return self._listing

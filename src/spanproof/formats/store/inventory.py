@@ -33,7 +33,7 @@ def record_existing(directory: Path) -> None:
 def list_lost(directory: Path, listing: Listing) -> list[str]:
     """One line for each run of files whose records are gone, although they were not evicted."""
     kept = [n for n, name in listing.files.items() if not _is_empty_log(directory, name)]
-    first = listing.evicted.end // POSITIONS_PER_FILE
+    first = listing.unlisted.end // POSITIONS_PER_FILE
     lines = []
     for numbers in listing.written:
         for gap in _find_gaps(range(max(numbers.start, first), numbers.stop), kept):

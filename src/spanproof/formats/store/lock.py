@@ -11,7 +11,9 @@ from typing import BinaryIO, Final
 from spanproof.errors import TraceError, UsageError
 from spanproof.formats.store import disk
 from spanproof.formats.store.directory import (
+    FINDINGS,
     FORMAT,
+    INDEX,
     LOCK,
     PARTIAL,
     VERSION,
@@ -20,7 +22,15 @@ from spanproof.formats.store.directory import (
     require_readable,
 )
 
-_NAMES_IN_NEW_STORE: Final = {LOCK, PARTIAL, "lost+found", "findings", "catalog"}
+_NAMES_IN_NEW_STORE: Final = {
+    LOCK,
+    PARTIAL,
+    FINDINGS,
+    INDEX,
+    "decisions.json",
+    "catalog",
+    "lost+found",
+}
 _ATTEMPTS: Final = 10
 _PAUSE_SECONDS: Final = 0.03
 _held: Final[set[BinaryIO]] = set()

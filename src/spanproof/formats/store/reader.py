@@ -10,7 +10,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.formats.store.directory import SEGMENT, require_readable
+from spanproof.formats.store.directory import SEGMENT, Evicted, Mark, require_readable
 from spanproof.formats.store.files import StoreFiles
 from spanproof.formats.store.frames import hash_trace_ids
 from spanproof.formats.store.records import POSITIONS_PER_FILE, Record
@@ -21,7 +21,11 @@ _TRACE_ID_BYTES: Final = 16
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """What a store holds, and what it has lost."""
+    """What a store holds, and what it has lost.
+
+    For a reader of everything, the evicted records include those that a user deleted. For one
+    that skips what is hidden, they are only those that retention took after both marks.
+    """
 
     bytes: int  # of logs and segments
     segments: int
@@ -32,6 +36,9 @@ class Usage:
     evicted_bytes: int
     evicted_until: int | None  # the arrival of the newest record that was evicted
     damage: list[str]  # what was set aside or deleted, and what this reader has met so far
+    spans: int  # all that were ever stored, also those that are evicted or hidden
+    hidden: Mark
+    deleted: Mark
 
 
 class StoreReader:
@@ -39,12 +46,18 @@ class StoreReader:
 
     Each call sees all that was acknowledged before it and is not evicted. It may also see a
     record that a crash or a failed write takes back; that position is not used again.
+    With `skips_hidden`, it does not see what a user has hidden, for as long as that is hidden.
     """
 
-    def __init__(self, directory: Path) -> None:
-        self._directory = Path(directory)
+    def __init__(self, directory: Path, *, skips_hidden: bool = False) -> None:
+        self._directory, self._skips_hidden = Path(directory), skips_hidden
         require_readable(self._directory)
-        self._files = StoreFiles(self._directory)
+        self._files = StoreFiles(self._directory, skips_hidden=skips_hidden)
+
+    @property
+    def files(self) -> StoreFiles:
+        """Its logs and segments, for those who work file by file."""
+        return self._files
 
     def records(self, start: int = 0, stop: int | None = None) -> Iterator[Record]:
         """The records from position `start` up to `stop`, oldest first."""
@@ -117,15 +130,23 @@ class StoreReader:
         listing = self._files.refresh()
         totals = [self._files.summarize(number) for number in listing.files]
         filled = [summary for summary, _ in totals if summary.records]
-        end = filled[-1].end if filled else listing.evicted.end
+        end = filled[-1].end if filled else listing.unlisted.end
+        evicted, cleared = listing.evicted, Evicted()
+        if self._skips_hidden:
+            cleared = max(listing.hiding.before, listing.deletion.before)
+        if evicted.end <= cleared.end:
+            evicted = cleared
         return Usage(
             bytes=sum(size for _, size in totals),
             segments=sum(name.endswith(SEGMENT) for name in listing.files.values()),
             first=filled[0].first if filled else end,
             end=end,
             oldest_arrival=min((summary.oldest_arrival for summary in filled), default=None),
-            evicted_spans=listing.evicted.spans,
-            evicted_bytes=listing.evicted.bytes,
-            evicted_until=listing.evicted.until if listing.evicted.end else None,
+            evicted_spans=max(evicted.spans - cleared.spans, 0),
+            evicted_bytes=max(evicted.bytes - cleared.bytes, 0),
+            evicted_until=evicted.until if evicted.end > cleared.end else None,
             damage=self._files.list_losses() + self._files.damage,
+            spans=listing.unlisted.spans + sum(summary.spans for summary in filled),
+            hidden=listing.hidden,
+            deleted=listing.deleted,
         )

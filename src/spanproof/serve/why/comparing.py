@@ -74,7 +74,7 @@ def _is_early(report: WhyReport, arriving: Arriving) -> bool:
 
 
 def _compare(task: Task, periods: Periods, now: int) -> tuple[WhyReport, Arriving]:
-    reader = StoreReader(task.directory)
+    reader = StoreReader(task.directory, skips_hidden=True)
     excerpt = Excerpt(reader, task, periods, now)
     messages = excerpt.read_messages()
     recording, n_unread = decode_messages(messages, task, is_partial=excerpt.is_partial)

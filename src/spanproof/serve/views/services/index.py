@@ -30,7 +30,7 @@ class SpanIndex:
     """Reads no payload."""
 
     def __init__(self, directory: Path) -> None:
-        self._directory, self._files = directory, StoreFiles(directory)
+        self._directory, self._files = directory, StoreFiles(directory, skips_hidden=True)
 
     def select(self, since: int, until: int) -> np.ndarray:
         """A ROW for each record that may have a span from `since` up to `until`, oldest first."""

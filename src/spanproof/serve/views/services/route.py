@@ -49,7 +49,7 @@ class ServicesRoute:
         self, task: Task, workers: Workers, list_locations: Callable[[int, int], Sequence[Location]]
     ) -> None:
         self._task, self._workers, self._list_locations = task, workers, list_locations
-        self._reader = StoreReader(task.directory)
+        self._reader = StoreReader(task.directory, skips_hidden=True)
         self._lock = threading.Lock()
         self._cached: dict[tuple[Question, int, int], Summary] = {}
 

@@ -25,7 +25,7 @@ def answer_question(task: Task, question: Question) -> Summary | Response:
 
 
 def summarize_period(task: Task, question: Question) -> Summary:
-    reader, index = StoreReader(task.directory), SpanIndex(task.directory)
+    reader, index = StoreReader(task.directory, skips_hidden=True), SpanIndex(task.directory)
     since, until, lookback = question
     notes = []
     if lookback and (newest := find_newest(reader, index, lookback // 2)) is not None:
