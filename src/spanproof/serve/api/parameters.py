@@ -11,7 +11,6 @@ from __future__ import annotations
 import re
 from base64 import b64decode
 from collections.abc import Callable, Mapping
-from fractions import Fraction
 from typing import Final, NamedTuple, TypeVar
 
 import msgspec
@@ -21,6 +20,7 @@ from spanproof.findings.printable import printable
 from spanproof.formats.timestamps import go_duration_ns, rfc3339_ns
 from spanproof.serve.api.matching import TIME_END, Query, Shown
 from spanproof.serve.api.summary import KINDS
+from spanproof.serve.query.language import parse_duration
 from spanproof.serve.why.task import FORMATS, WINDOW_MINUTES, Periods
 from spanproof.table.schema import snake_case
 
@@ -42,13 +42,6 @@ _VIEW_SEARCH: Final = (
 )  # fmt: skip
 STATUSES: Final = ("error", "ok")
 _MOMENT_MAX: Final = 2**63 - 1
-_UNITS_NS: Final = {
-    "ns": 1, "us": 10**3, "\u00b5s": 10**3, "\u03bcs": 10**3, "ms": 10**6, "s": 10**9,
-    "min": 60 * 10**9, "m": 60 * 10**9, "h": 3600 * 10**9, "d": _DAY_MS * 10**6,
-}  # fmt: skip
-_AMOUNT: Final = re.compile(
-    rf"(\d{{1,20}}(?:\.\d{{0,20}}|,\d\d?)?|\.\d{{1,20}}) *({'|'.join(_UNITS_NS)}) *", re.ASCII
-)
 
 T = TypeVar("T")
 Parameters = Mapping[str, list[str]]
@@ -181,8 +174,8 @@ def read_view_search(given: Parameters) -> Search:
     times = Query(
         since=since,
         until=until,
-        duration_min=_read(given, "min_duration", _parse_typed_duration, 0),
-        duration_max=_read(given, "max_duration", _parse_typed_duration, TIME_END),
+        duration_min=_read(given, "min_duration", parse_duration, 0),
+        duration_max=_read(given, "max_duration", parse_duration, TIME_END),
     )
     return Search(
         _check(times),
@@ -294,15 +287,6 @@ def _parse_duration(text: str) -> int:
     except TraceError:
         pass
     raise ValueError("expected a duration such as 250ms or 1.5s")
-
-
-def _parse_typed_duration(text: str) -> int:
-    """As `parseDuration` in the page's kit/format.js."""
-    text = text.strip().lower()
-    if text != "0" and (not text or _AMOUNT.sub("", text)):
-        raise ValueError("expected a duration such as 250ms or 1.5s")
-    ns = sum(Fraction(n.replace(",", ".")) * _UNITS_NS[unit] for n, unit in _AMOUNT.findall(text))
-    return min(int(ns + Fraction(1, 2)), TIME_END)
 
 
 def _parse_match(text: str) -> str:

@@ -1,0 +1,252 @@
+"""The spans or log records of a decoded table for which all terms of a search hold.
+
+A span has its own attributes, and those of its resource, scope, events and links. A list or a map
+counts as each of its values. `key!=value` holds if the key is there and none of its values is
+equal. Each distinct text is compared once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final
+
+import numpy as np
+import pyarrow as pa
+
+from spanproof.arrays import Int64, Integers, Mask
+from spanproof.calls.attributes import CallAttributes
+from spanproof.serve.query.comparing import (
+    COLUMNS,
+    OPERATORS,
+    UNKNOWN_SERVICE,
+    list_patterns,
+    match_ids,
+    match_numbers,
+    match_patterns,
+    match_texts,
+)
+from spanproof.serve.query.language import EQUALITIES, KINDS, Term, find_level, parse_number
+from spanproof.table import Table, views
+from spanproof.table.batches import Batches
+from spanproof.table.facts import MODERN_NS
+from spanproof.table.logs import Logs
+from spanproof.table.values import python_value
+from spanproof.vocabulary.attributes import SERVICE_NAME
+from spanproof.vocabulary.otlp import SpanKind, StatusCode, ValueType
+
+OWNERS: Final = {
+    "spans": ("span", "event", "link", "scope", "resource"),
+    "logs": ("log", "scope", "resource"),
+}
+_WORD_COLUMNS: Final = {
+    "spans": (("spans", "name"), ("spans", "status_message"), ("events", "name")),
+    "logs": (("logs", "severity_text"), ("logs", "event_name")),
+}
+# Of a resource. A word in a command line or in a runtime's name would match all its spans.
+_RUNTIME_KEYS: Final = ("process.*", "telemetry.*", "os.*", "container.command*")
+_NOT_TEXT: Final = (
+    (ValueType.INT, "int"),
+    (ValueType.DOUBLE, "double"),
+    (ValueType.BOOL, "bool"),
+    (ValueType.BYTES, "bytes"),
+    (ValueType.SLICE, "ser"),
+    (ValueType.MAP, "ser"),
+)
+
+
+def match_terms(terms: Sequence[Term], table: Table | Logs) -> Mask:
+    """bool by span or log record."""
+    matches = np.ones(len(table), np.bool_)
+    for term in sorted(terms, key=lambda term: not term.field):
+        if matches.any():
+            match = _match_field if term.field else _match_key if term.keys else _match_word
+            matches &= match(term, table)
+    return matches
+
+
+def read_services(table: Batches) -> tuple[Integers, list[str]]:
+    """The number of each record's service, and the names of those numbers."""
+    keys, names = table.codes("resource_attributes", "key")
+    codes, texts = table.codes("resource_attributes", "str")
+    rows = keys == views.code_of(names, SERVICE_NAME)
+    by_resource = np.full(table.resources.num_rows, -1)
+    by_resource[table.numbers("resource_attributes", "parent_id")[rows]] = codes[rows]
+    used, numbers = np.unique(by_resource, return_inverse=True)
+    services = [(texts[code].as_py() if code >= 0 else "") for code in used.tolist()]
+    scopes = table.numbers(table.signal.records, "scope")
+    resources = table.numbers("scopes", "resource")[scopes]
+    return numbers[resources], [name or UNKNOWN_SERVICE for name in services]
+
+
+def read_levels(logs: Logs) -> Int64:
+    """From 1 to 6 by the severity's number, or else by its text; 0 if neither is known."""
+    number = logs.numbers("logs", "severity_number").astype(np.int64)
+    codes, texts = logs.codes("logs", "severity_text")
+    used, places = np.unique(codes, return_inverse=True)
+    by_text = np.array([*map(find_level, views.taken(texts, used).to_pylist())], np.int64)
+    return np.where((number > 0) & (number <= 24), (number + 3) // 4, by_text[places])
+
+
+def list_values(value: Any) -> Iterator[Any]:
+    """A value itself, or all that a list or a map holds."""
+    waiting = [value]
+    while waiting:
+        value = waiting.pop()
+        if isinstance(value, list | dict):
+            waiting += value.values() if isinstance(value, dict) else value
+        elif value is not None:
+            yield value
+
+
+def spell_value(value: str | bytes | float) -> str:
+    if isinstance(value, bytes):
+        return value.hex()
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def _match_field(term: Term, table: Table | Logs) -> Mask:
+    if term.field == "service":
+        numbers, services = read_services(table)
+        return match_texts(term, services)[numbers]
+    if term.field in ("trace", "span"):
+        return _match_id_column(term, table, f"{term.field}_id")
+    if isinstance(table, Logs):
+        if term.field == "level":
+            levels = read_levels(table)
+            return (levels > 0) & match_numbers(term, levels)
+        equal = _match_bodies(term, table)
+        return ~equal if term.operator == "!=" else equal
+    if term.field == "name":
+        return _match_codes(*table.codes("spans", "name"), lambda texts: match_texts(term, texts))
+    if term.field == "status":
+        return match_numbers(term, CallAttributes(table).failed)
+    if term.field == "kind":
+        kinds = table.numbers("spans", "kind")
+        is_known = np.isin(kinds, list(KINDS.values()))
+        return match_numbers(term, np.where(is_known, kinds, SpanKind.INTERNAL))
+    starts, ends = (table.numbers("spans", f"{at}_time_unix_nano") for at in ("start", "end"))
+    is_known = (ends > 0) & (ends >= starts) & ((starts > 0) | (ends < MODERN_NS))
+    return is_known & match_numbers(term, ends - starts)
+
+
+def _match_word(term: Term, table: Table | Logs) -> Mask:
+    records = table.signal.records
+    matches = np.zeros(len(table), np.bool_)  # the service is among the resource's attributes
+    for batch, column in _WORD_COLUMNS[records]:
+        chosen = _match_codes(*table.codes(batch, column), lambda texts: match_texts(term, texts))
+        matches |= _find_records(table, batch, np.flatnonzero(chosen))
+    for owner in OWNERS[records]:
+        batch = f"{owner}_attributes"
+        rows = np.arange(getattr(table, batch).num_rows)
+        if owner == "resource":
+            rows = rows[~_match_keys(_RUNTIME_KEYS, table, batch)]
+        matches |= _find_records(table, batch, rows[_match_values(term, table, batch, rows)])
+    if isinstance(table, Logs):
+        matches |= _match_bodies(term, table)
+    for column in ("trace_id", "span_id"):
+        matches |= _match_id_column(term, table, column)
+    return matches
+
+
+def _match_key(term: Term, table: Table | Logs) -> Mask:
+    present, matches = (np.zeros(len(table), np.bool_) for _ in range(2))
+    for owner in OWNERS[table.signal.records]:
+        batch = f"{owner}_attributes"
+        if (rows := np.flatnonzero(_match_keys(term.keys, table, batch))).size:
+            present |= _find_records(table, batch, rows)
+            matches |= _find_records(table, batch, rows[_match_values(term, table, batch, rows)])
+    batch, column = COLUMNS.get(term.keys[0].lower(), ("", ""))
+    if batch in table.signal.schemas:
+        if column == "status_code":
+            names = views.strings(code.name for code in StatusCode)
+            codes = table.numbers(batch, column)
+            codes = np.where((codes >= 0) & (codes < len(names)), codes, StatusCode.UNSET)
+        else:
+            codes, names = table.codes(batch, column)
+        is_set = ~_match_codes(codes, names, lambda texts: match_patterns([""], texts))
+        chosen = is_set & _match_codes(codes, names, lambda texts: _compare_texts(term, texts))
+        present |= _find_records(table, batch, np.flatnonzero(is_set))
+        matches |= _find_records(table, batch, np.flatnonzero(chosen))
+    return present & ~matches if term.operator == "!=" else matches
+
+
+def _match_bodies(term: Term, logs: Logs) -> Mask:
+    rows = np.arange(logs.bodies.num_rows)
+    return _find_records(logs, "bodies", rows[_match_values(term, logs, "bodies", rows)])
+
+
+def _match_id_column(term: Term, table: Batches, column: str) -> Mask:
+    ids = getattr(table, table.signal.records).column(column)
+    return views.valid(ids) & match_ids(term, views.id_bytes(ids))
+
+
+def _match_keys(keys: Sequence[str], table: Batches, batch: str) -> Mask:
+    return _match_codes(*table.codes(batch, "key"), lambda texts: match_patterns(keys, texts))
+
+
+def _match_values(term: Term, table: Batches, batch: str, rows: Integers) -> Mask:
+    """By row. Here != counts as =."""
+    codes, texts = table.codes(batch, "str")
+    matches = _match_codes(codes[rows], texts, lambda used: _compare_texts(term, used))
+    types = table.numbers(batch, "type")[rows]
+    for kind, column in _NOT_TEXT:
+        is_wanted = term.operator or column == "ser" or (column, type(term.number)) == ("int", int)
+        if is_wanted and (at := np.flatnonzero(types == kind)).size:
+            values = views.computed("take", getattr(table, batch)[column], views.column(rows[at]))
+            values = views.computed("dictionary_encode", values)
+            distinct = values.dictionary.to_pylist()
+            if column == "ser":
+                distinct = [python_value(wire) for wire in distinct]
+            matches[at] = np.append(_compare_values(term, distinct), False)[
+                views.values(values.indices, -1)
+            ]
+    return matches
+
+
+def _compare_texts(term: Term, texts: pa.Array) -> Mask:
+    """Here != counts as =."""
+    if not term.operator or term.operator in EQUALITIES:
+        return match_patterns(list_patterns(term), texts)
+    return _compare_values(term, texts.to_pylist())
+
+
+def _compare_values(term: Term, values: list[Any]) -> Mask:
+    """Here != counts as =. A word is found in a text, and as a whole number."""
+    pairs = [(row, one) for row, value in enumerate(values) for one in list_values(value)]
+    rows, singles = np.array([row for row, _ in pairs], np.int64), [one for _, one in pairs]
+    is_order = term.operator not in ("", *EQUALITIES)
+    holds = np.zeros(len(pairs), np.bool_)
+    if not is_order:
+        texts = [spell_value(one) if term.operator or type(one) is str else "" for one in singles]
+        holds |= match_patterns(list_patterns(term), texts)
+    if term.number is not None:
+        compare = OPERATORS[term.operator if is_order else "="]
+        numbers = (parse_number(one) if is_order and type(one) is str else one for one in singles)
+        kinds = (int, float) if term.operator else (int,)
+        holds |= np.array([type(n) in kinds and compare(n, term.number) for n in numbers], np.bool_)
+    matches = np.zeros(len(values), np.bool_)
+    matches[rows[holds]] = True
+    return matches
+
+
+def _match_codes(codes: Integers, texts: pa.Array, match: Callable[[pa.Array], Mask]) -> Mask:
+    """Compares only the texts that are used, since columns share dictionaries. Null is False."""
+    matches = np.zeros(len(texts) + 1, np.bool_)
+    matches[codes] = True
+    matches[-1] = False
+    if (used := np.flatnonzero(matches)).size:
+        matches[used] = match(views.computed("take", texts, views.column(used)))
+    return matches[codes]
+
+
+def _find_records(table: Batches, batch: str, rows: Integers) -> Mask:
+    """The spans or log records that these rows of any batch belong to."""
+    records = table.signal.records
+    while batch not in (records, "scopes", "resources"):
+        column, parent = table.signal.parents[batch]
+        batch, rows = parent, table.numbers(batch, column)[rows]
+    chosen = np.zeros(getattr(table, batch).num_rows, np.bool_)
+    chosen[rows] = True
+    if batch == "resources":
+        chosen = chosen[table.numbers("scopes", "resource")]
+    return chosen if batch == records else chosen[table.numbers(records, "scope")]
