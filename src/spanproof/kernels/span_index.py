@@ -1,0 +1,180 @@
+"""What an index needs of each span of a request, in one pass that decodes nothing.
+
+Source: protobuf.dev, "Encoding"; opentelemetry-proto v1.11, trace.proto. Oracle: the decoder.
+"""
+
+from numpy import uint64
+
+from spanproof.kernels._jit import i4, i8, inline, kernel, out, ro, u1
+from spanproof.kernels._steps import byte
+
+# A span's row of bytes: its trace id, span id, parent's id, start and end.
+AT_TRACE, AT_SPAN, AT_PARENT, AT_START, AT_END, ROW_BYTES = 0, 16, 24, 32, 40, 48
+# Its row of numbers: where it begins, where its service's name and its excerpt begin and end.
+OFFSET, SERVICE_AT, SERVICE_SIZE, EXCERPT_AT, EXCERPT_SIZE, ROW_NUMBERS = 0, 1, 2, 3, 4, 5
+KEY_BYTES_MAX = 62
+
+_FIRST, _SECOND = 0x0A, 0x12  # tags of the fields 1 and 2, if they have a length
+_PARENT, _NAME, _KIND, _START, _END, _ATTRIBUTE, _STATUS = 0x22, 0x2A, 0x30, 0x39, 0x41, 0x4A, 0x7A
+_STATUS_CODE = 0x18
+
+
+@inline
+def read_length(data, pos, end):
+    """(the low 35 bits of a varint, the position after it)."""
+    value, shift = 0, 0
+    while pos < end:
+        part = byte(data, pos)
+        pos += 1
+        if shift < 35:
+            value |= (part & 0x7F) << shift
+        shift += 7
+        if part < 0x80:
+            break
+    return value, pos
+
+
+@inline
+def next_field(data, pos, end):
+    """(tag, where its content begins, where it ends). A group is one field."""
+    if pos + 1 < end and (byte(data, pos) & 0x87) == 2 and byte(data, pos + 1) < 0x80:
+        return byte(data, pos), pos + 2, min(pos + 2 + byte(data, pos + 1), end)
+    first, content, groups = -1, pos, 0
+    while pos < end and (first < 0 or groups > 0):
+        tag, pos = read_length(data, pos, end)
+        wire, size = tag & 7, 0
+        if wire == 2:
+            size, pos = read_length(data, pos, end)
+        if first < 0:
+            first, content = tag, pos
+        if wire == 0:
+            _value, pos = read_length(data, pos, end)
+        groups += (wire == 3) - (wire == 4)
+        pos += size + 8 * (wire == 1) + 4 * (wire == 5)
+    return first, content, min(pos, end)
+
+
+@inline
+def find_last(data, pos, end, wanted):
+    """Where the content of the last field with this tag begins and ends; empty if there is none."""
+    start, stop = pos, pos
+    while pos < end:
+        tag, content, pos = next_field(data, pos, end)
+        if tag == wanted:
+            start, stop = content, pos
+    return start, stop
+
+
+@inline
+def find_key(data, pos, end, keys, firsts):
+    """Where the key of this KeyValue begins in `keys`, or −1."""
+    start, stop = find_last(data, pos, end, _FIRST)
+    size = stop - start
+    if size == 0 or size > KEY_BYTES_MAX:
+        return -1
+    at = int(firsts[size])
+    while at < firsts[size + 1]:
+        k = size - 1  # keys differ more at their ends
+        while k >= 0 and byte(data, start + k) == byte(keys, at + k):
+            k -= 1
+        if k < 0:
+            return at
+        at += size
+    return -1
+
+
+@inline
+def find_service(data, pos, end, keys, firsts, service_key):
+    """Where the text of the service's name begins and ends in a ResourceSpans."""
+    start, stop = 0, 0
+    while pos < end:
+        tag, inner, pos = next_field(data, pos, end)
+        while tag == _FIRST and inner < pos:
+            own, pair, inner = next_field(data, inner, pos)
+            if own == _FIRST and find_key(data, pair, inner, keys, firsts) == service_key:
+                value, value_end = find_last(data, pair, inner, _SECOND)
+                start, stop = find_last(data, value, value_end, _FIRST)
+    return start, stop
+
+
+@inline
+def copy(data, start, stop, target, at):
+    for k in range(stop - start):
+        target[uint64(at + k)] = data[uint64(start + k)]
+    return at + stop - start
+
+
+@inline
+def read_span(data, pos, end, keys, firsts, rows, row, excerpts, written):
+    """Fill in the row that begins at `row`, and append the excerpt. Returns where that ends."""
+    for k in range(ROW_BYTES):
+        rows[uint64(row + k)] = 0
+    while pos < end:
+        tag, content, after = next_field(data, pos, end)
+        size = after - content
+        if tag == _ATTRIBUTE:
+            if find_key(data, content, after, keys, firsts) >= 0:
+                written = copy(data, pos, after, excerpts, written)
+        elif tag == _NAME or tag == _KIND:
+            written = copy(data, pos, after, excerpts, written)
+        elif tag == _FIRST and size == 16:
+            copy(data, content, after, rows, row + AT_TRACE)
+        elif tag == _SECOND and size == 8:
+            copy(data, content, after, rows, row + AT_SPAN)
+        elif (tag == _START or tag == _END) and size == 8:
+            copy(data, content, after, rows, row + (AT_START if tag == _START else AT_END))
+        elif tag == _PARENT:
+            for k in range(8):
+                rows[uint64(row + AT_PARENT + k)] = 0
+            for k in range(size):  # an id of another length stays set, but names no span
+                rows[uint64(row + AT_PARENT + k % 8)] |= data[uint64(content + k)]
+        elif tag == _STATUS:
+            start, stop = find_last(data, content, after, _STATUS_CODE)
+            if stop > start:
+                excerpts[written], excerpts[written + 2] = _STATUS, _STATUS_CODE
+                excerpts[written + 1] = 1 + stop - start
+                written = copy(data, start, stop, excerpts, written + 3)
+        pos = after
+    return written
+
+
+@kernel(i8(ro(u1), ro(u1), ro(i4), i8, out(u1), out(i4), out(u1)))
+def scan_spans(data, keys, firsts, service_key, rows, numbers, excerpts):
+    """The ids, the times, the service and an excerpt of each span.
+
+    An excerpt is a Span message with only the name, the kind, the status code and some attributes.
+
+    data         uint8[b]      read     requests that `outline` accepts, one after another
+    keys         uint8[t]      read     those of the attributes to keep, the shortest first
+    firsts       int32[64]     read     where the keys of each length begin
+    service_key  int64                  where the key of the service's name begins
+    rows         uint8[48 n]   written  see AT_TRACE
+    numbers      int32[5 n]    written  see OFFSET
+    excerpts     uint8[b]      written
+    Returns the number of spans. If that is over n, call again with more room.
+    O(fields + bytes copied), no allocation.
+    """
+    pos, n, written = 0, 0, 0
+    while pos < data.size:
+        tag, resource, pos = next_field(data, pos, data.size)
+        if tag != _FIRST:
+            continue
+        service, service_end = find_service(data, resource, pos, keys, firsts, service_key)
+        while resource < pos:
+            tag, scope, resource = next_field(data, resource, pos)
+            while tag == _SECOND and scope < resource:
+                offset = scope
+                own, span, scope = next_field(data, scope, resource)
+                if own != _SECOND:
+                    continue
+                if (n + 1) * ROW_NUMBERS <= numbers.size:
+                    at = n * ROW_NUMBERS
+                    numbers[at + OFFSET], numbers[at + EXCERPT_AT] = offset, written
+                    numbers[at + SERVICE_AT] = service
+                    numbers[at + SERVICE_SIZE] = service_end - service
+                    written = read_span(
+                        data, span, scope, keys, firsts, rows, n * ROW_BYTES, excerpts, written
+                    )
+                    numbers[at + EXCERPT_SIZE] = written - numbers[at + EXCERPT_AT]
+                n += 1
+    return n

@@ -1,0 +1,186 @@
+"""The operation of each span of raw requests, without decoding the spans.
+
+A kernel cuts each span down to the fields that name it. Only the distinct excerpts are decoded,
+and the code that labels any other span labels them.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from spanproof.arrays import Bytes, Int32
+from spanproof.calls.attributes import CallAttributes, drop_users
+from spanproof.calls.label_words import is_bare_method
+from spanproof.calls.labels import label_alone
+from spanproof.calls.requests import Requests
+from spanproof.formats.otlp import wire
+from spanproof.formats.otlp.protobuf_reader import collect
+from spanproof.kernels import span_index as k
+from spanproof.table import Table
+from spanproof.table.identity import identify
+from spanproof.table.interning import Interner
+from spanproof.vocabulary import calls as names
+from spanproof.vocabulary.attributes import LOGFIRE_PENDING, LOGFIRE_SPAN_TYPE, SERVICE_NAME
+from spanproof.vocabulary.otlp import SpanKind, StatusCode
+
+KEYS: Final = (
+    *(SERVICE_NAME, LOGFIRE_SPAN_TYPE, *names.METHOD, *names.URL, *names.PATH, *names.ROUTE),
+    *(*names.URL_TEMPLATE, *names.HTTP_STATUS, *names.CALLEE, *names.STATEMENT, *names.COLLECTION),
+    *(*names.RPC_SERVICE, *names.RPC_METHOD, *names.DESTINATION, *names.MODEL, *names.TOOL),
+    *names.CLIENT_ADDRESS,
+)
+"""The attributes on which an operation depends."""
+SPAN: Final = np.dtype(
+    [
+        ("trace_id", "S16"),
+        ("span_id", "<i8"),
+        ("parent_id", "<i8"),
+        ("start", "<u8"),
+        ("end", "<u8"),
+    ]
+)
+_SPAN_BYTES_MIN: Final = 128  # a guess: requests of smaller spans are scanned twice
+_REMEMBERED_BYTES_MAX: Final = 4 << 20
+_OPERATION_BYTES: Final = 200  # of memory, beside its texts
+
+
+class Operation(NamedTuple):
+    """What equal spans of any service have in common.
+
+    label        as the span alone gives it, with the numbers of its name
+    peer         the database or host that a client's attributes name, or ""
+    kind         of `SpanKind`; INTERNAL if it has none
+    status       of `StatusCode`, or 3 for any other
+    failed       by its status, or by an HTTP status of 500 or more
+    is_pending   it is marked as Logfire's stand-in for its parent, which has not ended
+    needs_trace  its label may depend on its parent or its children
+    """
+
+    name: str
+    label: str
+    peer: str
+    kind: int
+    status: int
+    failed: bool
+    is_pending: bool
+    needs_trace: bool
+
+
+class ScannedSpans(NamedTuple):
+    """By span: a SPAN, its offset in the data, and its places in `services` and `operations`."""
+
+    spans: np.ndarray
+    offset: Int32
+    service: Int32
+    services: list[str]
+    operation: Int32
+    operations: list[Operation]
+
+
+class SpanScanner:
+    """Remembers the latest excerpts, so that a recurring one is decoded once. Not thread-safe."""
+
+    def __init__(self) -> None:
+        self._forget()
+
+    def scan(self, requests: bytes) -> ScannedSpans:
+        """`requests` are valid ones of traces, joined. O(bytes)."""
+        if self._n_bytes > _REMEMBERED_BYTES_MAX:
+            self._forget()
+        data = np.frombuffer(requests, np.uint8)
+        spans, numbers, excerpts = _cut_spans(data)
+        services = Interner()
+        service = services.codes(data, numbers[k.SERVICE_AT], numbers[k.SERVICE_SIZE])
+        at, size = numbers[k.EXCERPT_AT], numbers[k.EXCERPT_SIZE]
+        try:
+            excerpt = self._excerpts.codes(excerpts, at, size)
+            new = np.flatnonzero(excerpt >= self._operation_of_excerpt.size)
+            new = new[np.unique(excerpt[new], return_index=True)[1]]
+            self._learn(
+                [excerpts[a : a + n].tobytes() for a, n in zip(at[new], size[new], strict=True)]
+            )
+        except BaseException:
+            self._forget()
+            raise
+        return ScannedSpans(
+            spans,
+            numbers[k.OFFSET],
+            service,
+            services.dictionary().to_pylist(),
+            self._operation_of_excerpt[excerpt],
+            list(self._numbers),
+        )
+
+    def _forget(self) -> None:
+        self._excerpts, self._n_bytes = Interner(text=False), 0
+        self._operation_of_excerpt = np.zeros(0, np.int32)
+        self._numbers: dict[Operation, int] = {}
+
+    def _learn(self, excerpts: list[bytes]) -> None:
+        if excerpts:
+            n_known = len(self._numbers)
+            numbers = [
+                self._numbers.setdefault(operation, len(self._numbers))
+                for operation in _read_operations(excerpts)
+            ]
+            self._operation_of_excerpt = np.append(self._operation_of_excerpt, np.int32(numbers))
+            n_new = len(self._numbers) - n_known
+            self._n_bytes += sum(map(len, excerpts)) + _OPERATION_BYTES * n_new
+
+
+def find_incomplete(calls: CallAttributes) -> np.ndarray:
+    """The spans whose label may depend on other spans: callers, and servers without a route."""
+    is_bare = calls.name.matches(is_bare_method)
+    is_server = calls.table.numbers("spans", "kind") == SpanKind.SERVER
+    return np.asarray(
+        ((calls.method.present | is_bare) & ~is_server) | (is_bare & ~calls.route.present)
+    )
+
+
+def _cut_spans(data: Bytes) -> tuple[np.ndarray, Int32, Bytes]:
+    """(a SPAN for each, the kernel's numbers by column, the excerpts)."""
+    excerpts = np.empty(data.size, np.uint8)
+    n, room = data.size // _SPAN_BYTES_MIN + 1, 0
+    while n > room:
+        room = n
+        rows, numbers = np.empty(n * k.ROW_BYTES, np.uint8), np.empty(n * k.ROW_NUMBERS, np.int32)
+        n = k.scan_spans(data, *_list_keys(), rows, numbers, excerpts)
+    columns = np.ascontiguousarray(numbers.reshape(-1, k.ROW_NUMBERS)[:n].T)
+    return rows.view(SPAN)[:n].copy(), columns, excerpts
+
+
+@cache
+def _list_keys() -> tuple[Bytes, Int32, int]:
+    """The kernel's `keys`, `firsts` and `service_key`."""
+    keys = sorted({key.encode() for key in KEYS}, key=lambda key: (len(key), key))
+    firsts = [sum(len(key) for key in keys if len(key) < n) for n in range(k.KEY_BYTES_MAX + 2)]
+    service_key = sum(map(len, keys[: keys.index(SERVICE_NAME.encode())]))
+    return np.frombuffer(b"".join(keys), np.uint8), np.array(firsts, np.int32), service_key
+
+
+def _read_operations(excerpts: list[bytes]) -> list[Operation]:
+    """Each excerpt becomes a trace of its own, so that none changes the label of another."""
+    rest = wire.block(2, b"\1" * 8) + wire.fixed64(7, 10**18) + wire.fixed64(8, 10**18 + 1)
+    spans = b"".join(
+        wire.block(2, b"\x0a\x10" + number.to_bytes(16) + rest + excerpt)
+        for number, excerpt in enumerate(excerpts, 1)
+    )
+    request = wire.Wire.of([wire.block(1, wire.block(2, spans))])
+    table = Table(**collect(request, bounded=False).batches())
+    calls, kind = CallAttributes(table), table.numbers("spans", "kind")
+    status = table.numbers("spans", "status_code")
+    is_known_kind = (kind > 0) & (kind <= max(SpanKind))
+    columns = (
+        calls.name.to_list(),
+        label_alone(Requests(identify(table), calls), np.arange(len(table)), keep_names=True),
+        drop_users(calls.texts(names.CALLEE).only(kind == SpanKind.CLIENT)).to_list(),
+        np.where(is_known_kind, kind, SpanKind.INTERNAL).tolist(),
+        np.where(np.isin(status, list(StatusCode)), status, len(StatusCode)).tolist(),
+        calls.failed.tolist(),
+        calls.texts((LOGFIRE_SPAN_TYPE,)).matches(LOGFIRE_PENDING.__eq__).tolist(),
+        find_incomplete(calls).tolist(),
+    )
+    return [*map(Operation._make, zip(*columns, strict=True))]
