@@ -14,7 +14,6 @@ import msgspec
 from spanproof.errors import SpanproofError, locate
 from spanproof.formats.store.reader import StoreReader
 from spanproof.report.failures import MISTAKE
-from spanproof.serve.api.catalog import Catalog
 from spanproof.serve.judge.database import Database
 from spanproof.serve.judge.fetching import TooLargeError
 from spanproof.serve.judge.inspection import HISTORIES, TRACES, EvictedError, Inspection
@@ -48,19 +47,18 @@ class Judge:
         self._send, self._clock, self._fatal_window = send, clock, fatal_window
         self._waits_ns = {True: int(options.quiet * 1e9), False: int(options.rootless * 1e9)}
         reader = StoreReader(directory)
-        self._database, self._catalog = Database(directory), Catalog(directory)
+        self._database = Database(directory)
         self._database.hide_known(options.plan.known)
         saved = self._database.read_state()
         self._state = State() if saved is None else msgspec.msgpack.decode(saved, type=State)
         self._intake = Intake(reader, options, self._state)
-        self._inspection = Inspection(reader, self._database, self._catalog, options, self._state)
+        self._inspection = Inspection(reader, self._database, options, self._state)
         self._pauses = {TRACES: range(0), HISTORIES: range(0)}  # the times at which each rests
         self._progress: Progress | None = None
         self._broken_checks: set[str] = set()
 
     def close(self) -> None:
         self._database.close()
-        self._catalog.close()
 
     def step(self) -> bool:
         """Do the next piece of work, of one window at most. Return whether more is waiting."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from itertools import chain
 from typing import Final
 
 from spanproof.findings.faults import NamedFinding
@@ -11,7 +10,6 @@ from spanproof.findings.harm import RARE_REQUESTS
 from spanproof.findings.histogram import find_extent
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording import Recording
-from spanproof.serve.api.catalog import Catalog
 from spanproof.serve.judge.cases import CASE, are_among, parse_ids
 from spanproof.serve.judge.checking import (
     Answer,
@@ -69,11 +67,10 @@ class Inspection:
         self,
         reader: StoreReader,
         database: Database,
-        catalog: Catalog,
         options: JudgeOptions,
         state: State,
     ) -> None:
-        self._reader, self._database, self._catalog = reader, database, catalog
+        self._reader, self._database = reader, database
         self._options, self._state = options, state
         self._final: tuple[tuple[int, int], _History] | None = None  # by window and size
 
@@ -82,7 +79,6 @@ class Inspection:
         state, window = self._state, self._state.window
         entries = [*window.select_context(), *window.entries]
         recording = self._open(entries)
-        self._catalog.add(recording, window.arrival, state.position, self._find_oldest_waiting())
         checks = choose_checks(self._options, recording, of_histories=False)
         assign = self._database.identities.assign_fault
         answer = run_checks(self._options, recording, checks, assign)
@@ -197,8 +193,3 @@ class Inspection:
     def _note_unknown(self, part: str, unknown: list[tuple[str, str]]) -> None:
         n_spans = count_spans(self._state.window.entries)
         self._state.open_unchecked[part] = [Unchecked(*one, n_spans) for one in unknown]
-
-    def _find_oldest_waiting(self) -> int:
-        state = self._state
-        waiting = chain(state.ready, state.pending.active.values(), state.pending.rootless.values())
-        return min((entry.first for entry in waiting if entry.spans), default=state.position)
