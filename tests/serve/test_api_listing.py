@@ -14,7 +14,7 @@ from spanproof.findings.durations import moment
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api import listing, tables
 from spanproof.serve.api.catalog import Catalog, read_catalog
-from spanproof.serve.api.traces import decode_requests
+from spanproof.serve.query.traces import decode_requests
 
 KINDS = ["internal", "internal", "server", "client", "producer", "consumer"]
 MINUTE = 60 * 10**9

@@ -160,7 +160,7 @@ def test_several_ids_at_once_say_which_are_missing(store):
 
 
 def test_other_paths_and_methods(store):
-    assert store.ask("/api/findings") is None
+    assert store.ask("/api/findings").status == 404
     refusal = store.ask("/api/v3/traces", method="POST")
     assert (refusal.status, refusal.headers) == (405, (("Allow", "GET, HEAD"),))
 

@@ -13,6 +13,7 @@ from spanproof import Recording
 from spanproof.page.documents.findings import Location
 from spanproof.page.documents.services import Services
 from spanproof.page.services import describe_services
+from spanproof.serve.routing import Site
 from spanproof.serve.views.services import sample as services_sample
 from spanproof.serve.views.services.route import ServicesRoute
 from spanproof.serve.views.services.summary import answer_question
@@ -34,7 +35,7 @@ class InProcess:
 
 
 def ask(route, query=""):
-    answer = route.answer(Request("GET", "/", parse_qs(query)))
+    answer = Site(route.list_routes()).answer(Request("GET", "/api/view/services", parse_qs(query)))
     assert answer.status == 200, answer.body
     return msgspec.json.decode(answer.body, type=Services)
 
@@ -151,4 +152,5 @@ def test_the_figures_are_cached_until_the_store_changes_but_findings_are_not(tmp
     ],
 )
 def test_bad_parameters_are_refused(busy, query):
-    assert open_route(busy).answer(Request("GET", "/", parse_qs(query))).status == 400
+    site = Site(open_route(busy).list_routes())
+    assert site.answer(Request("GET", "/api/view/services", parse_qs(query))).status == 400

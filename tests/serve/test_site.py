@@ -7,7 +7,8 @@ import msgspec
 import pytest
 
 from spanproof.serve.judge.findings import Example, StoredFinding
-from spanproof.serve.site import Routes
+from spanproof.serve.routing import Site
+from spanproof.serve.site import StateRoutes, list_page_routes
 from spanproof.serve.status import Checking, Received, Status, Stored
 from spanproof.serve.web import Request
 
@@ -33,8 +34,8 @@ change = msgspec.structs.replace
 
 def get(path, findings=(FINDING,), stored=STORED, checking=CHECKING, method="GET"):
     status = Status(Received({"traces": 100}, {"traces": 2}, {"too_large": 1}), stored, checking)
-    routes = Routes(lambda: status, lambda: list(findings), lambda _request: None)
-    return routes.answer(Request(method, path))
+    state = StateRoutes(lambda: status, lambda: list(findings), None)
+    return Site([*state.list_routes(), *list_page_routes()]).answer(Request(method, path))
 
 
 def read_samples(response):

@@ -13,9 +13,10 @@ from tests.support.queries import count_contents, open_store
 import spanproof
 from spanproof.serve.access import Access
 from spanproof.serve.protocol import Limits, Receiver
+from spanproof.serve.routing import Site
 from spanproof.serve.views.importing import conversion as import_conversion
 from spanproof.serve.views.importing.route import ImportRoute
-from spanproof.serve.web import FILE_TYPE, IMPORT_PATH, Request
+from spanproof.serve.web import FILE_TYPE, Request
 from spanproof.serve.workers import Workers
 
 
@@ -27,7 +28,9 @@ class InProcess:
 def import_file(content, name="a.json", store=None, **limits):
     store = store or ListStore()
     route = ImportRoute(Receiver(store.append, Limits(**limits)), InProcess())
-    answer = route.answer(Request("POST", IMPORT_PATH, {"name": [name]}, content))
+    answer = Site(route.list_routes()).answer(
+        Request("POST", "/api/import", {"name": [name]}, content)
+    )
     return answer.status, json.loads(answer.body), store
 
 
@@ -140,13 +143,16 @@ def test_a_store_that_cannot_write_is_reported():
 
 
 def test_the_door_guards_an_import_and_a_child_converts_it():
-    def site(request):
+    def answer(request):
         assert doors.receiver.memory.used == len(request.body)
-        return ImportRoute(doors.receiver, workers).answer(request)
+        return Site(ImportRoute(doors.receiver, workers).list_routes()).answer(request)
+
+    site = Site(ImportRoute(None, None).list_routes())
+    site.answer = answer
 
     def send(method="POST", padding=0, **headers):
         headers = {"Content_Type": FILE_TYPE, "Authorization": "Bearer secret"} | headers
-        return doors.ask(method, IMPORT_PATH, make_body(padding=padding), **headers).status
+        return doors.ask(method, "/api/import", make_body(padding=padding), **headers).status
 
     access = Access(token="secret")
     with closing(Workers()) as workers, open_doors(access, site, max_request_bytes=1000) as doors:

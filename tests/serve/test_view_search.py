@@ -13,6 +13,7 @@ from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
 from spanproof.page.services import describe_services
 from spanproof.serve.api.parameters import read_view_search
+from spanproof.serve.routing import Site
 from spanproof.serve.views.search import batches as search_batches
 from spanproof.serve.views.search import route as search
 from spanproof.serve.views.search import traces as search_traces
@@ -73,7 +74,9 @@ def text_attribute(key, value):
 
 def ask(store, query, clock=float):
     route = search.SearchRoute(store.reader, Faults(), clock)
-    answer = route.answer(Request("GET", search.PATH, parse_qs(query, keep_blank_values=True)))
+    answer = Site(route.list_routes()).answer(
+        Request("GET", "/api/view/search", parse_qs(query, keep_blank_values=True))
+    )
     return answer.status, json.loads(answer.body)
 
 
@@ -224,7 +227,9 @@ def test_summaries_count_each_span_once_and_admit_a_limit(world, monkeypatch):
     def summarize(*numbers):
         query = {"trace": [id_of(n).hex() for n in numbers]}
         return json.loads(
-            search_traces.answer_summaries(store.reader, Request("GET", "", query)).body
+            Site(search_traces.list_summary_routes(store.reader))
+            .answer(Request("GET", "/api/view/summaries", query))
+            .body
         )
 
     store, spans = world

@@ -7,6 +7,7 @@ from tests.support.queries import NOW, id_of, join, make_span, open_store
 import spanproof
 from spanproof.errors import UsageError
 from spanproof.page.documents.trace import Traces
+from spanproof.serve.routing import Site
 from spanproof.serve.views import trace
 from spanproof.serve.web import Request
 from spanproof.serve.why.task import Task
@@ -24,7 +25,7 @@ def ask(tmp_path):
         def answer(path, find_marks=lambda _id: [], quiet=0):
             task = Task(directory=tmp_path, names=False, quiet=quiet)
             route = trace.TraceRoute(store.reader, task, None, find_marks)
-            return route.answer(Request("GET", f"/api/view/traces/{path}"))
+            return Site(route.list_routes()).answer(Request("GET", f"/api/view/traces/{path}"))
 
         yield answer
 

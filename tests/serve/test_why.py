@@ -18,6 +18,7 @@ from spanproof.formats.store.reader import StoreReader
 from spanproof.page.standalone import content_policy
 from spanproof.report.why.run import why
 from spanproof.serve.api.parameters import read_comparison
+from spanproof.serve.routing import Site
 from spanproof.serve.web import Request
 from spanproof.serve.why.comparing import compare_periods, describe_periods
 from spanproof.serve.why.excerpt import Excerpt
@@ -177,8 +178,8 @@ def test_traces_that_may_still_be_arriving_are_left_out(tmp_path):
 
 
 def test_the_view_has_the_suspect(shop, at):
-    request = Request("GET", "/", {"at": [moment(at)], "window": ["1h"]})
-    answer = WhyRoute(Task(directory=shop), Workers()).answer_view(request)
+    request = Request("GET", "/api/view/why", {"at": [moment(at)], "window": ["1h"]})
+    answer = Site(WhyRoute(Task(directory=shop), Workers()).list_routes()).answer(request)
     assert json.loads(answer.body)["suspects"][0]["place"].startswith("catalogue")
 
 
@@ -249,12 +250,14 @@ def test_too_many_metrics_are_sampled_by_batch(shop, at):
 
 
 def test_a_comparison_is_stopped_at_its_limit_and_frees_its_place(shop):
-    route = WhyRoute(Task(directory=shop, seconds_max=0), Workers(1))
+    route = Site(WhyRoute(Task(directory=shop, seconds_max=0), Workers(1)).list_routes())
     for _ in range(2):
         answer = route.answer(Request("GET", "/api/why"))
         assert (answer.status, b"stopped after 0 s" in answer.body) == (503, True)
 
 
 def test_a_busy_server_asks_for_a_retry(shop):
-    answer = WhyRoute(Task(directory=shop), Workers(0)).answer(Request("GET", "/api/why"))
+    answer = Site(WhyRoute(Task(directory=shop), Workers(0)).list_routes()).answer(
+        Request("GET", "/api/why")
+    )
     assert (answer.status, "retry-after" in dict(answer.headers)) == (503, True)

@@ -9,14 +9,13 @@ from google.rpc.status_pb2 import Status
 from tests.support.doors import PATIENCE, make_body, method_of, open_doors
 
 from spanproof.serve.replies import JSON, NDJSON, PROTOBUF
-from spanproof.serve.site import Routes
 
 BODY = make_body()
 
 
 @pytest.fixture
 def doors():
-    with open_doors(site=Routes(None, None, lambda _request: None).answer) as opened:
+    with open_doors(site=None) as opened:
         yield opened
 
 

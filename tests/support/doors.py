@@ -22,6 +22,8 @@ from spanproof.serve.grpc import GrpcDoor
 from spanproof.serve.http import HttpDoor
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.replies import PROTOBUF
+from spanproof.serve.routing import Site
+from spanproof.serve.site import StateRoutes, list_page_routes
 from spanproof.serve.web import json_response
 
 HOME = "127.0.0.1"
@@ -97,6 +99,14 @@ class ListStore:
         return [span for request in self.requests() for span in spans_of(request)]
 
 
+class AnySite(Site):
+    """The page's and the server's own routes, but one function answers at every path."""
+
+    def __init__(self, answer=None):
+        super().__init__([*list_page_routes(), *StateRoutes(None, None, None).list_routes()])
+        self.answer = answer or self.answer
+
+
 def echo(request):
     return json_response([request.method, request.path, request.query])
 
@@ -144,6 +154,7 @@ def method_of(signal):
 @contextmanager
 def open_doors(access=None, site=echo, address=f"{HOME}:0", **limits):
     store, lines, access = ListStore(), [], access or Access()
+    site = site if isinstance(site, Site) else AnySite(site)
     doors = Doors(store, Receiver(store.append, Limits(**limits), lines.append), lines)
     with ExitStack() as stack:
         doors.http = HttpDoor(parse_address(address), doors.receiver, site, access)

@@ -17,6 +17,7 @@ from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
 from spanproof.serve.api.routes import QueryApi
+from spanproof.serve.routing import Site
 from spanproof.serve.web import Request
 
 Traces = ExportTraceServiceRequest
@@ -32,6 +33,7 @@ class Store:
 
     def reopen(self, **options):
         self.api = QueryApi(self.directory, self.reader, **options)
+        self.site = Site(self.api.list_routes())
 
     def send(self, *requests, signal="traces"):
         encoded = [r if isinstance(r, bytes) else r.SerializeToString() for r in requests]
@@ -40,7 +42,7 @@ class Store:
 
     def ask(self, path, parameters=(), method="GET"):
         query = parse_qs(urlencode(parameters, doseq=True), keep_blank_values=True)
-        return self.api.answer(Request(method, path, query))
+        return self.site.answer(Request(method, path, query))
 
     def get(self, path, parameters=()):
         """The status and the parsed body."""

@@ -18,8 +18,12 @@ from spanproof.serve.access import Access
 from spanproof.serve.limits import Reservation
 from spanproof.serve.protocol import Receiver, Reply
 from spanproof.serve.replies import JSON, MEDIA_TYPES, PROTOBUF, RETRY_SECONDS, Reason, RefusalError
+from spanproof.serve.routing import (
+    Route,
+    Site,
+)
 from spanproof.serve.unpacking import COMPRESSIONS
-from spanproof.serve.web import FILE_TYPE, IMPORT_PATH, Request, Response, Site, error_response
+from spanproof.serve.web import Request, Response, error_response
 from spanproof.serve.wrong_paths import explain_http_path, is_http_export
 
 Message: TypeAlias = Mapping[str, Any]
@@ -29,8 +33,6 @@ Headers: TypeAlias = tuple[tuple[str, str], ...]
 
 OVER_LIMIT: Final = "over_limit"  # in a connection's state: it is one too many
 _SIGNALS: Final = {"/v1/traces": "traces", "/v1/metrics": "metrics", "/v1/logs": "logs"}
-_PROBES: Final = ("/healthz", "/readyz")
-_PAGES: Final = ("/", "/api/why")
 _INLINE_BYTES_MAX: Final = 1 << 20  # about 2 ms; a thread would cost a small request more
 # Each kind of work has its own threads, so that it never waits behind a slower kind.
 _THREADS: Final = {
@@ -41,13 +43,6 @@ _THREADS: Final = {
     "child": 8,  # these only wait for a process
     "import": 1,  # which bounds the memory of converted files
     "query": 4,
-}
-_POOLS: Final = {
-    **dict.fromkeys(_PROBES, "probe"),
-    **dict.fromkeys(("/", "/api/status", "/api/view/findings"), "page"),
-    "/api/view/search": "search",
-    **dict.fromkeys(("/api/why", "/api/view/why", "/api/view/services"), "child"),
-    IMPORT_PATH: "import",
 }
 _QUERIES_MAX: Final = 64  # running or waiting, in each pool
 _CLOSE: Final = ("connection", "close")
@@ -146,38 +141,44 @@ class Application:
         path = scope["raw_path"].decode("latin-1")
         signal = _SIGNALS.get(path)
         media_type = headers.get("content-type", "").partition(";")[0].strip().lower()
+        route = None if signal else self._site.find(scope["method"], path)
+        is_open = route is not None and route.pool == "probe"
+        writes = route is not None and route.method == "POST"
         is_export = signal is not None or (
-            path not in (IMPORT_PATH, *_PROBES)
-            and is_http_export(scope["method"], path, media_type)
+            not (is_open or writes) and is_http_export(scope["method"], path, media_type)
         )
         reply: Reply
         try:
             self._check_browser(headers, is_export=is_export)
             if scope["method"] == "OPTIONS" and self._access.shares_with(headers.get("origin", "")):
                 return _answer_preflight(headers)
-            if path not in _PROBES:
+            if not is_open:
                 self._admit(scope, headers)
-            if path == IMPORT_PATH:
-                return await self._import(scope, media_type, headers, receive)
+            if route and writes and scope["method"] == "POST":
+                self._check_write(route, media_type, headers)
+                return await self._write(scope, path, route, headers, receive)
             if not is_export:
-                return await self._query(scope, path)
+                return await self._query(scope, path, route)
             if signal is None:
-                return await self._refuse_path(scope, path, media_type)
+                return await self._refuse_path(scope, path, route, media_type)
             _check_export(scope["method"], media_type)
             reply = await self._export(signal, media_type, headers, receive)
         except RefusalError as error:
             if not is_export:
                 status = error.reason.http_status
                 response = error_response(status, error.message)
-                prompt = (_PASSWORD_PROMPT,) if status == 401 and path in _PAGES else ()
+                is_page = route is not None and route.answer.can_be_html
+                prompt = (_PASSWORD_PROMPT,) if status == 401 and is_page else ()
                 return replace(response, headers=_REFUSAL_HEADERS.get(status, ()) + prompt)
             is_probe = scope["method"] in ("GET", "HEAD")  # no telemetry was lost
             reply = error if is_probe else self._receiver.refuse(error.reason, error.message)
         return _encode_reply(reply, media_type)
 
-    async def _refuse_path(self, scope: Message, path: str, media_type: str) -> Response:
+    async def _refuse_path(
+        self, scope: Message, path: str, route: Route | None, media_type: str
+    ) -> Response:
         """A path that takes only GET keeps its status, and one of the API its whole answer."""
-        own = await self._query(scope, path)
+        own = await self._query(scope, path, route)
         response = _encode_reply(self._receiver.refuse(*explain_http_path(path)), media_type)
         if own.status != 405:
             return response
@@ -217,26 +218,34 @@ class Application:
                 reply = await asyncio.wrap_future(work)
             return reply.result() if reply.done() else await self._replies.wait_for(reply)
 
-    async def _import(
-        self, scope: Message, media_type: str, headers: dict[str, str], receive: Receive
+    def _check_write(self, route: Route, media_type: str, headers: dict[str, str]) -> None:
+        """A browser says where a request comes from, even if a proxy has dropped its Origin.
+
+        Source: W3C, Fetch Metadata Request Headers, "The Sec-Fetch-Site HTTP Request Header".
+        """
+        is_foreign = headers.get("sec-fetch-site", "none") not in ("same-origin", "none")
+        if is_foreign and not self._access.shares_with(headers.get("origin", "")):
+            message = "requests from other sites are not allowed; see --allow-origin"
+            raise RefusalError(Reason.FORBIDDEN, message)
+        if media_type not in route.media_types:
+            message = f"Content-Type must be {' or '.join(route.media_types)}"
+            raise RefusalError(Reason.UNSUPPORTED, message)
+
+    async def _write(
+        self, scope: Message, path: str, route: Route, headers: dict[str, str], receive: Receive
     ) -> Response:
-        """No form can send this media type, so a page of another origin needs a preflight."""
-        if scope["method"] != "POST":
-            raise RefusalError(Reason.WRONG_METHOD, "a file is sent by POST")
-        if media_type != FILE_TYPE:
-            raise RefusalError(Reason.UNSUPPORTED, f"Content-Type must be {FILE_TYPE}")
         with self._receiver.reserve() as reservation:
             try:
                 body = await self._read_body(headers, receive, reservation)
             except RefusalError as error:
-                if error.reason is not Reason.TOO_LARGE:
+                if error.reason is not Reason.TOO_LARGE or not route.takes_file:
                     raise
                 raise RefusalError(
                     error.reason,
                     f"the file has more than {self._receiver.limits.max_request_bytes:,} bytes; "
                     "compress it, or run `spanproof check` on it",
                 ) from None
-            return await self._query(scope, IMPORT_PATH, body)
+            return await self._query(scope, path, route, body)
 
     async def _read_body(
         self, headers: dict[str, str], receive: Receive, reservation: Reservation
@@ -260,8 +269,10 @@ class Application:
             ) from None
         raise _DisconnectError
 
-    async def _query(self, scope: Message, path: str, body: bytes = b"") -> Response:
-        pool = "page" if path.startswith("/static/") else _POOLS.get(path, "query")
+    async def _query(
+        self, scope: Message, path: str, route: Route | None, body: bytes = b""
+    ) -> Response:
+        pool = route.pool if route else "query"
         if self._queries[pool] >= _QUERIES_MAX:
             raise RefusalError(Reason.OVERLOADED, "too many queries are waiting")
         self._queries[pool] += 1
@@ -275,7 +286,7 @@ class Application:
         """The server leaves out the body of an answer to HEAD."""
         method = "GET" if scope["method"] == "HEAD" else scope["method"]
         query = parse_qs(scope["query_string"].decode(errors="replace"), keep_blank_values=True)
-        return self._site(Request(method, path, query, body))
+        return self._site.answer(Request(method, path, query, body))
 
 
 def _check_export(method: str, media_type: str) -> None:

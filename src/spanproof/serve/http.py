@@ -22,7 +22,7 @@ from spanproof.serve.asgi import OVER_LIMIT, Application
 from spanproof.serve.listening import listen
 from spanproof.serve.protocol import Receiver
 from spanproof.serve.replies import Reason
-from spanproof.serve.web import Site
+from spanproof.serve.routing import Site
 
 _HEADER_BYTES_MAX: Final = 64 << 10
 _BUFFER_BYTES_MAX: Final = 256 << 10  # of a body, until the application takes them

@@ -15,6 +15,7 @@ from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
 from spanproof.serve.access import Access, Address, join_host_port
+from spanproof.serve.api.openapi import add_openapi
 from spanproof.serve.api.routes import QueryApi
 from spanproof.serve.grpc import GrpcDoor
 from spanproof.serve.http import HttpDoor
@@ -24,17 +25,17 @@ from spanproof.serve.judge.process import JudgeProcess
 from spanproof.serve.listening import listen
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.replies import JSON
-from spanproof.serve.site import Routes
+from spanproof.serve.routing import Route, Site
+from spanproof.serve.site import StateRoutes, list_page_routes
 from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
 from spanproof.serve.views.findings import StoredFaults
 from spanproof.serve.views.importing.route import ImportRoute
 from spanproof.serve.views.search import route as search
-from spanproof.serve.views.search.traces import SUMMARIES_PATH, answer_summaries
+from spanproof.serve.views.search.traces import list_summary_routes
 from spanproof.serve.views.services import route as services
-from spanproof.serve.views.trace import TRACE_PATH, TraceRoute
-from spanproof.serve.web import IMPORT_PATH, Site, json_response
+from spanproof.serve.views.trace import TraceRoute
 from spanproof.serve.why.route import WhyRoute
-from spanproof.serve.why.task import PATH, VIEW_PATH, Task
+from spanproof.serve.why.task import Task
 from spanproof.serve.workers import Workers
 
 
@@ -85,8 +86,8 @@ class Server:
             self._receiver = Receiver(self._writer.append, options.limits, self._notify)
             workers = Workers()
             self._imports = ImportRoute(self._receiver, workers)
-            routes = self._build_routes(workers)
-            self.http = HttpDoor(options.http, self._receiver, routes.answer, options.access)
+            self.site = Site(add_openapi(self._list_routes(workers)))
+            self.http = HttpDoor(options.http, self._receiver, self.site, options.access)
             stack.callback(self.http.stop)
             stack.callback(workers.close)  # before the door waits for its requests
             self.grpc = GrpcDoor(options.grpc, self._receiver, options.access)
@@ -109,22 +110,22 @@ class Server:
         with self._receiver.reserve() as reservation:
             self._receiver.receive("traces", body, reservation, JSON).result()
 
-    def _build_routes(self, workers: Workers) -> Routes:
+    def _list_routes(self, workers: Workers) -> list[Route]:
         directory, judging, reader = self.options.directory, self.options.judging, self._reader
         task, faults = self._describe_comparisons(), StoredFaults(directory)
-        why, plan = WhyRoute(task, workers), judging.plan if judging else None
-        others: dict[str, Site] = {
-            PATH: why.answer,
-            IMPORT_PATH: self._imports.answer,
-            "/api/view/findings": lambda _: json_response(faults.describe(self.read_status())),
-            search.PATH: search.SearchRoute(reader, faults).answer,
-            SUMMARIES_PATH: lambda request: answer_summaries(reader, request),
-            services.PATH: services.ServicesRoute(task, workers, faults.list_locations).answer,
-            VIEW_PATH: why.answer_view,
-            TRACE_PATH: TraceRoute(reader, task, plan, faults.find_marks).answer,
-        }
-        query = QueryApi(directory, reader)
-        return Routes(self.read_status, lambda: read_findings(directory), query.answer, others)
+        plan = judging.plan if judging else None
+        state = StateRoutes(self.read_status, lambda: read_findings(directory), faults.describe)
+        return [
+            *QueryApi(directory, reader).list_routes(),
+            *state.list_routes(),
+            *WhyRoute(task, workers).list_routes(),
+            *services.ServicesRoute(task, workers, faults.list_locations).list_routes(),
+            *search.SearchRoute(reader, faults).list_routes(),
+            *list_summary_routes(reader),
+            *TraceRoute(reader, task, plan, faults.find_marks).list_routes(),
+            *self._imports.list_routes(),
+            *list_page_routes(),
+        ]
 
     def _describe_comparisons(self) -> Task:
         task = Task(directory=self.options.directory.absolute(), names=self.options.names)

@@ -1,79 +1,121 @@
-"""What the HTTP port answers besides OTLP: the page, findings, status, metrics and queries."""
+"""The routes of the page's files, the findings, the status, the metrics and the health checks."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Mapping
-from dataclasses import replace
+from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from spanproof.page import assets
+from spanproof.page.documents.findings import Findings
 from spanproof.serve import prometheus
 from spanproof.serve.announcing import to_json
+from spanproof.serve.api.schemas import (
+    TEXT,
+    object_of,
+)
+from spanproof.serve.judge.findings import StoredFinding
+from spanproof.serve.routing import (
+    Answer,
+    Route,
+)
 from spanproof.serve.status import Status
-from spanproof.serve.web import IMPORT_PATH, Request, Response, Site, error_response, json_response
-
-if TYPE_CHECKING:
-    from spanproof.serve.judge.findings import StoredFinding
+from spanproof.serve.web import Request, Response, json_response
 
 _WITHOUT_SCRIPT: Final = "This page needs JavaScript. The findings are also at /api/findings."
 _TEXT: Final = "text/plain; charset=utf-8"
 
 
-class Routes:
-    """`query` answers the paths of Jaeger's API, and gives None for others.
+# Released routes that ignore unknown parameters, such as those that defeat a cache.
+_route = partial(Route, unknown_parameters="ignored")
 
-    `others` has further paths of the server's own, as regular expressions.
-    """
+
+def list_page_routes() -> list[Route]:
+    html = Answer("", TEXT, "text/html", can_be_html=True)
+    files: dict[str, Callable[[Request], Response]] = {"style.css": _read_style}
+    files |= {path: partial(_read_module, path) for path in assets.read_modules()}
+    return [
+        _route("/", _render_page, "", html, pool="page"),
+        *(
+            _route(f"/static/{path}", read, "", Answer("", None), pool="page")
+            for path, read in files.items()
+        ),
+    ]
+
+
+class StateRoutes:
+    """Thread-safe, if its functions are."""
 
     def __init__(
         self,
         read_status: Callable[[], Status],
         read_findings: Callable[[], list[StoredFinding]],
-        query: Callable[[Request], Response | None],
-        others: Mapping[str, Site] | None = None,
+        describe_findings: Callable[[Status], Findings],
     ) -> None:
-        self._read_status, self._read_findings, self._query = read_status, read_findings, query
-        self._others = others or {}
-        self._routes: dict[str, Callable[[], Response]] = {
-            "/": _render_page,
-            "/static/style.css": _read_style,
-            **{f"/static/{path}": partial(_read_module, path) for path in assets.read_modules()},
-            "/api/findings": self._list_findings,
-            "/api/status": lambda: json_response(read_status()),
-            "/metrics": self._render_metrics,
-            "/healthz": lambda: Response(200, _TEXT, b"ok\n"),
-            "/readyz": self._report_readiness,
-        }
+        self._read_status, self._read_findings = read_status, read_findings
+        self._describe_findings = describe_findings
 
-    def answer(self, request: Request) -> Response:
-        path, route = request.path, self._routes.get(request.path)
-        other = next((key for key in self._others if re.fullmatch(key, path)), "")
-        if not (route or other):
-            return self._query(request) or error_response(404, "there is nothing at this path")
-        allowed = ("POST",) if path == IMPORT_PATH else ("GET", "HEAD")
-        if request.method not in allowed:
-            refusal = error_response(405, f"only {allowed[0]} is allowed here")
-            return replace(refusal, headers=(("Allow", ", ".join(allowed)),))
-        return route() if route else self._others[other](request)
+    def list_routes(self) -> list[Route]:
+        return [
+            _route(
+                "/api/findings",
+                self._list_findings,
+                "The findings, worst first",
+                Answer("All.", object_of({"findings": list[StoredFinding], "status": Status})),
+            ),
+            _route(
+                "/api/view/findings",
+                lambda _request: json_response(self._describe_findings(self._read_status())),
+                "The findings, with pictures and advice",
+                Answer("The worst first.", Findings),
+                pool="page",
+            ),
+            _route(
+                "/api/status",
+                lambda _request: json_response(self._read_status()),
+                "What was received, stored and checked",
+                Answer("The state.", Status),
+                pool="page",
+            ),
+            _route(
+                "/metrics",
+                self._render_metrics,
+                "Metrics",
+                Answer("Prometheus's text format.", TEXT, "text/plain"),
+            ),
+            _route(
+                "/healthz",
+                lambda _request: Response(200, _TEXT, b"ok\n"),
+                "Whether the server runs",
+                Answer("It runs.", TEXT, "text/plain"),
+                pool="probe",
+            ),
+            _route(
+                "/readyz",
+                self._report_readiness,
+                "Whether the server can store",
+                Answer("It can store.", TEXT, "text/plain"),
+                errors={503: Answer("Why it cannot store.", TEXT, "text/plain")},
+                pool="probe",
+            ),
+        ]
 
-    def _list_findings(self) -> Response:
+    def _list_findings(self, _request: Request) -> Response:
         status = self._read_status()  # first, so that it promises no more than the findings hold
         findings = [to_json(finding) for finding in self._read_findings()]
         return json_response({"findings": findings, "status": status})
 
-    def _render_metrics(self) -> Response:
+    def _render_metrics(self, _request: Request) -> Response:
         text = prometheus.render_metrics(self._read_status(), self._read_findings())
         return Response(200, prometheus.CONTENT_TYPE, text.encode())
 
-    def _report_readiness(self) -> Response:
+    def _report_readiness(self, _request: Request) -> Response:
         if problem := self._read_status().stored.problem:
             return Response(503, _TEXT, f"{problem}\n".encode())
         return Response(200, _TEXT, b"ready\n")
 
 
-def _render_page() -> Response:
+def _render_page(_request: Request) -> Response:
     """All modules are announced at once, since a browser would find them import by import."""
     head = ['<link rel="stylesheet" href="static/style.css">']
     head += [f'<link rel="modulepreload" href="static/{path}">' for path in assets.read_modules()]
@@ -82,9 +124,9 @@ def _render_page() -> Response:
     return Response(200, "text/html; charset=utf-8", page.encode())
 
 
-def _read_style() -> Response:
+def _read_style(_request: Request) -> Response:
     return Response(200, "text/css; charset=utf-8", assets.read_style().encode())
 
 
-def _read_module(path: str) -> Response:
+def _read_module(path: str, _request: Request) -> Response:
     return Response(200, "text/javascript; charset=utf-8", assets.read_modules()[path].encode())

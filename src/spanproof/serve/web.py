@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
-IMPORT_PATH: Final = "/api/import"
 FILE_TYPE: Final = "application/octet-stream"
 
 
@@ -19,7 +18,8 @@ class Request:
     method: str
     path: str
     query: Mapping[str, list[str]] = field(default_factory=dict)
-    body: bytes = b""  # only of a POST to IMPORT_PATH
+    body: bytes = b""  # only of a POST
+    parts: Mapping[str, str] = field(default_factory=dict)  # the path's parameters, decoded
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,10 +28,6 @@ class Response:
     content_type: str
     body: bytes
     headers: tuple[tuple[str, str], ...] = ()
-
-
-Site: TypeAlias = Callable[[Request], Response]
-"""Answers everything but OTLP. It is called in worker threads, and may block."""
 
 
 def json_response(value: object, status: int = 200) -> Response:

@@ -23,7 +23,7 @@ from spanproof.serve.api.summary import (
     list_operations,
 )
 from spanproof.serve.api.tables import Tables
-from spanproof.serve.api.traces import decode_requests
+from spanproof.serve.query.traces import decode_requests
 from spanproof.table.identity import identify
 
 UNSEEN_BYTES_MAX: Final = 64 * 2**20

@@ -36,10 +36,6 @@ _V3_SEARCH: Final = (
     "query.numTraces", "query.rawTraces",
 )  # fmt: skip
 _BOUNDS: Final = ("before_start", "before_end", "during_start", "during_end")
-_VIEW_SEARCH: Final = (
-    "service", "operation", "min_duration", "max_duration", "status", "attribute", "finding",
-    "start", "end", "cursor", "match",
-)  # fmt: skip
 STATUSES: Final = ("error", "ok")
 _MOMENT_MAX: Final = 2**63 - 1
 
@@ -144,10 +140,6 @@ def read_older_times(given: Parameters, now: int) -> tuple[int, int]:
 def read_comparison(given: Parameters, now: int) -> tuple[Periods, str]:
     """The periods and the format of `/api/why`. By default the second period ends now."""
     present = [name for name in given if read_text(given, name)]
-    for name in present:
-        if name not in (*_BOUNDS, "at", "window", "format"):
-            # With a misspelt name, the answer would be about the default periods.
-            raise UsageError(f"the parameter {_quote(name)} is not supported")
     if not any(name in present for name in _BOUNDS):
         window = _read(given, "window", _parse_duration, WINDOW_MINUTES * 60 * 10**9)
         at = _read(given, "at", _parse_moment, now - window)
@@ -164,8 +156,6 @@ def read_comparison(given: Parameters, now: int) -> tuple[Periods, str]:
 
 def read_view_search(given: Parameters) -> Search:
     for name, values in given.items():
-        if name not in _VIEW_SEARCH:
-            raise UsageError(f"the parameter {_quote(name)} is not supported")
         if name != "attribute" and len(values) > 1:
             raise UsageError(f"the parameter {name} is given more than once")
     since, until = _check_times(
@@ -191,8 +181,8 @@ def read_view_search(given: Parameters) -> Search:
 
 def read_trace_ids(given: Parameters) -> list[bytes]:
     texts = given.get("trace", [])
-    if given.keys() - {"trace"} or len(texts) > SUMMARIES_MAX:
-        raise UsageError(f"give only the parameter trace, at most {SUMMARIES_MAX} times")
+    if len(texts) > SUMMARIES_MAX:
+        raise UsageError(f"give the parameter trace at most {SUMMARIES_MAX} times")
     return [*map(parse_trace_id, texts)]
 
 

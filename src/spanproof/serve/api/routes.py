@@ -8,37 +8,92 @@ grafana/grafana, pkg/tsdb/jaeger/client.go.
 
 from __future__ import annotations
 
-import re
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from threading import Semaphore
 from typing import Any, Final, TypeVar
-from urllib.parse import unquote
 
 from msgspec import Raw
 
-from spanproof.errors import LimitError, TraceError, UsageError
+from spanproof.errors import UsageError
 from spanproof.formats.jaeger.writer import convert_traces
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api import parameters
 from spanproof.serve.api.budget import Deadline, Found
 from spanproof.serve.api.listing import Listing
 from spanproof.serve.api.matching import Query
-from spanproof.serve.api.openapi import describe_api
 from spanproof.serve.api.parameters import Parameters
+from spanproof.serve.api.schemas import (
+    COUNT,
+    DURATION,
+    KIND,
+    TEXT,
+    TIME,
+    TRACE_ID,
+    list_of,
+    object_of,
+    refer,
+    wrap_older,
+)
 from spanproof.serve.api.search import search_traces
 from spanproof.serve.api.summary import Operation
 from spanproof.serve.api.trace_summaries import summarize_trace
 from spanproof.serve.api.traces import fetch_traces, join_documents, render_trace
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.routing import (
+    Answer,
+    ErrorForm,
+    Parameter,
+    Route,
+    Schema,
+    describe_errors,
+)
+from spanproof.serve.web import Response, error_response, json_response
 
 BUDGET_SECONDS: Final = 10.0
 SCANS_AT_ONCE: Final = 2
 TRACE_IDS_MAX: Final = 100
 _INCOMPLETE: Final = "this is only a part of the answer: "
+_ATTRIBUTES: Final = (
+    "A JSON object of strings. Each is an attribute of the span, its resource, scope, events or"
+    " links; or one of error, otel.status_code, otel.status_description, span.kind, event,"
+    " otel.scope.name, otel.scope.version and w3c.tracestate."
+)
+_PAIRS: Final[Schema] = {
+    "type": "string",
+    "contentMediaType": "application/json",
+    "examples": ['{"error":"true"}'],
+}
+_LIMIT: Final = f"The most traces to return; 0 means the default, {parameters.LIMIT_DEFAULT}."
+_V3_SEARCH: Final = (
+    Parameter("query.serviceName", TEXT, "The span's service."),
+    Parameter("query.operationName", TEXT, "The span's name."),
+    Parameter("query.attributes", _PAIRS, _ATTRIBUTES),
+    Parameter("query.startTimeMin", TIME, "The span starts at this time or later."),
+    Parameter("query.startTimeMax", TIME, "The span starts before this time."),
+    Parameter("query.durationMin", DURATION, "The span lasts at least this long."),
+    Parameter("query.durationMax", DURATION, "The span lasts at most this long."),
+    Parameter("query.searchDepth", COUNT, _LIMIT),
+)
+_OLDER_SEARCH: Final = (
+    Parameter("service", TEXT, "The span's service."),
+    Parameter("operation", TEXT, "The span's name."),
+    Parameter("tags", _PAIRS, _ATTRIBUTES),
+    Parameter("tag", list_of(TEXT | {"pattern": ":"}), "The same, as key:value."),
+    Parameter("start", COUNT, "The span's earliest start, in microseconds since 1970."),
+    Parameter("end", COUNT, "Its latest start."),
+    Parameter("minDuration", DURATION, "The span lasts at least this long."),
+    Parameter("maxDuration", DURATION, "The span lasts at most this long."),
+    Parameter("limit", COUNT, _LIMIT),
+    Parameter("traceID", list_of(TRACE_ID), "Return these traces instead of searching."),
+)
+_OF_OPERATIONS: Final = (
+    Parameter("service", TEXT | {"minLength": 1}, "The service.", is_required=True),
+    Parameter("spanKind", KIND, "Only operations of this kind."),
+)
+_DEPENDENCIES: Final = "The calls between services, counted by whole minutes"
 
 T = TypeVar("T")
 
@@ -57,40 +112,43 @@ class QueryApi:
         self._reader, self._listing = reader, Listing(directory, reader)
         self._start_deadline = partial(Deadline, budget, clock)
         self._scans = Semaphore(SCANS_AT_ONCE)
-        self._routes: dict[str, Callable[..., Response]] = {
-            "/api/v3/traces/([^/]*)": self._get_trace,
-            "/api/v3/traces": self._search,
-            "/api/v3/trace-summaries": self._search_summaries,
-            "/api/v3/services": self._list_services,
-            "/api/v3/operations": self._list_operations,
-            "/api/v3/dependencies": self._list_dependencies,
-            "/api/traces/([^/]*)": self._get_older_trace,
-            "/api/traces": self._search_older,
-            "/api/services": self._list_older_services,
-            "/api/services/(.+)/operations": self._list_older_names,  # Grafana escapes no slash
-            "/api/operations": self._list_older_operations,
-            "/api/dependencies": self._list_older_dependencies,
-            r"/api/openapi\.json": lambda _given: json_response(describe_api()),
-        }
 
-    def answer(self, request: Request) -> Response | None:
-        """None if the path is not one of these APIs."""
-        for pattern, route in self._routes.items():
-            if match := re.fullmatch(pattern, request.path):
-                refuse = error_response if pattern.startswith("/api/v3/") else _refuse_older
-                if request.method not in ("GET", "HEAD"):
-                    refusal = refuse(405, "only GET is allowed here")
-                    return replace(refusal, headers=(("Allow", "GET, HEAD"),))
-                try:
-                    return route(request.query, *map(unquote, match.groups()))
-                except UsageError as error:
-                    return refuse(400, error.message)
-                except LimitError as error:
-                    return refuse(413, error.found)
-                except (TraceError, OSError) as error:
-                    cause = error.found if isinstance(error, TraceError) else error.strerror
-                    return refuse(500, f"the store cannot be read: {cause}")
-        return None
+    def list_routes(self) -> list[Route]:
+        trace_id = Parameter("trace_id", TRACE_ID)
+        traces, trace = {"result": refer("OtlpTraces")}, refer("JaegerTrace")
+        return [
+            _v3("/traces/{trace_id}", self._get_trace, "One whole trace",
+                traces, (400, 404, 413), trace_id),
+            _v3("/traces", self._search,
+                "Search for traces; the parameters may also be spelled in snake case",
+                traces, (400, 404, 503), *_V3_SEARCH),
+            _v3("/trace-summaries", self._search_summaries,
+                "The same search, with a summary of each trace instead of its spans",
+                {"summaries": list_of(refer("TraceSummary"))}, (400, 503), *_V3_SEARCH),
+            _v3("/services", self._list_services, "The services",
+                {"services": list_of(TEXT)}, (503,)),
+            _v3("/operations", self._list_operations, "The operations of a service",
+                {"operations": list_of(refer("Operation"))}, (400, 503), *_OF_OPERATIONS),
+            _v3("/dependencies", self._list_dependencies, _DEPENDENCIES,
+                {"dependencies": list_of(refer("Dependency"))}, (400, 503),
+                Parameter("startTime", TIME, "The start of the time range."),
+                Parameter("endTime", TIME, "Its end.")),
+            _older("/traces/{trace_id}", self._get_older_trace, "One whole trace",
+                   trace, (400, 404, 413), trace_id),
+            _older("/traces", self._search_older, "Search for traces",
+                   trace, (400, 404, 413, 503), *_OLDER_SEARCH),
+            _older("/services", self._list_older_services, "The services", TEXT, (503,)),
+            _older("/services/{service}/operations", self._list_older_names,
+                   "The names of a service's operations", TEXT, (503,),
+                   Parameter("service", TEXT, pattern=".+")),  # Grafana escapes no slash
+            _older("/operations", self._list_older_operations, "The operations of a service",
+                   refer("Operation"), (400, 503), *_OF_OPERATIONS),
+            _older("/dependencies", self._list_older_dependencies, _DEPENDENCIES,
+                   refer("JaegerDependency"), (400, 503),
+                   Parameter("endTs", COUNT,
+                             "The end, in milliseconds since 1970; by default now."),
+                   Parameter("lookback", COUNT, "The length, in milliseconds; by default a day.")),
+        ]  # fmt: skip
 
     def _scan(self, scan: Callable[[Deadline], Found[T]]) -> Found[T]:
         """Few scans run at once, which bounds their memory. Waiting counts against the budget."""
@@ -181,6 +239,42 @@ class QueryApi:
         return _answer_older(self._describe_dependencies(times, int))
 
 
+def _v3(
+    path: str,
+    handler: Callable[..., Response],
+    summary: str,
+    data: Mapping[str, Schema],
+    statuses: tuple[int, ...],
+    *known: Parameter,
+) -> Route:
+    """The handler takes the query's parameters, and then those of the path."""
+    errors = describe_errors(*statuses, 500)
+    if 503 in errors:
+        errors[503] = "Nothing was found within the budget, but there may be something."
+    return Route(
+        f"/api/v3{path}",
+        lambda request: handler(request.query, *request.parts.values()),
+        summary,
+        Answer("The answer.", object_of({**data}, error=refer("Error"))),
+        parameters=known,
+        errors=errors,
+        unknown_parameters="ignored",  # Jaeger's clients send further ones
+    )
+
+
+def _older(
+    path: str,
+    handler: Callable[..., Response],
+    summary: str,
+    item: Schema,
+    statuses: tuple[int, ...],
+    *known: Parameter,
+) -> Route:
+    route = _v3(path, handler, f"{summary} (older API)", {}, statuses, *known)
+    answer = Answer("The answer.", wrap_older(list_of(item)))
+    return replace(route, path=f"/api{path}", answer=answer, error_form=OLDER_ERRORS)
+
+
 def _convert(document: bytes) -> bytes:
     """One trace in Jaeger's JSON."""
     return next(convert_traces([document]))
@@ -212,3 +306,6 @@ def _refuse_older(status: int, message: str) -> Response:
 
 def _wrap(data: list[Any] | None, errors: list[dict[str, object]] | None) -> dict[str, object]:
     return {"data": data, "total": len(data or ()), "limit": 0, "offset": 0, "errors": errors}
+
+
+OLDER_ERRORS: Final = ErrorForm(_refuse_older, wrap_older({"type": "null"}))

@@ -1,26 +1,36 @@
-"""The JSON schemas of the answers. Those of OTLP and of the server's state follow their sources."""
+"""JSON schemas of parameters, and of the answers that have no type. OTLP's follow its fields."""
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Final
 
-import msgspec
-
-from spanproof.page.documents import findings, search, services, trace, why
 from spanproof.serve.api.summary import KINDS
-from spanproof.serve.judge.findings import StoredFinding
-from spanproof.serve.status import Status
+from spanproof.serve.routing import Parameter, Schema
 from spanproof.vocabulary.otlp import FIELDS, Field, Message, Type
-
-Schema = dict[str, Any]
 
 TEXT: Final[Schema] = {"type": "string"}
 INTEGER: Final[Schema] = {"type": "integer"}
 TIME: Final[Schema] = {"type": "string", "format": "date-time"}
 KIND: Final[Schema] = {"type": "string", "enum": list(KINDS)}
-_DIGITS: Final[Schema] = {"type": "string", "pattern": "^-?[0-9]+$"}
+COUNT: Final[Schema] = {"type": "integer", "minimum": 0, "maximum": 2**63 - 1}
+DIGITS: Final[Schema] = {"type": "string", "pattern": "^[0-9]{1,19}$"}
+MOMENT: Final[Schema] = {"type": "string", "anyOf": [TIME, DIGITS]}
+DURATION: Final[Schema] = {
+    "type": "string",
+    "pattern": "^[+]?(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|[u\u00b5\u03bc]s|ms|s|m|h))+)$",
+    "examples": ["250ms", "1.5s"],
+}
+TRACE_ID: Final[Schema] = {
+    "type": "string",
+    "pattern": "^([0-9a-fA-F]{1,32}|[A-Za-z0-9+/_-]{22}(==)?)$",
+}
+PERIOD: Final = (
+    Parameter("start", MOMENT, "The period's start, in RFC 3339 or microseconds since 1970."),
+    Parameter("end", MOMENT, "Its end, which is not included."),
+)
+_SIGNED: Final[Schema] = {"type": "string", "pattern": "^-?[0-9]+$"}
 _HEX: Final[Schema] = {"type": "string", "pattern": "^[0-9a-f]*$"}
-_REFERENCE: Final = "#/components/schemas/{name}"
+REFERENCE: Final = "#/components/schemas/{name}"
 _SCALARS: Final[dict[Type, Schema]] = {
     Type.STRING: TEXT,
     Type.BYTES: {"type": "string", "contentEncoding": "base64"},
@@ -28,22 +38,26 @@ _SCALARS: Final[dict[Type, Schema]] = {
     Type.UINT32: INTEGER,
     Type.ENUM: INTEGER,
     Type.FIXED32: INTEGER,
-    Type.FIXED64: _DIGITS,
-    Type.INT64: _DIGITS,
+    Type.FIXED64: _SIGNED,
+    Type.INT64: _SIGNED,
     Type.DOUBLE: {"anyOf": [{"type": "number"}, {"enum": ["NaN", "Infinity", "-Infinity"]}]},
     Type.BOOL: {"type": "boolean"},
 }
 
 
 def refer(name: str) -> Schema:
-    return {"$ref": _REFERENCE.format(name=name)}
+    return {"$ref": REFERENCE.format(name=name)}
 
 
-def list_of(items: Schema) -> Schema:
+def one_of(*words: str) -> Schema:
+    return TEXT | {"enum": list(words)}
+
+
+def list_of(items: object) -> Schema:
     return {"type": "array", "items": items}
 
 
-def object_of(required: dict[str, Schema], **optional: Schema) -> Schema:
+def object_of(required: dict[str, object], **optional: object) -> Schema:
     return {
         "type": "object",
         "properties": required | optional,
@@ -59,18 +73,25 @@ def wrap_older(data: Schema) -> Schema:
     return object_of({"data": data, **numbers, "errors": errors})
 
 
-def describe_components() -> dict[str, Schema]:
+def describe_components(of_types: dict[str, Schema]) -> dict[str, Schema]:
+    """Every named schema. `of_types` are those that msgspec has derived."""
+    if finding := of_types.get("StoredFinding"):  # its JSON differs from its type
+        finding["properties"] |= {"first_seen": TIME, "last_seen": TIME}
+        finding["description"] = (
+            "One fault over time. `count` is what `spanproof check` would count. `explained` says"
+            " that other findings account for every occurrence."
+        )
     return {
         "Error": object_of({"httpCode": INTEGER, "message": TEXT}),
+        "Refusal": object_of({"error": refer("Error")}),
         "Operation": object_of({"name": TEXT, "spanKind": KIND}),
-        "Dependency": object_of({"parent": TEXT, "child": TEXT, "callCount": _DIGITS}),
+        "Dependency": object_of({"parent": TEXT, "child": TEXT, "callCount": _SIGNED}),
         "JaegerDependency": object_of({"parent": TEXT, "child": TEXT, "callCount": INTEGER}),
         "TraceSummary": _describe_trace_summary(),
         "Why": _describe_why(),
         **_describe_otlp(),
         **_describe_jaeger(),
-        **_describe_server(),
-        **_describe_views(),
+        **of_types,
     }
 
 
@@ -85,26 +106,16 @@ def _describe_trace_summary() -> Schema:
         },
         rootServiceName=TEXT,
         rootOperationName=TEXT,
-        minStartTimeUnixNano=_DIGITS,
-        maxEndTimeUnixNano=_DIGITS,
+        minStartTimeUnixNano=_SIGNED,
+        maxEndTimeUnixNano=_SIGNED,
     )
-
-
-def _describe_views() -> dict[str, Schema]:
-    """The page's documents. Their names begin with "View", since some are taken."""
-    documents = (
-        findings.Findings, search.Hits, search.Imported, services.Services, trace.Traces, why.Why,
-    )  # fmt: skip
-    template = _REFERENCE.format(name="View{name}")
-    schemas = msgspec.json.schema_components(documents, ref_template=template)[1]
-    return {f"View{name}": schema for name, schema in schemas.items()}
 
 
 def _describe_why() -> Schema:
     """Only the verdict; the report has further fields for its evidence."""
     place = dict.fromkeys(("service", "instance", "operation"), TEXT | {"type": ["string", "null"]})
     more = {"additionalProperties": True}
-    verdict = {
+    verdict: dict[str, object] = {
         "schema": TEXT,
         "changed": {"type": "boolean"},
         "too_few": TEXT,
@@ -131,7 +142,7 @@ def _describe_otlp() -> dict[str, Schema]:
 
 def _describe_jaeger() -> dict[str, Schema]:
     tags, ids = list_of(refer("JaegerTag")), {"traceID": _HEX, "spanID": _HEX}
-    span = {
+    span: dict[str, object] = {
         **ids,
         "flags": INTEGER,
         "operationName": TEXT,
@@ -161,14 +172,3 @@ def _describe_jaeger() -> dict[str, Schema]:
             }
         ),
     }
-
-
-def _describe_server() -> dict[str, Schema]:
-    schemas = msgspec.json.schema_components([Status, StoredFinding], ref_template=_REFERENCE)[1]
-    finding = schemas["StoredFinding"]
-    finding["properties"] |= {"first_seen": TIME, "last_seen": TIME}
-    finding["description"] = (
-        "One fault over time. `count` is what `spanproof check` would count. `explained` says"
-        " that other findings account for every occurrence."
-    )
-    return schemas

@@ -15,7 +15,8 @@ from spanproof.errors import LimitError
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api.budget import Deadline, Found
 from spanproof.serve.api.matching import Query, match_spans, may_match
-from spanproof.serve.api.traces import decode_requests, fetch_traces, render_trace
+from spanproof.serve.api.traces import fetch_traces, render_trace
+from spanproof.serve.query.traces import decode_requests
 from spanproof.table import views
 
 ANSWER_BYTES_MAX: Final = 64 * 2**20

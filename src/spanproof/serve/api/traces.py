@@ -15,11 +15,9 @@ from spanproof.formats.json_values import Fields
 from spanproof.formats.otlp.json_objects import read_objects
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.formats.otlp.outline import read_outline, select_items
-from spanproof.formats.otlp.protobuf_reader import collect
-from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording.rules.duplicate_exact import drop_copies
-from spanproof.table import Table
+from spanproof.serve.query.traces import decode_requests
 from spanproof.table.identity import identify
 
 FETCH_BYTES_MAX: Final = 128 * 2**20
@@ -28,11 +26,6 @@ SMALL_BYTES: Final = 2**18
 
 _OPENING: Final = b'{"resourceSpans":['
 _CLOSING: Final = b"]}"
-
-
-def decode_requests(requests: list[bytes]) -> Table:
-    """The bound on rows was checked for each stored request, and does not hold for their sum."""
-    return Table(**collect(Wire.of(requests), bounded=False).batches())
 
 
 def fetch_traces(reader: StoreReader, trace_ids: Sequence[bytes]) -> dict[bytes, bytes]:

@@ -3,25 +3,33 @@
 from __future__ import annotations
 
 import io
-import re
 import time
 from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
 from threading import Semaphore
 from typing import TYPE_CHECKING, Final
-from urllib.parse import unquote
 
-import numpy as np
-
-from spanproof.errors import LimitError, TraceError, UsageError
+from spanproof.errors import LimitError, UsageError
 from spanproof.findings.durations import unread
 from spanproof.formats.otlp.json_writer import write_json
-from spanproof.formats.otlp.outline import read_outline, select_items
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.findings import Mark
+from spanproof.page.documents.trace import Traces
 from spanproof.recording import Recording
 from spanproof.serve.api.parameters import parse_trace_id
+from spanproof.serve.api.schemas import (
+    TRACE_ID,
+)
 from spanproof.serve.api.traces import FETCH_BYTES_MAX
 from spanproof.serve.decoding import decode_messages, explain_failure
+from spanproof.serve.query.traces import fetch_traces
+from spanproof.serve.routing import (
+    Answer,
+    Parameter,
+    Route,
+    describe_errors,
+)
 from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.serve.why.task import Task
 from spanproof.table.mixed import Mixed
@@ -29,8 +37,8 @@ from spanproof.table.mixed import Mixed
 if TYPE_CHECKING:
     from spanproof.report.plan import Plan
 
-TRACE_PATH: Final = "/api/view/traces/([^/]*)(/otlp)?"
 ITEMS_MAX: Final = 500_000  # more rows make an element higher than browsers allow
+_LINES: Final = "application/x-ndjson"
 _AT_ONCE: Final = 2  # which bounds the memory
 
 
@@ -47,42 +55,57 @@ class TraceRoute:
         self._reader, self._task, self._plan, self._find_marks = reader, task, plan, find_marks
         self._turns = Semaphore(_AT_ONCE)
 
-    def answer(self, request: Request) -> Response:
-        match = re.fullmatch(TRACE_PATH, request.path)
-        assert match
-        try:
-            trace_id = parse_trace_id(unquote(match[1]))
-        except UsageError as error:
-            return error_response(400, error.message)
+    def list_routes(self) -> list[Route]:
+        view = Route(
+            "/api/view/traces/{trace_id}",
+            partial(self._answer, is_download=False),
+            "One trace, with its order, clocks, findings and log records",
+            Answer("The trace.", Traces),
+            parameters=[Parameter("trace_id", TRACE_ID)],
+            errors=describe_errors(400, 404, 413, 500, 503),
+            unknown_parameters="ignored",
+        )
+        download = replace(
+            view,
+            path=f"{view.path}/otlp",
+            handler=partial(self._answer, is_download=True),
+            summary="Download one trace",
+            answer=Answer("OTLP/JSON lines, with the spans and the log records.", None, _LINES),
+        )
+        return [view, download]
+
+    def _answer(self, request: Request, *, is_download: bool) -> Response:
+        trace_id = parse_trace_id(request.parts["trace_id"])
         try:
             with self._turns:
                 messages, arrivals = self._fetch(trace_id)
                 recording, n_unread = decode_messages(messages, self._task, is_partial=False)
                 if not len(recording.spans):  # log records can announce spans too
                     return error_response(404, self._explain_absence(trace_id))
-                if match[2]:
+                if is_download:
                     return _download(recording, trace_id)
                 return self._describe(recording, trace_id, self._list_doubts(arrivals, n_unread))
-        except LimitError as error:
-            return error_response(413, error.found)
-        except (UsageError, TraceError, OSError) as error:
+        except UsageError as error:
             return explain_failure(error)
 
     def _fetch(self, trace_id: bytes) -> tuple[list[tuple[str, bytes]], list[int]]:
         """(its items as messages with their signals, when they arrived). Raises LimitError."""
-        messages, arrivals, n_bytes, n_items = [], [], 0, 0
-        for record in self._reader.find([trace_id]):
-            outline = read_outline(record.signal, record.data)
-            if (keep := outline.trace_ids == np.array(trace_id, "S16")).any():
-                data = record.data if keep.all() else select_items(record.data, outline, keep)
-                messages.append((record.signal, data))
-                arrivals.append(record.arrival)
-                n_bytes, n_items = n_bytes + len(data), n_items + int(keep.sum())
-            if n_bytes > FETCH_BYTES_MAX or n_items > ITEMS_MAX:
-                raise LimitError(
-                    f"the trace has over {FETCH_BYTES_MAX >> 20} MiB or {ITEMS_MAX:,} spans and "
-                    f"log records; run spanproof show DIR --trace {trace_id.hex()}"
-                )
+        messages, arrivals = [], []
+        try:
+            for piece in fetch_traces(
+                self._reader,
+                [trace_id],
+                with_logs=True,
+                bytes_max=FETCH_BYTES_MAX,
+                items_max=ITEMS_MAX,
+            ):
+                messages.append((piece.record.signal, piece.data))
+                arrivals.append(piece.record.arrival)
+        except LimitError:
+            raise LimitError(
+                f"the trace has over {FETCH_BYTES_MAX >> 20} MiB or {ITEMS_MAX:,} spans and "
+                f"log records; run spanproof show DIR --trace {trace_id.hex()}"
+            ) from None
         return messages, arrivals
 
     def _explain_absence(self, trace_id: bytes) -> str:
@@ -121,4 +144,4 @@ def _download(recording: Recording, trace_id: bytes) -> Response:
         write_json(table, lines)
         lines.write(b"\n")
     headers = (("content-disposition", f'attachment; filename="{trace_id.hex()}.jsonl"'),)
-    return Response(200, "application/x-ndjson", lines.getvalue(), headers)
+    return Response(200, _LINES, lines.getvalue(), headers)

@@ -6,8 +6,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Literal, NamedTuple
 
-PATH: Final = "/api/why"
-VIEW_PATH: Final = "/api/view/why"
 FORMATS: Final = ("json", "html")
 WINDOW_MINUTES: Final = 5
 ITEMS_MAX: Final = 200_000

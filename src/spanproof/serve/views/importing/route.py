@@ -9,14 +9,29 @@ from typing import Final, NamedTuple
 from spanproof.findings.printable import printable
 from spanproof.page.documents.search import Imported
 from spanproof.serve.api.parameters import read_text
+from spanproof.serve.api.schemas import (
+    TEXT,
+)
 from spanproof.serve.protocol import Receiver
 from spanproof.serve.replies import RefusalError
+from spanproof.serve.routing import (
+    Answer,
+    Parameter,
+    Route,
+)
 from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.serve.workers import WorkerError, Workers
 
 SECONDS_MAX: Final = 120
 _GAPS_MAX: Final = 20
 _CONVERT: Final = "spanproof.serve.views.importing.conversion:convert_file"
+_ERRORS: Final = {
+    400: "The file cannot be read, or has no telemetry. Nothing was stored.",
+    408: "The file arrived too slowly.",
+    413: "The file is too large. Nothing was stored.",
+    500: "The conversion crashed. Nothing was stored.",
+    503: "The server is busy, ran out of time or cannot store. It is safe to send it again.",
+}
 
 
 class Converted(NamedTuple):
@@ -34,10 +49,22 @@ class ImportRoute:
         self._receiver, self._workers = receiver, workers
         self.gaps: deque[str] = deque(maxlen=_GAPS_MAX)
 
-    def answer(self, request: Request) -> Response:
-        if unknown := sorted(request.query.keys() - {"name"}):
-            quoted = printable(unknown[0], 80)
-            return error_response(400, f'the parameter "{quoted}" is not supported')
+    def list_routes(self) -> list[Route]:
+        name = "The file's name, for messages. The content decides the format."
+        route = Route(
+            "/api/import",
+            self._import,
+            "Store a file in any format that `spanproof check` reads, or a history",
+            Answer("It is on disk, and will be checked.", Imported),
+            method="POST",
+            parameters=[Parameter("name", TEXT, name)],
+            errors=_ERRORS,
+            pool="import",
+            takes_file=True,
+        )
+        return [route]
+
+    def _import(self, request: Request) -> Response:
         name = printable(re.split(r"[/\\]", read_text(request.query, "name"))[-1]) or "file"
         try:
             converted: Converted | Response = self._workers.run(

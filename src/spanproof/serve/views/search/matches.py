@@ -24,7 +24,7 @@ from spanproof.serve.api.matching import (
 )
 from spanproof.serve.api.parameters import Search
 from spanproof.serve.api.summary import UNKNOWN_SERVICE
-from spanproof.serve.api.traces import decode_requests
+from spanproof.serve.query.traces import decode_requests
 from spanproof.serve.views.search import labels as search_labels
 from spanproof.serve.views.search.batches import (
     UNKNOWN,

@@ -13,15 +13,27 @@ from typing import Final, Protocol
 
 import numpy as np
 
-from spanproof.errors import TraceError, UsageError
+from spanproof.errors import UsageError
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.search import Hit, Hits
 from spanproof.serve.api.budget import Deadline
 from spanproof.serve.api.matching import match_times
-from spanproof.serve.api.parameters import Search, read_view_search
-from spanproof.serve.decoding import explain_failure
+from spanproof.serve.api.parameters import STATUSES, Search, read_view_search
+from spanproof.serve.api.schemas import (
+    DIGITS,
+    PERIOD,
+    TEXT,
+    list_of,
+    one_of,
+)
+from spanproof.serve.routing import (
+    Answer,
+    Parameter,
+    Route,
+    describe_errors,
+)
 from spanproof.serve.views.search.batches import (
     UNKNOWN,
     choose_best,
@@ -44,7 +56,6 @@ from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.table.hashes import hash_columns
 from spanproof.table.schema import TIME_MAX
 
-PATH: Final = "/api/view/search"
 FIRST_STEP_SECONDS: Final = 0.1
 STEP_SECONDS: Final = 0.45
 HITS_MAX: Final = 1000
@@ -53,6 +64,29 @@ _ROOTS_NOT_FOUND: Final = (
     "some traces are spread too widely to find their roots; they are shown by their longest span"
 )
 _TRACES_NOT_READ: Final = "some traces are too large to read whole, so matches may be missing"
+_DURATION: Final = TEXT | {"examples": ["250ms", "1.5 s", "300\u00b5s"]}
+_PARAMETERS: Final = (
+    Parameter("service", TEXT, "The span's service."),
+    Parameter("operation", TEXT, "The span's name or label; {id} stands for any word."),
+    Parameter("match", one_of("label"), "Compare `operation` only with labels."),
+    Parameter("min_duration", _DURATION, "The span lasts at least this long."),
+    Parameter("max_duration", _DURATION, "The span lasts at most this long."),
+    Parameter("status", one_of(*STATUSES), "It failed, or ended without error."),
+    Parameter(
+        "attribute",
+        list_of(TEXT | {"pattern": "^[^=]"}),
+        "key=value, or a key that is present. The keys are those of /api/v3/traces.",
+    ),
+    Parameter("finding", TEXT, "The id of a finding that has a case in the trace."),
+    *PERIOD,
+    Parameter("cursor", DIGITS, "From the previous step, which had the same conditions."),
+)
+_DESCRIPTION: Final = (
+    "One span must meet every condition, and start in the period. Without a service, operation"
+    " or attribute, that span is the root, or the longest span of a trace without one; but an"
+    " error may be in any span. Names match as they were sent, and as the page shows them."
+    " Steps go from the last spans to arrive to the first, and take about half a second each."
+)
 
 
 class Faults(Protocol):
@@ -75,17 +109,25 @@ class SearchRoute:
     ) -> None:
         self._reader, self._faults, self._clock = reader, faults, clock
 
-    def answer(self, request: Request) -> Response:
-        try:
-            search = read_view_search(request.query)
-        except UsageError as error:
-            return error_response(400, error.message)
+    def list_routes(self) -> list[Route]:
+        route = Route(
+            "/api/view/search",
+            self._answer,
+            "One step of a search of the whole store",
+            Answer("The traces of this step, newest first.", Hits),
+            description=_DESCRIPTION,
+            parameters=_PARAMETERS,
+            errors=describe_errors(500),
+            pool="search",
+        )
+        return [route]
+
+    def _answer(self, request: Request) -> Response:
+        search = read_view_search(request.query)
         try:
             return json_response(self._take_step(search))
         except UsageError as error:
             return error_response(500, str(error))
-        except (TraceError, OSError) as error:
-            return explain_failure(error)
 
     def _take_step(self, search: Search) -> Hits:
         since, until = min(search.times.since, TIME_MAX), min(search.times.until, TIME_MAX)

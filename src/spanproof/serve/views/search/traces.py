@@ -6,14 +6,22 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.errors import TraceError, UsageError
 from spanproof.formats.otlp.outline import select_items
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.search import TraceSummary
 from spanproof.recording import Recording
-from spanproof.serve.api.parameters import read_trace_ids
-from spanproof.serve.api.traces import decode_requests
-from spanproof.serve.decoding import explain_failure
+from spanproof.serve.api.parameters import SUMMARIES_MAX, read_trace_ids
+from spanproof.serve.api.schemas import (
+    TRACE_ID,
+    list_of,
+)
+from spanproof.serve.query.traces import decode_requests
+from spanproof.serve.routing import (
+    Answer,
+    Parameter,
+    Route,
+    describe_errors,
+)
 from spanproof.serve.views.search.batches import (
     UNKNOWN,
     find_ids,
@@ -21,9 +29,8 @@ from spanproof.serve.views.search.batches import (
     read_ids,
     read_traces,
 )
-from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.web import json_response
 
-SUMMARIES_PATH: Final = "/api/view/summaries"
 BYTES_MAX: Final = 64 << 20
 
 
@@ -46,13 +53,17 @@ class TraceFetcher:
         return Recording(decode_requests(requests), names=False)
 
 
-def answer_summaries(reader: StoreReader, request: Request) -> Response:
-    try:
-        return json_response(_summarize(reader, read_trace_ids(request.query)))
-    except UsageError as error:
-        return error_response(400, error.message)
-    except (TraceError, OSError) as error:
-        return explain_failure(error)
+def list_summary_routes(reader: StoreReader) -> list[Route]:
+    ids = list_of(TRACE_ID) | {"maxItems": SUMMARIES_MAX}
+    route = Route(
+        "/api/view/summaries",
+        lambda request: json_response(_summarize(reader, read_trace_ids(request.query))),
+        "The spans, services, errors and length of some traces",
+        Answer("In the order asked for; null where no span was found.", list[TraceSummary | None]),
+        parameters=[Parameter("trace", ids, "The ids of the traces.")],
+        errors=describe_errors(400, 500),
+    )
+    return [route]
 
 
 def _summarize(reader: StoreReader, trace_ids: list[bytes]) -> list[TraceSummary | None]:

@@ -12,8 +12,19 @@ from spanproof.findings.printable import printable
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.timestamps import go_duration_ns
 from spanproof.page.documents.findings import Location
+from spanproof.page.documents.services import Services
 from spanproof.serve.api.matching import TIME_END
 from spanproof.serve.api.parameters import Parameters, read_text, read_view_search
+from spanproof.serve.api.schemas import (
+    DURATION,
+    PERIOD,
+)
+from spanproof.serve.routing import (
+    Answer,
+    Parameter,
+    Route,
+    describe_errors,
+)
 from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.serve.why.task import Task
 from spanproof.serve.workers import WorkerError, Workers
@@ -21,7 +32,6 @@ from spanproof.serve.workers import WorkerError, Workers
 if TYPE_CHECKING:
     from spanproof.topics.speed.critical.overview import Overview
 
-PATH: Final = "/api/view/services"
 LOOKBACK: Final = "15m"
 _SUMMARIZE: Final = "spanproof.serve.views.services.summary:answer_question"
 _CACHED_MAX: Final = 8
@@ -53,19 +63,36 @@ class ServicesRoute:
         self._lock = threading.Lock()
         self._cached: dict[tuple[Question, int, int], Summary] = {}
 
-    def answer(self, request: Request) -> Response:
+    def list_routes(self) -> list[Route]:
+        lookback = {"type": "string", "anyOf": [DURATION, {"const": "all"}]}
+        route = Route(
+            "/api/view/services",
+            self._answer,
+            "The call graph, the operations and the critical paths of a period",
+            Answer("The summary.", Services),
+            parameters=(
+                *PERIOD,
+                Parameter("lookback", lookback, "Instead: this long, up to the newest request."),
+            ),
+            errors=describe_errors(400, 500, 503) | {413: "The spans are too large."},
+            pool="child",
+        )
+        return [route]
+
+    def _answer(self, request: Request) -> Response:
         from spanproof.page.services import describe_services  # slow to import
 
         try:
             summary = self._summarize(read_question(request.query))
-        except UsageError as error:
-            return error_response(400, error.message)
         except WorkerError as error:
             return error.to_response("summary", "choose a shorter period")
         if isinstance(summary, Response):
             return summary
         overview, scale, notes, period = summary
-        locations = self._list_locations(*period) if overview else ()
+        try:
+            locations = self._list_locations(*period) if overview else ()
+        except UsageError as error:
+            return error_response(500, str(error))
         return json_response(describe_services(overview, locations, scale=scale, notes=notes))
 
     def _summarize(self, question: Question) -> Summary | Response:
@@ -83,9 +110,6 @@ class ServicesRoute:
 
 def read_question(given: Parameters) -> Question:
     """Raises UsageError."""
-    for name in given:
-        if name not in ("start", "end", "lookback"):
-            raise UsageError(f'the parameter "{printable(name, 80)}" is not supported')
     lookback = read_text(given, "lookback")
     if bounds := {name: given[name] for name in ("start", "end") if read_text(given, name)}:
         if lookback:
