@@ -80,6 +80,8 @@ class Writer(StoreWriter):
 
     def __init__(self, directory, max_bytes=None, max_age=None, **options):
         self.lines = Lines()
+        if "clock" in options:  # unless a test makes it jump, it is the passing of time
+            options.setdefault("steady_clock", options["clock"])
         super().__init__(directory, Retention(max_bytes, max_age), notify=self.lines, **options)
 
     def submit(self, request: Request):

@@ -48,7 +48,7 @@ def describe_skipped(notes: Mapping[str, int], signals: Container[str] = ()) -> 
     """A sentence for each such note, and one for all unknown keys, the rarest first."""
     words = _SKIPPED_IN_LOGS if "consensus_events" in signals else _SKIPPED
     if EMPTY_STORE in notes:
-        yield "the store is empty: the server has received nothing yet"
+        yield "the store is empty: nothing has arrived since it was created or cleared"
     for note, (noun, what) in words.items():
         if notes.get(note):
             yield f"{plural(notes[note], noun)} {what}"

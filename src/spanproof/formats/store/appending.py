@@ -8,17 +8,16 @@ import zlib
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from spanproof.formats.store import disk, frames
 from spanproof.formats.store.directory import PROBE, list_names, name_log, parse_names
 from spanproof.formats.store.inventory import record_written
 from spanproof.formats.store.records import POSITIONS_PER_FILE, SIGNALS, Summary
+from spanproof.formats.store.retention import PROBE_BYTES
 
 if TYPE_CHECKING:
     from spanproof.formats.otlp.outline import Outline
-
-_PROBE_BYTES: Final = 2**18
 
 
 class Entry(NamedTuple):
@@ -56,11 +55,10 @@ class OpenLog:
             max(listing.files, default=0) + 1,
             *(numbers.stop for numbers in listing.written),
         )
-        self._directory, self._number, self._is_recorded = directory, number, False
+        self._directory, self.number, self._is_recorded = directory, number, False
         self._marker = os.urandom(frames.MARKER_BYTES)
         self._position = number * POSITIONS_PER_FILE
         self.size = 0  # of what is durable
-        self.first_arrival: int | None = None
         self._file = (directory / name_log(number, self._marker)).open("xb", buffering=0)
         try:
             disk.sync_directory(directory)
@@ -96,11 +94,9 @@ class OpenLog:
         if not os.fstat(self._file.fileno()).st_nlink:
             raise OSError(errno.ENOENT, "the open log was deleted")
         self.size += sum(map(len, pieces))
-        if self.first_arrival is None:
-            self.first_arrival = entries[0][0]
         if not self._is_recorded:
             with suppress(OSError):  # the records are safe, and the next write tries again
-                record_written(self._directory, self._number)
+                record_written(self._directory, self.number)
                 self._is_recorded = True
 
     def close(self) -> None:
@@ -114,7 +110,7 @@ def probe_disk(directory: Path) -> None:
     path = directory / PROBE
     try:
         with path.open("wb") as file:
-            file.write(os.urandom(_PROBE_BYTES))  # zeros take no room where files are compressed
+            file.write(os.urandom(PROBE_BYTES))  # zeros take no room where files are compressed
             file.flush()
             disk.sync_file(file.fileno())
         disk.sync_directory(directory)

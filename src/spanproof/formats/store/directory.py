@@ -8,7 +8,7 @@
     written-FIRST-LAST         the files with these numbers have held records
     hidden-…, deleted-…        the numbers of a `Clearing`: what a user has hidden or deleted
     damaged/                   bytes that could not be read as records
-    index/NUMBER-MARKER.zip    the span index of a log or segment, which is derived from it
+    index/NUMBER-MARKER.index  the span index of a log or segment, which is derived from it
     findings/, decisions.json  what the server has found, and what users have decided about it
 
 Every other name is ignored. Totals and numbers are in the names of empty files because renaming is
@@ -19,7 +19,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -39,9 +39,13 @@ SEGMENT: Final = ".segment"
 PARTIAL: Final = "writing.partial"  # a file before it is renamed into place
 PROBE: Final = "probe.partial"
 _DATA_NAME: Final = re.compile(r"([0-9]{10})-[0-9a-f]{16}\.(?:log|segment)")
+_NUMBERED_NAME: Final = re.compile(r"([0-9]{10})-[0-9a-f]{16}\.")
 _EVICTED_NAME: Final = re.compile(r"evicted-([0-9]+)-([0-9]+)-([0-9]+)-([0-9]+)")
 _CLEARING_NAME: Final = re.compile(r"(hidden|deleted)((?:-[0-9]+){7})")
 _WRITTEN_NAME: Final = re.compile(r"written-([0-9]{10})-([0-9]{10})")
+
+damage_listeners: Final[list[Callable[[Path, str], None]]] = []
+"""They hear of the damage that any reader of this process meets: the directory, and a line."""
 
 
 class Evicted(NamedTuple):
@@ -164,9 +168,15 @@ def parse_marker(path: Path) -> bytes:
     return bytes.fromhex(path.stem.partition("-")[2])
 
 
+def parse_number(name: str) -> int | None:
+    """The number of the log or segment with whose name this one begins."""
+    match = _NUMBERED_NAME.match(name)
+    return int(match[1]) if match else None
+
+
 def locate_index(directory: Path, name: str) -> Path:
     """The path of the span index of a log or segment. Retention deletes it with that file."""
-    return directory / INDEX / f"{name.partition('.')[0]}.zip"
+    return directory / INDEX / f"{name.partition('.')[0]}.index"
 
 
 def list_names(directory: Path) -> list[str]:
@@ -213,6 +223,12 @@ def parse_names(names: Iterable[str], *, skips_hidden: bool = False) -> Listing:
     leftovers += [name for _, last, name in ranges if last < first]
     written = [range(start, last + 1) for start, last, _ in sorted(ranges) if last >= first]
     return Listing(files, evicted, leftovers, written, hiding, deletion, unlisted)
+
+
+def announce_damage(directory: Path, line: str) -> None:
+    """Tell the listeners, also of what a reader in a child process has met."""
+    for listener in damage_listeners:
+        listener(directory, line)
 
 
 def list_damage(directory: Path) -> list[str]:

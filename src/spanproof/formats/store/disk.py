@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import errno
 import os
+import shutil
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -16,6 +17,7 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from spanproof.formats.store.directory import PARTIAL
+from spanproof.formats.store.retention import DiskSpace
 
 _PIECES_MAX: Final = 1024  # IOV_MAX of Linux, macOS and the BSDs
 
@@ -75,6 +77,12 @@ def write_atomically(directory: Path, name: str) -> Iterator[BinaryIO]:
             partial.unlink()
         raise
     sync_directory(path.parent)
+
+
+def measure_space(directory: Path) -> DiskSpace:
+    """What is used and free on the directory's file system. Raises OSError."""
+    usage = shutil.disk_usage(directory)
+    return DiskSpace(usage.used, usage.free)
 
 
 def describe_error(error: BaseException) -> str:

@@ -12,19 +12,21 @@ import numpy as np
 from spanproof.formats.store.directory import (
     LOG,
     Listing,
+    announce_damage,
     list_damage,
     list_settled_names,
     parse_names,
+    parse_number,
 )
 from spanproof.formats.store.filters import Filters
 from spanproof.formats.store.inventory import list_lost
 from spanproof.formats.store.logs import Log
-from spanproof.formats.store.records import Summary
+from spanproof.formats.store.records import POSITIONS_PER_FILE, Summary
 from spanproof.formats.store.segments import DamagedIndexError, Segment
 
 T = TypeVar("T")
 FILTER_BYTES_MAX: Final = 8 << 20  # a segment beyond this costs each lookup one read
-_DAMAGE_LINES_MAX: Final = 1000
+DAMAGE_LINES_MAX: Final = 1000
 
 
 class StoreFiles:
@@ -44,8 +46,11 @@ class StoreFiles:
 
     @property
     def damage(self) -> list[str]:
-        """One line for each damage that reading has met."""
-        return list(self._damage)
+        """One line for each damage that reading has met, unless a user has cleared its file."""
+        listing = self._listing
+        start = max(listing.deleted.end, listing.hidden.end if self._skips_hidden else 0)
+        first = start // POSITIONS_PER_FILE
+        return [line for line in list(self._damage) if (parse_number(line) or 0) >= first]
 
     def list_losses(self) -> list[str]:
         """One line for each damage that was set aside, and for each run of deleted files."""
@@ -116,8 +121,9 @@ class StoreFiles:
             return question(Log(self._directory / name, lambda _line: None))
 
     def _report(self, line: str) -> None:
-        if len(self._damage) < _DAMAGE_LINES_MAX:
+        if line not in self._damage and len(self._damage) < DAMAGE_LINES_MAX:
             self._damage[line] = None
+            announce_damage(self._directory, line)
 
 
 def _read_filter(file: Log | Segment) -> Iterator[np.ndarray]:

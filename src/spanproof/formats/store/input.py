@@ -25,7 +25,7 @@ from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.readers import SEGMENT, STORE, Reading, Unsettled, count_signals, read_wires
 from spanproof.formats.source import MAX_BYTES, Source, over_limit
 from spanproof.formats.storage import stamp_of
-from spanproof.formats.store.directory import LOCK
+from spanproof.formats.store.directory import LOCK, Listing, Mark
 from spanproof.formats.store.files import StoreFiles
 from spanproof.formats.store.frames import hash_trace_ids
 from spanproof.formats.store.logs import Log
@@ -40,6 +40,7 @@ from spanproof.table.mixed import Mixed
 # The server's default times, after which it takes a trace for complete.
 QUIET_NS: Final = 7 * 10**9
 ROOTLESS_NS: Final = 60 * 10**9
+_CONSUMER: Final = 5  # SPAN_KIND_CONSUMER in OTLP's trace.proto
 _NEVER: Final = 2**63 - 1
 _TABLE_PER_BYTE: Final = 1.3
 
@@ -50,6 +51,7 @@ class StoredInput:
 
     - `files`: the numbers of a store's files; empty for a segment.
     - `end`: records from this position on came later, and are not read.
+    - `deleted_end`: a user has deleted the records before this position.
     - `running_at`: that moment, if a server was running.
     - `trace`: a whole trace id in hex, if only the records that may have it are read.
     """
@@ -59,6 +61,7 @@ class StoredInput:
     stored_bytes: int
     files: tuple[int, ...] = ()
     end: int = _NEVER
+    deleted_end: int = 0
     running_at: int | None = None
     trace: str = ""
 
@@ -87,22 +90,22 @@ class StoredInput:
             else:
                 store.refresh()
                 records = (record for n in files for record in store.read(n, self._select))
-            arrivals = []
+            arrivals, deleted = [], store.refresh().deleted if self.format == STORE else Mark()
             for piece in _cut_pieces(records, piece_bytes or _NEVER, limit):
                 reading = piece.decode(self.path, self.format, how)
-                arrivals.append(_list_arrivals(reading.table, np.array(piece.arrivals)))
+                arrivals.append(_list_arrivals(reading.table, np.array(piece.arrivals), deleted))
                 yield reading
                 del reading
             ending = self._describe(Counter(), [*damage, *store.damage])
             if self.format == STORE:
-                ending = self._add_edges(ending, store, arrivals)
+                ending = self._add_edges(ending, store.refresh(), arrivals, deleted)
         yield ending
 
     def join(self, readings: Sequence[Reading]) -> Reading:
         """One reading of the whole input, from all that `read` gave for all shares."""
         notes = sum((read.notes for read in readings), Counter[str]())
         notes[EVICTED] = max(read.notes[EVICTED] for read in readings)
-        notes[EMPTY_STORE] = int(not self.end)
+        notes[EMPTY_STORE] = int(self.end <= self.deleted_end)
         with _naming(self.path):
             losses = StoreFiles(Path(self.path)).list_losses() if self.format == STORE else []
         whole = self._describe(+notes, losses)
@@ -150,18 +153,24 @@ class StoredInput:
             left_out=tuple(TraceError(line, path=str(self.path)) for line in damage),
         )
 
-    def _add_edges(self, ending: Reading, store: StoreFiles, arrivals: list[Int64]) -> Reading:
+    def _add_edges(
+        self, ending: Reading, listing: Listing, arrivals: list[Int64], deleted: Mark
+    ) -> Reading:
         """Eviction is looked up last, since it may have gone on during the reading."""
-        evicted = store.refresh().evicted
-        traces, times = np.concatenate([np.zeros((2, 0), np.int64), *arrivals], axis=1)
+        evicted = listing.evicted
+        traces, times, is_old = np.concatenate([np.zeros((3, 0), np.int64), *arrivals], axis=1)
+        is_cut = times <= (evicted.until + ROOTLESS_NS if evicted.spans else -1)
+        if evicted.end == deleted.end:
+            is_cut &= is_old > 0
         now = self.running_at or _NEVER
         unsettled = Unsettled(
-            has_past=bool(evicted.end),
-            cut=traces[times <= (evicted.until + ROOTLESS_NS if evicted.spans else -1)],
+            has_past=bool(evicted.spans or evicted.end > deleted.end),
+            cut=traces[is_cut],
             arriving=traces[times > now - QUIET_NS],
             recent=traces[times > now - ROOTLESS_NS],
         )
-        return replace(ending, notes=+Counter({EVICTED: evicted.spans}), unsettled=unsettled)
+        n_evicted = evicted.spans - listing.deletion.before.spans
+        return replace(ending, notes=+Counter({EVICTED: n_evicted}), unsettled=unsettled)
 
 
 def open_stored(path: str, trace: str = "") -> StoredInput:
@@ -181,6 +190,7 @@ def open_stored(path: str, trace: str = "") -> StoredInput:
             stored_bytes=usage.bytes,
             files=tuple(StoreFiles(Path(path)).refresh().files),
             end=usage.end,
+            deleted_end=usage.deleted.end,
             running_at=now if _has_writer(Path(path)) else None,
             trace=trace,
         )
@@ -273,12 +283,22 @@ def _cut_pieces(records: Iterable[Record], piece_bytes: int, limit: int) -> Iter
         yield piece
 
 
-def _list_arrivals(spans: Table, by_request: Int64) -> Int64:
-    """Two rows: the low half of a trace id, and when spans of it arrived."""
+def _list_arrivals(spans: Table, by_request: Int64, deleted: Mark) -> Int64:
+    """Three rows: the low half of a trace id, when spans of it arrived, and 1 if they may be old.
+
+    A span that began after a deletion had its caller running then, so that was not deleted. This
+    does not hold for a consumer, nor by a clock that is ahead of the server's.
+    """
     resource = spans.numbers("scopes", "resource")[spans.numbers("spans", "scope")]
     request = np.minimum(spans.numbers("resources", "request")[resource], by_request.size - 1)
-    pairs = np.stack([id_words(spans, "spans", "trace_id")[:, 1], by_request[request]])
-    return pairs[:, np.diff(pairs, prepend=-1).any(axis=0)]
+    arrival = by_request[request]
+    is_old = np.ones(arrival.size, np.bool_)
+    if deleted.end:
+        start = spans.numbers("spans", "start_time_unix_nano")
+        is_old = (start <= deleted.time) | (start > arrival)
+        is_old |= spans.numbers("spans", "kind") == _CONSUMER
+    rows = np.stack([id_words(spans, "spans", "trace_id")[:, 1], arrival, is_old])
+    return rows[:, np.diff(rows, prepend=-1).any(axis=0)]
 
 
 def _join_unsettled(several: Sequence[Unsettled]) -> Unsettled | None:

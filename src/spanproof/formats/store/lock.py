@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import sys
 import time
@@ -47,7 +48,8 @@ class StoreLock:
         try:
             _make_directory(directory)
             _require_usable(directory)
-            self._file = (directory / LOCK).open("ab", buffering=0)
+            self._path = directory.absolute() / LOCK
+            self._file = self._path.open("ab", buffering=0)
             _held.add(self._file)
             try:
                 _lock(self._file, directory)
@@ -60,6 +62,15 @@ class StoreLock:
         except OSError as error:
             message = f"cannot keep a store in {directory}: {disk.describe_error(error)}"
             raise UsageError(message, "choose another directory") from None
+
+    def require_held(self) -> None:
+        """Raise OSError if the directory was deleted or replaced: positions would be used again."""
+        try:
+            is_held = os.path.samestat(os.fstat(self._file.fileno()), self._path.stat())
+        except FileNotFoundError:
+            is_held = self._path.with_name(FORMAT).exists()  # if only the lock's file is gone
+        if not is_held:
+            raise OSError(errno.ENOENT, "its directory was deleted or replaced; restart the server")
 
     def release(self) -> None:
         """Let another process write."""

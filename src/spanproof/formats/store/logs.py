@@ -36,6 +36,13 @@ class Log:
             self._extend()
             return self._summary, self._size
 
+    def count_spans(self, start: int) -> int:
+        """The spans of the records from a position on."""
+        with self._lock:
+            self._extend()
+            row = bisect_left(self._positions, start)
+            return self._summary.spans - self._spans_before[row]
+
     def read_range(self, start: int, stop: int) -> Iterator[Record]:
         """The records from one position up to another."""
         with self._lock:
@@ -79,6 +86,7 @@ class Log:
         self._summary, self._size, self._end = Summary(), 0, 0
         self._offsets, self._positions = array("Q"), array("Q")
         self._earliest, self._latest = array("Q"), array("Q")
+        self._spans_before = array("Q", [0])
         self._keys, self._key_ends = bytearray(), array("q")
 
     def _extend(self) -> None:
@@ -96,6 +104,7 @@ class Log:
 
     def _add(self, frame: frames.Frame) -> None:
         self._summary, self._end = frames.add_label(self._summary, frame.label), frame.end
+        self._spans_before.append(self._summary.spans)
         self._offsets.append(frame.offset)
         self._positions.append(frame.label.position)
         self._earliest.append(frame.label.earliest_start)

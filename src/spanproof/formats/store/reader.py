@@ -66,6 +66,14 @@ class StoreReader:
             if start // POSITIONS_PER_FILE <= number <= (end - 1) // POSITIONS_PER_FILE:
                 yield from self._files.read(number, lambda file: file.read_range(start, end))
 
+    def count_spans(self, start: int) -> int:
+        """The spans of the stored records from that position on. This reads no payload."""
+        return sum(
+            sum(self._files.read(number, lambda file: iter([file.count_spans(start)])))
+            for number in self._files.refresh().files
+            if number >= start // POSITIONS_PER_FILE
+        )
+
     def newest_spans(
         self,
         since: int,

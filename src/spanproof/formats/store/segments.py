@@ -18,6 +18,7 @@ import zlib
 from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Iterator
+from functools import lru_cache
 from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple
 
@@ -111,6 +112,14 @@ class Segment:
     def summarize(self) -> tuple[Summary, int]:
         """The totals, and the file's size."""
         return self._header.summary, self._size
+
+    def count_spans(self, start: int) -> int:
+        """The spans of the records from a position on."""
+        header = self._header
+        if start <= header.summary.first:
+            return header.summary.spans
+        positions, spans = _read_span_counts(self._path, header.marker, header.table_offset)
+        return int(spans[positions >= start].sum())
 
     def read_table(self) -> np.ndarray:
         """A ROW for each record."""
@@ -242,6 +251,15 @@ def read_record_sizes(path: str | os.PathLike[str]) -> list[int]:
     """The bytes of each of a segment's requests when unpacked, to divide it into ranges."""
     sizes: list[int] = Segment(path, lambda _line: None).read_table()["size"].tolist()
     return sizes
+
+
+@lru_cache(maxsize=1)  # the status asks about one segment again and again
+def _read_span_counts(path: str, marker: bytes, end: int) -> np.ndarray:
+    """Two rows: the position of each record, and its number of spans."""
+    with Path(path).open("rb") as file:
+        labels = (frame.label for frame in frames.scan_frames(file, marker, HEADER_BYTES, end))
+        pairs = [(label.position, label.spans) for label in labels]
+    return np.array(pairs, np.int64).reshape(-1, 2).T
 
 
 def _read_at(file: BinaryIO, offset: int, size: int) -> bytes:
