@@ -33,10 +33,16 @@ def _list_lines(status: Status, findings: Iterable[StoredFinding]) -> Iterator[s
     yield from _format("values_repaired_total", "Values changed or left out.", repaired, "kind")
     refused = {(reason,): n for reason, n in received.refused_requests.items()}
     yield from _format("requests_refused_total", "Requests refused whole.", refused, "reason")
+    parts = ("store", "disk", "findings", *(("checks",) if checking else ()))
+    failed = {(part,): int(part in status.failures) for part in parts}
+    yield from _format("part_failed", "1 if this part of the server does not work.", failed, "part")
     yield from _format("store_bytes", "Size of the stored telemetry.", stored.bytes)
-    yield from _format("store_free_bytes", "Free space on the store's disk.", stored.free_bytes)
+    if "disk" not in status.failures:
+        yield from _format("store_free_bytes", "Free space on the store's disk.", stored.free_bytes)
+    yield from _format("store_damage", "Damaged places and missing segments.", len(stored.damage))
     yield from _format("store_writable", "1 if telemetry can be stored.", int(not stored.problem))
     yield from _format("spans_evicted_total", "Spans deleted by retention.", stored.evicted_spans)
+    yield from _format("spans_deleted_total", "Spans deleted by a user.", stored.deleted_spans)
     if checking is None:
         return
     yield from _format("checks_running", "1 if the checks are running.", int(checking.running))
@@ -48,6 +54,11 @@ def _list_lines(status: Status, findings: Iterable[StoredFinding]) -> Iterator[s
     for gap in checking.unchecked:
         unchecked[gap.check,] += gap.spans
     yield from _format("spans_unchecked", "Spans on which a check gave up.", unchecked, "check")
+    if "findings" not in status.failures:
+        yield from _list_findings(findings)
+
+
+def _list_findings(findings: Iterable[StoredFinding]) -> Iterator[str]:
     counts = Counter[tuple[str, str, str]]()
     for finding in findings:
         if not finding.explained:

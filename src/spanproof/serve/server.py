@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
@@ -10,7 +9,7 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import Literal, Self
 
-from spanproof.findings.durations import moment
+from spanproof.formats.store.directory import damage_listeners
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
@@ -23,11 +22,13 @@ from spanproof.serve.judge.findings import StoredFinding, read_findings
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.process import JudgeProcess
 from spanproof.serve.listening import listen
+from spanproof.serve.monitoring import Monitor
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.replies import JSON
 from spanproof.serve.routing import Route, Site
 from spanproof.serve.site import StateRoutes, list_page_routes
-from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
+from spanproof.serve.status import Received, Status
+from spanproof.serve.views.clearing import list_clearing_routes
 from spanproof.serve.views.findings import StoredFaults
 from spanproof.serve.views.importing.route import ImportRoute
 from spanproof.serve.views.search import route as search
@@ -82,6 +83,10 @@ class Server:
                 directory, options.retention, notify=self._notify, seal_bytes=options.segment_bytes
             )
             stack.callback(self._writer.close)
+            quiet = options.judging.quiet if options.judging else 0
+            self._monitor = Monitor(directory, self._notify, quiet)
+            damage_listeners.append(self._monitor.note_damage)
+            stack.callback(damage_listeners.remove, self._monitor.note_damage)
             self._reader = StoreReader(directory, skips_hidden=True)
             self._receiver = Receiver(self._writer.append, options.limits, self._notify)
             workers = Workers()
@@ -124,6 +129,7 @@ class Server:
             *list_summary_routes(reader),
             *TraceRoute(reader, task, plan, faults.find_marks).list_routes(),
             *self._imports.list_routes(),
+            *list_clearing_routes(self._writer, self.read_status),
             *list_page_routes(),
         ]
 
@@ -141,7 +147,7 @@ class Server:
         return f"{'https' if self.options.access.tls else 'http'}://{join_host_port(host, port)}"
 
     def read_status(self) -> Status:
-        counts, usage = self._receiver.counts, self._reader.usage()
+        counts = self._receiver.counts
         received = Received(
             dict(counts.received),
             dict(counts.rejected),
@@ -149,27 +155,5 @@ class Server:
             list(self._imports.gaps),
             dict(counts.repaired),
         )
-        stored = Stored(
-            bytes=usage.bytes,
-            free_bytes=shutil.disk_usage(self.options.directory).free,
-            segments=usage.segments,
-            evicted_spans=usage.evicted_spans,
-            evicted_bytes=usage.evicted_bytes,
-            evicted_until=moment(usage.evicted_until) if usage.evicted_until else None,
-            damage=list(usage.damage),
-            problem=self._writer.problem,
-        )
-        return Status(received, stored, self._read_checking())
-
-    def _read_checking(self) -> Checking | None:
-        if self._judge is None:
-            return None
-        status = self._judge.status()
-        return Checking(
-            running=status.running,
-            restarts=status.restarts,
-            lag_seconds=status.lag_seconds,
-            spans_checked=status.spans_checked,
-            spans_waiting=status.spans_waiting,
-            unchecked=[Unchecked(*gap) for gap in status.unchecked],
-        )
+        judge = self._judge.status() if self._judge else None  # first: the store only grows
+        return self._monitor.read_status(received, self._writer.problem, judge)

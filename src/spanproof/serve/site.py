@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 from functools import partial
 from typing import Final
 
+from msgspec.structs import replace
+
+from spanproof.errors import UsageError
 from spanproof.page import assets
 from spanproof.page.documents.findings import Findings
 from spanproof.serve import prometheus
@@ -24,6 +28,9 @@ from spanproof.serve.web import Request, Response, json_response
 
 _WITHOUT_SCRIPT: Final = "This page needs JavaScript. The findings are also at /api/findings."
 _TEXT: Final = "text/plain; charset=utf-8"
+# The status tests whether the findings can be read, but less often if that takes long.
+_QUICK_S: Final = 0.02
+_PAUSE_PER_TEST: Final = 20
 
 
 # Released routes that ignore unknown parameters, such as those that defeat a cache.
@@ -54,6 +61,8 @@ class StateRoutes:
     ) -> None:
         self._read_status, self._read_findings = read_status, read_findings
         self._describe_findings = describe_findings
+        self._findings_failure: dict[str, str] = {}
+        self._next_test = 0.0
 
     def list_routes(self) -> list[Route]:
         return [
@@ -72,7 +81,7 @@ class StateRoutes:
             ),
             _route(
                 "/api/status",
-                lambda _request: json_response(self._read_status()),
+                self._report_status,
                 "What was received, stored and checked",
                 Answer("The state.", Status),
                 pool="page",
@@ -105,8 +114,28 @@ class StateRoutes:
         findings = [to_json(finding) for finding in self._read_findings()]
         return json_response({"findings": findings, "status": status})
 
+    def _try_findings(self) -> list[StoredFinding]:
+        """The findings. If they cannot be read, there are none, and the cause is kept."""
+        started, findings, failure = time.monotonic(), [], {}
+        try:
+            findings = self._read_findings()
+        except (UsageError, OSError) as error:
+            failure["findings"] = str(error)
+        self._findings_failure = failure
+        self._next_test = started + (time.monotonic() - started - _QUICK_S) * _PAUSE_PER_TEST
+        return findings
+
+    def _add_failure(self, status: Status) -> Status:
+        return replace(status, failures=status.failures | self._findings_failure)
+
+    def _report_status(self, _request: Request) -> Response:
+        if time.monotonic() >= self._next_test:
+            self._try_findings()
+        return json_response(self._add_failure(self._read_status()))
+
     def _render_metrics(self, _request: Request) -> Response:
-        text = prometheus.render_metrics(self._read_status(), self._read_findings())
+        status, findings = self._read_status(), self._try_findings()
+        text = prometheus.render_metrics(self._add_failure(status), findings)
         return Response(200, prometheus.CONTENT_TYPE, text.encode())
 
     def _report_readiness(self, _request: Request) -> Response:

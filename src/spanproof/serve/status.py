@@ -21,7 +21,11 @@ class Received(msgspec.Struct, frozen=True):
 
 
 class Stored(msgspec.Struct, frozen=True):
-    """`problem` is why nothing can be written now. Times are in RFC 3339."""
+    """`problem` is why nothing can be written now. Times are in RFC 3339.
+
+    `shown_since` is when a user last hid or deleted all data. Evicted data was taken by retention,
+    and deleted data by a user.
+    """
 
     bytes: int
     free_bytes: int
@@ -31,6 +35,9 @@ class Stored(msgspec.Struct, frozen=True):
     evicted_until: str | None
     damage: list[str]
     problem: str | None
+    shown_since: str | None = None
+    hidden_spans: int = 0
+    deleted_spans: int = 0
 
 
 class Unchecked(msgspec.Struct, frozen=True):
@@ -42,6 +49,8 @@ class Unchecked(msgspec.Struct, frozen=True):
 
 
 class Checking(msgspec.Struct, frozen=True):
+    """`spans_waiting` are all that are stored and still to be checked."""
+
     running: bool
     restarts: int
     lag_seconds: float
@@ -51,8 +60,13 @@ class Checking(msgspec.Struct, frozen=True):
 
 
 class Status(msgspec.Struct, frozen=True):
-    """`checking` is None if the server only stores."""
+    """`checking` is None if the server only stores.
+
+    `failures` says why a part does not work: store, disk, checks or findings. The figures of
+    such a part may be out of date.
+    """
 
     received: Received
     stored: Stored
     checking: Checking | None
+    failures: dict[str, str] = {}

@@ -9,7 +9,10 @@ import signal
 import sys
 import threading
 from contextlib import suppress
+from pathlib import Path
 from typing import Final
+
+from spanproof.formats.store.directory import damage_listeners
 
 _NICENESS: Final = 10
 _GRACE_S: Final = 5
@@ -28,9 +31,11 @@ def main() -> None:
     timer.daemon = True
     timer.start()
 
+    damage: list[tuple[Path, str]] = []
+    damage_listeners.append(lambda directory, line: damage.append((directory, line)))
     result = pkgutil.resolve_name(function)(*arguments)
     with suppress(OSError), output:  # the server is gone
-        pickle.dump(result, output)
+        pickle.dump((result, damage), output)
 
 
 if __name__ == "__main__":

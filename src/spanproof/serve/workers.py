@@ -13,6 +13,7 @@ import threading
 from dataclasses import replace
 from typing import Any, Final, Literal
 
+from spanproof.formats.store.directory import announce_damage
 from spanproof.serve.children import start_child
 from spanproof.serve.replies import RETRY_SECONDS
 from spanproof.serve.web import Response, error_response
@@ -63,10 +64,14 @@ class Workers:
             self._children.add(child := start_child(_COMMAND))
         try:
             with child:
-                return pickle.loads(self._wait_for(child, call, seconds))  # noqa: S301 - the child's
+                output = self._wait_for(child, call, seconds)
         finally:
             with self._lock:
                 self._children.remove(child)
+        result, damage = pickle.loads(output)  # noqa: S301 - the child's
+        for directory, line in damage:
+            announce_damage(directory, line)
+        return result
 
     def close(self) -> None:
         """End the work under way, and start no more."""

@@ -35,12 +35,14 @@ def main() -> int:
     threading.Thread(target=_end_with_parent, daemon=True).start()
 
     from spanproof.errors import SpanproofError
+    from spanproof.formats.store.directory import damage_listeners
     from spanproof.serve.judge.core import Judge
-    from spanproof.serve.judge.messages import Notice
+    from spanproof.serve.judge.messages import Damage, Notice
 
     def send(message: Message) -> None:
         _write(output, message)
 
+    damage_listeners.append(lambda _directory, line: send(Damage(line)))
     try:
         with (
             closing(_wait_for_turn(directory)),

@@ -186,6 +186,7 @@ class Judge:
             spans_checked=state.spans_checked + count_spans(window.entries[: window.n_checked]),
             spans_waiting=state.pending.spans + count_spans(left),
             unchecked=state.list_unchecked(),
+            position=state.position,
         )
         if progress != self._progress:
             self._progress = progress

@@ -24,6 +24,7 @@ class Progress(msgspec.Struct, frozen=True, tag=True):
     spans_checked: int = 0
     spans_waiting: int = 0
     unchecked: list[Unchecked] = []
+    position: int = 0  # the next that it reads
 
 
 class Checking(msgspec.Struct, frozen=True, tag=True):
@@ -42,4 +43,10 @@ class Notice(msgspec.Struct, frozen=True, tag=True):
     text: str
 
 
-Message: TypeAlias = Progress | Checking | NewFinding | Notice
+class Damage(msgspec.Struct, frozen=True, tag=True):
+    """What reading the store has met."""
+
+    line: str
+
+
+Message: TypeAlias = Damage | Progress | Checking | NewFinding | Notice

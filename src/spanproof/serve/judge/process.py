@@ -15,10 +15,12 @@ from typing import IO, Final, cast
 
 import msgspec
 
+from spanproof.formats.store.directory import announce_damage
 from spanproof.serve.children import start_child
 from spanproof.serve.judge.findings import StoredFinding, read_findings
 from spanproof.serve.judge.messages import (
     Checking,
+    Damage,
     Message,
     NewFinding,
     Notice,
@@ -47,6 +49,8 @@ class JudgeStatus:
     spans_checked: int
     spans_waiting: int
     unchecked: list[Unchecked]
+    position: int = 0  # the next that it reads
+    problem: str | None = None
 
 
 class JudgeProcess:
@@ -100,6 +104,7 @@ class JudgeProcess:
             spans_checked=progress.spans_checked,
             spans_waiting=progress.spans_waiting,
             unchecked=progress.unchecked,
+            position=progress.position,
         )
 
     def _supervise(self) -> None:
@@ -159,6 +164,8 @@ class JudgeProcess:
                 self._window = window
                 if window is None:
                     self._fatal_windows = []
+            case Damage(line):
+                announce_damage(self._directory, line)
             case Notice(text):
                 self._notify(text)
             case NewFinding(finding):
