@@ -24,6 +24,7 @@ from spanproof.serve.judge.process import JudgeProcess
 from spanproof.serve.listening import listen
 from spanproof.serve.monitoring import Monitor
 from spanproof.serve.protocol import Limits, Receiver
+from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.replies import JSON
 from spanproof.serve.routing import Route, Site
 from spanproof.serve.site import StateRoutes, list_page_routes
@@ -88,6 +89,8 @@ class Server:
             damage_listeners.append(self._monitor.note_damage)
             stack.callback(damage_listeners.remove, self._monitor.note_damage)
             self._reader = StoreReader(directory, skips_hidden=True)
+            self._index = SpanIndex(directory, self._reader)
+            stack.enter_context(self._index.kept_current(self._notify))
             self._receiver = Receiver(self._writer.append, options.limits, self._notify)
             workers = Workers()
             self._imports = ImportRoute(self._receiver, workers)

@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Integers
+from spanproof.arrays import Int32, Int64, Integers
 from spanproof.formats.store.records import Record
 from spanproof.serve.query.columns import ELSEWHERE, OPERATION, RECORD, encode_texts
 from spanproof.serve.query.operations import SPAN, Operation, SpanScanner
@@ -15,6 +15,8 @@ from spanproof.serve.query.relations import find_copies, find_parents, number_ro
 from spanproof.table.grouping import number_keys
 
 _BATCH_BYTES: Final = 4 << 20
+_ERROR_KEY: Final = b"\x0a\x05error"
+_VALUE: Final = b"\x12\x07"  # after this, the same bytes are an attribute's value
 
 
 class ColumnsBuilder:
@@ -23,7 +25,7 @@ class ColumnsBuilder:
     def __init__(self, scanner: SpanScanner) -> None:
         self._scanner = scanner
         self._spans, self._operation = [np.zeros(0, SPAN)], [np.zeros(0, np.int32)]
-        self._records = [np.zeros(0, RECORD)]
+        self._records, self._error_keys = [np.zeros(0, RECORD)], [np.zeros(0, np.int32)]
         self._numbers: dict[tuple[str, Operation], int] = {}
         self._n_rows = 0
         self.end = 0  # the position after the last record that it has
@@ -47,8 +49,11 @@ class ColumnsBuilder:
         trace = number_rows(*trace_ids.view(np.int64).reshape(-1, 2).T)
         distinct_ids = np.zeros(trace.max(initial=-1) + 1, "S16")
         distinct_ids[trace] = trace_ids
-        is_copy = find_copies(trace, spans["span_id"], spans["start"], spans["end"], operation)
+        keys = trace, spans["span_id"], spans["start"], spans["end"], operation
+        is_copy, sent_ends = find_copies(*keys), np.ascontiguousarray(records["end"])
+        sent_rows = np.zeros(0, np.int32)
         if is_copy.any():
+            sent_rows = number_rows(*keys)
             spans, operation, trace = spans[~is_copy], operation[~is_copy], trace[~is_copy]
             records = records.copy()
             records["end"] = np.append(0, np.cumsum(~is_copy))[records["end"]]
@@ -56,6 +61,9 @@ class ColumnsBuilder:
         return {
             "n_unread": np.array([n_spans - self._n_rows], np.int64),
             "records": records,
+            "sent_rows": sent_rows,
+            "sent_ends": sent_ends,
+            "error_keys": _join(self._error_keys),
             "operation": _narrow(operation),
             "trace": _narrow(trace),
             "trace_ids": distinct_ids,
@@ -66,7 +74,8 @@ class ColumnsBuilder:
         }
 
     def _add_batch(self, batch: list[Record]) -> None:
-        scanned = self._scanner.scan(b"".join(record.data for record in batch))
+        data = b"".join(record.data for record in batch)
+        scanned = self._scanner.scan(data)
         pair = number_keys(scanned.service, scanned.operation)
         example = np.zeros(pair.max(initial=-1) + 1, np.int64)
         example[pair] = np.arange(pair.size)
@@ -77,7 +86,9 @@ class ColumnsBuilder:
         )
         numbers = [self._numbers.setdefault(key, len(self._numbers)) for key in pairs]
         records = np.array([(one.position, one.arrival, len(one.data)) for one in batch], RECORD)
-        records["end"] = self._n_rows + np.searchsorted(scanned.offset, records["end"].cumsum())
+        byte_ends = records["end"].cumsum()
+        records["end"] = self._n_rows + np.searchsorted(scanned.offset, byte_ends)
+        self._error_keys.append(self._n_rows + _find_error_keys(data, scanned.offset, byte_ends))
         self._spans.append(scanned.spans)
         self._operation.append(np.array(numbers, np.int32)[pair])
         self._records.append(records)
@@ -95,6 +106,27 @@ class ColumnsBuilder:
             else:
                 operations[field] = values
         return members | {"operations": operations}
+
+
+def _find_error_keys(data: bytes, offsets: Int32, record_ends: Int64) -> Int32:
+    """The spans that contain the key `error`; all of a record if a resource or scope has it."""
+    places, at = [], 0
+    while (at := data.find(_ERROR_KEY, at + 1)) >= 0:
+        if data[at - len(_VALUE) : at] != _VALUE:
+            places.append(at)
+    if not places or not offsets.size:
+        return np.zeros(0, np.int32)
+    keys = np.array(places)
+    span = (np.searchsorted(offsets, keys) - 1).clip(0)
+    starts, raw = offsets[span], np.frombuffer(data, np.uint8)
+    low, middle, high = (raw[starts + k].astype(np.int64) for k in (1, 2, 3))  # of its length
+    size = low % 128 + (low > 127) * 128 * (middle % 128 + (middle > 127) * 128 * (high % 128))
+    is_within = (starts < keys) & (keys < starts + size)
+    is_shared = np.zeros(record_ends.size, np.bool_)
+    is_shared[np.searchsorted(record_ends, keys[~is_within], "right")] = True
+    has_key = is_shared[np.searchsorted(record_ends, offsets, "right")]
+    has_key[span[is_within]] = True
+    return np.flatnonzero(has_key).astype(np.int32)
 
 
 def _join(parts: list[np.ndarray]) -> np.ndarray:

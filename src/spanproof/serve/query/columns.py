@@ -106,6 +106,19 @@ class SpanColumns:
         """For each row whose parent is ELSEWHERE, that id."""
         return self._read("outside_parent_ids")
 
+    def read_sent_rows(self) -> Integers | None:
+        """For each span as it was sent, its row or that of its original; None without copies."""
+        rows = self._read("sent_rows")
+        return rows if rows.size else None
+
+    def read_sent_ends(self) -> Int64:
+        """By record: how many spans were sent in it and before it, with their copies."""
+        return self._read("sent_ends")
+
+    def read_error_keys(self) -> Integers:
+        """Among the spans as they were sent: those that may have an attribute named `error`."""
+        return self._read("error_keys")
+
     @cached_property
     def records(self) -> np.ndarray:
         """A RECORD for each."""

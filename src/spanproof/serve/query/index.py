@@ -7,7 +7,7 @@ are missing, damaged or of another version. Those of the open log are kept in me
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, TypeVar
@@ -50,14 +50,21 @@ class SpanIndex:
         self._is_failing = self._has_reported = False
 
     def read_newest_first(
-        self, since: int = 0, until: int = _END, stop: int = _END
+        self,
+        since: int = 0,
+        until: int = _END,
+        stop: int = _END,
+        numbers: Container[int] | None = None,
     ) -> Iterator[SpanColumns]:
         """The files that may have a span that starts from `since` to before `until`.
 
-        With `stop`, only those that have a record before that position. Raises OSError.
+        With `stop`, only those that have a record before that position; with `numbers`, only the
+        files of those numbers. Raises OSError.
         """
         files = self._files.refresh().files
         for number in reversed(files):
+            if numbers is not None and number not in numbers:
+                continue
             summary, _size = self._files.summarize(number)
             may_fit = summary.latest_start >= since and summary.earliest_start < until
             if summary.spans and may_fit and summary.first < stop:
