@@ -71,6 +71,20 @@ class Log:
             rows = zip(self._offsets, self._earliest, self._latest, strict=True)
             return self._read([at for at, low, high in rows if low > high])
 
+    def read_newest_spanless(
+        self, start: int, stop: int, keys: np.ndarray | None
+    ) -> Iterator[Record]:
+        """Those between two positions, newest first; optionally only with the sorted keys."""
+        with self._lock:
+            self._extend()
+            low, high = (bisect_left(self._positions, bound) for bound in (start, stop))
+            chosen = [
+                self._offsets[row]
+                for row in (range(low, high) if keys is None else self._find_rows(keys))
+                if low <= row < high and self._earliest[row] > self._latest[row]
+            ]
+            return self._read(chosen[::-1])
+
     def read_traces(self, keys: np.ndarray) -> Iterator[Record]:
         """The records that have one of the sorted keys, of which there is at least one."""
         with self._lock:

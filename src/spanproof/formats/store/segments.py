@@ -169,6 +169,17 @@ class Segment:
         table = self.read_table()
         return self.read_offsets(table["offset"][table["earliest"] > table["latest"]].tolist())
 
+    def read_newest_spanless(
+        self, start: int, stop: int, keys: np.ndarray | None
+    ) -> Iterator[Record]:
+        """Those between two positions, newest first; optionally only with the sorted keys."""
+        table = self.read_table()
+        chosen = (table["position"] >= start) & (table["position"] < stop)
+        offsets = table["offset"][chosen & (table["earliest"] > table["latest"])]
+        if keys is not None:
+            offsets = offsets[np.isin(offsets, self._find_offsets(keys))]
+        return self.read_offsets(offsets[::-1].tolist())
+
     def read_traces(self, keys: np.ndarray) -> Iterator[Record]:
         """The records that have one of the sorted keys."""
         offsets = self._find_offsets(keys)

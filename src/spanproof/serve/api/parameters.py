@@ -155,12 +155,8 @@ def read_comparison(given: Parameters, now: int) -> tuple[Periods, str]:
 
 
 def read_view_search(given: Parameters) -> Search:
-    for name, values in given.items():
-        if name != "attribute" and len(values) > 1:
-            raise UsageError(f"the parameter {name} is given more than once")
-    since, until = _check_times(
-        _read(given, "start", _parse_moment, 0), _read(given, "end", _parse_moment, TIME_END)
-    )
+    refuse_repeats(given, "attribute")
+    since, until = read_period(given)
     times = Query(
         since=since,
         until=until,
@@ -202,6 +198,25 @@ def read_service_and_kind(given: Parameters) -> tuple[str, str]:
     if not (service := read_text(given, "service")):
         raise UsageError("the parameter service is required")
     return service, _read(given, "spanKind", _parse_kind, "")
+
+
+def refuse_repeats(given: Parameters, *repeatable: str) -> None:
+    for name, values in given.items():
+        if name not in repeatable and len(values) > 1:
+            raise UsageError(f"the parameter {name} is given more than once")
+
+
+def read_period(given: Parameters) -> tuple[int, int]:
+    """`start` and `end` of the page's views, in nanoseconds; by default all time."""
+    return _check_times(
+        _read(given, "start", _parse_moment, 0), _read(given, "end", _parse_moment, TIME_END)
+    )
+
+
+def read_count(given: Parameters, name: str, default: int, allowed: range = range(2**63)) -> int:
+    if (count := _read(given, name, _parse_count, default)) not in allowed:
+        raise UsageError(f"the parameter {name} must be from {allowed[0]} to {allowed[-1]:,}")
+    return count
 
 
 def read_text(given: Parameters, name: str) -> str:
