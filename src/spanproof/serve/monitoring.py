@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from spanproof.errors import TraceError
 from spanproof.findings.durations import moment
 from spanproof.formats.store import disk
-from spanproof.formats.store.directory import DAMAGED, parse_number, require_readable
+from spanproof.formats.store.directory import DAMAGED, require_readable
 from spanproof.formats.store.files import DAMAGE_LINES_MAX
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.routing import explain_failure
@@ -82,7 +82,9 @@ class Monitor:
         require_readable(self._directory)
         deletion, start = listing.deletion, max(listing.hidden, listing.deleted)
         has_evicted = listing.evicted.end > listing.deleted.end and listing.evicted.until
-        met = [line for line in list(self._damage) if parse_number(line) in listing.files]
+        damage = dict.fromkeys([*usage.damage, *list(self._damage)])
+        present = tuple(listing.files.values())  # sealing a log sets its damage aside
+        gone = {line for line in list(self._damage) if not line.startswith(present)}
         return Stored(
             bytes=usage.bytes,
             free_bytes=0,
@@ -90,7 +92,7 @@ class Monitor:
             evicted_spans=listing.evicted.spans - deletion.deleted_spans,
             evicted_bytes=listing.evicted.bytes - deletion.deleted_bytes,
             evicted_until=moment(listing.evicted.until) if has_evicted else None,
-            damage=list(dict.fromkeys([*usage.damage, *met])),
+            damage=[line for line in damage if line not in gone],
             problem=None,
             shown_since=moment(start.time) if start.end else None,
             hidden_spans=max(listing.hiding.before.spans - listing.evicted.spans, 0),
