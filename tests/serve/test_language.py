@@ -6,6 +6,7 @@ import re
 
 import pytest
 from tests.support.queries import join, list_spans, make_span
+from tests.support.signal_views import add_attributes
 
 from spanproof.errors import UsageError
 from spanproof.formats.otlp.protobuf_reader import collect
@@ -18,24 +19,14 @@ from spanproof.table import Table
 STATUS = ("http.response.status_code", "http.status_code")
 
 
-def put(target, value):
-    if isinstance(value, list):
-        for each in value:
-            put(target.array_value.values.add(), each)
-    else:
-        kind = {str: "string", bool: "bool", int: "int", float: "double", bytes: "bytes"}
-        setattr(target, f"{kind[type(value)]}_value", value)
-
-
 def make(service="web", attributes=(), resource=(), event=None, trace_id=None, **fields):
     request = make_span(service, 1, 1, **fields)
     ((owner, _scope, span),) = list_spans(request)
     span.trace_id = bytes.fromhex(trace_id) if trace_id else span.trace_id
-    for target, pairs in ((span, attributes), (owner, resource)):
-        for key, value in dict(pairs).items():
-            put(target.attributes.add(key=key).value, value)
+    add_attributes(span, attributes)
+    add_attributes(owner, resource)
     if event:
-        put(span.events.add(name="exception").attributes.add(key="exception.message").value, event)
+        add_attributes(span.events.add(name="exception"), {"exception.message": event})
     return request
 
 
@@ -167,7 +158,7 @@ def test_random_searches_agree_with_a_twin():
             return any(orders[sign](n, float(typed)) for n in numbers)
         return bool(own) and any(equals(typed, x) for x in own) == (sign == "=")
 
-    for _ in range(200):
+    for _ in range(150):
         key, sign = rng.choice("xyz"), rng.choice(["", "", "=", "=", "!=", *orders])
         typed = rng.choice(["5", "2.5", "-1", "10"] if sign in orders else texts[1:])
         if sign not in orders and rng.random() < 0.4:

@@ -25,6 +25,7 @@ from spanproof.serve.listening import listen
 from spanproof.serve.monitoring import Monitor
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.query.index import SpanIndex
+from spanproof.serve.query.signals import SignalReader
 from spanproof.serve.replies import JSON
 from spanproof.serve.routing import Route, Site
 from spanproof.serve.site import StateRoutes, list_page_routes
@@ -32,9 +33,12 @@ from spanproof.serve.status import Received, Status
 from spanproof.serve.views.clearing import list_clearing_routes
 from spanproof.serve.views.findings import StoredFaults
 from spanproof.serve.views.importing.route import ImportRoute
+from spanproof.serve.views.logs import LogsRoute
+from spanproof.serve.views.metrics.route import MetricRoutes
 from spanproof.serve.views.search import route as search
 from spanproof.serve.views.search.traces import list_summary_routes
 from spanproof.serve.views.services import route as services
+from spanproof.serve.views.suggestions import SuggestionsRoute
 from spanproof.serve.views.trace import TraceRoute
 from spanproof.serve.why.route import WhyRoute
 from spanproof.serve.why.task import Task
@@ -121,7 +125,7 @@ class Server:
     def _list_routes(self, workers: Workers) -> list[Route]:
         directory, judging, reader = self.options.directory, self.options.judging, self._reader
         task, faults = self._describe_comparisons(), StoredFaults(directory)
-        plan = judging.plan if judging else None
+        plan, signals = judging.plan if judging else None, SignalReader(reader)
         state = StateRoutes(self.read_status, lambda: read_findings(directory), faults.describe)
         return [
             *QueryApi(directory, reader).list_routes(),
@@ -131,6 +135,9 @@ class Server:
             *search.SearchRoute(reader, faults).list_routes(),
             *list_summary_routes(reader),
             *TraceRoute(reader, task, plan, faults.find_marks).list_routes(),
+            *LogsRoute(signals).list_routes(),
+            *MetricRoutes(signals).list_routes(),
+            *SuggestionsRoute(signals).list_routes(),
             *self._imports.list_routes(),
             *list_clearing_routes(self._writer, self.read_status),
             *list_page_routes(),

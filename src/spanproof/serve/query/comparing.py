@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import operator
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
 import numpy as np
@@ -22,7 +22,7 @@ from spanproof.table import views
 from spanproof.vocabulary import calls
 
 UNKNOWN_SERVICE: Final = "unknown_service"
-OPERATORS: Final = {
+OPERATORS: Final[dict[str, Callable[[Any, Any], Any]]] = {
     "": operator.eq, "=": operator.eq, "!=": operator.ne,
     ">": operator.gt, ">=": operator.ge, "<": operator.lt, "<=": operator.le,
 }  # fmt: skip

@@ -26,6 +26,7 @@ EQUALITIES: Final = ("=", "!=")
 FIELDS: Final = {
     "traces": ("service", "name", "kind", "status", "duration", "trace", "span"),
     "logs": ("service", "level", "text", "trace", "span"),
+    "metrics": ("service",),
 }
 KINDS: Final = {kind.name.lower(): int(kind) for kind in SpanKind if kind}
 STATUSES: Final = {"error": 1, "ok": 0}
@@ -105,12 +106,18 @@ class Term(NamedTuple):
         return self.field in FIELDS["traces"]
 
 
+class Unfinished(NamedTuple):
+    """What was `typed` from `start` on. It is a value if there is a `key`, which may be a field."""
+
+    start: int
+    typed: str
+    key: str | None = None
+    field: str = ""
+
+
 def parse_query(text: str, signal: str = "traces") -> list[Term]:
-    """The terms of a search in "traces" or "logs". UsageError says what is wrong, and where."""
-    if len(text) > CHARACTERS_MAX:
-        raise UsageError(f"a search has at most {CHARACTERS_MAX:,} characters")
-    if re.search("[\ud800-\udfff]", text):
-        raise UsageError("the search is not valid Unicode")
+    """The terms of a search in a signal of FIELDS. UsageError says what is wrong, and where."""
+    check_text(text)
     terms, at = [], _skip_spaces(text, 0)
     while at < len(text):
         try:
@@ -123,6 +130,30 @@ def parse_query(text: str, signal: str = "traces") -> list[Term]:
     if len(terms) > TERMS_MAX:
         raise UsageError(f"a search has at most {TERMS_MAX} terms; put a phrase in double quotes")
     return terms
+
+
+def check_text(text: str) -> None:
+    """Raise UsageError if it cannot become a search."""
+    if len(text) > CHARACTERS_MAX:
+        raise UsageError(f"a search has at most {CHARACTERS_MAX:,} characters")
+    if re.search("[\ud800-\udfff]", text):
+        raise UsageError("the search is not valid Unicode")
+
+
+def find_unfinished(text: str, signal: str) -> Unfinished:
+    """The key or the value at the end of a search that is being typed. Nothing is refused."""
+    at = _skip_spaces(text, 0)
+    while True:
+        key = _match_key(text, at, signal)
+        start = _skip_spaces(text, key.end()) if key else at
+        word = _WORD.match(text, start)
+        end = word.end() if word else start
+        if end == len(text) or text[end] == '"':
+            typed = _unquote(text[start:end]) + text[end + 1 :]
+            if not key:
+                return Unfinished(start, typed)
+            return Unfinished(start, typed, _unquote(key[1]), find_field(key[1], signal))
+        at = _skip_spaces(text, end)
 
 
 def write_key(key: str, signal: str) -> str:

@@ -1,4 +1,4 @@
-"""The spans or log records of a decoded table for which all terms of a search hold.
+"""The spans, log records or points of a decoded table for which all terms of a search hold.
 
 A span has its own attributes, and those of its resource, scope, events and links. A list or a map
 counts as each of its values. `key!=value` holds if the key is there and none of its values is
@@ -15,6 +15,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.calls.attributes import CallAttributes
+from spanproof.findings.printable import printable
 from spanproof.serve.query.comparing import (
     COLUMNS,
     OPERATORS,
@@ -30,6 +31,7 @@ from spanproof.table import Table, views
 from spanproof.table.batches import Batches
 from spanproof.table.facts import MODERN_NS
 from spanproof.table.logs import Logs
+from spanproof.table.metrics import Metrics
 from spanproof.table.values import python_value
 from spanproof.vocabulary.attributes import SERVICE_NAME
 from spanproof.vocabulary.otlp import SpanKind, StatusCode, ValueType
@@ -43,7 +45,7 @@ _WORD_COLUMNS: Final = {
     "logs": (("logs", "severity_text"), ("logs", "event_name")),
 }
 # Of a resource. A word in a command line or in a runtime's name would match all its spans.
-_RUNTIME_KEYS: Final = ("process.*", "telemetry.*", "os.*", "container.command*")
+RUNTIME_KEYS: Final = ("process.*", "telemetry.*", "os.*", "container.command*")
 _NOT_TEXT: Final = (
     (ValueType.INT, "int"),
     (ValueType.DOUBLE, "double"),
@@ -64,6 +66,35 @@ def match_terms(terms: Sequence[Term], table: Table | Logs) -> Mask:
     return matches
 
 
+def match_points(terms: Sequence[Term], metrics: Metrics, batch: str) -> Mask:
+    """bool by row of a batch of points. A point also has its scope's and resource's attributes."""
+    parents = metrics.numbers(batch, "parent_id")
+    owners = ("scope_attributes", "resource_attributes")
+    matches = np.ones(parents.size, np.bool_)
+    for term in terms:
+        if term.field:
+            numbers, services = read_services(metrics)
+            matches &= match_texts(term, services)[numbers][parents]
+            continue
+        present, holds = (np.zeros(parents.size, np.bool_) for _ in range(2))
+        for name in (f"{batch[:-1]}_attributes", *owners):
+            rows = _choose_attributes(term, metrics, name)
+            chosen = rows[_match_values(term, metrics, name, rows)]
+            for marks, own in ((present, rows), (holds, chosen)):
+                if name in owners:
+                    marks[_find_records(metrics, name, own)[parents]] = True
+                else:
+                    marks[metrics.numbers(name, "parent_id")[own]] = True
+        matches &= present & ~holds if term.operator == "!=" else holds
+    return matches
+
+
+def match_service(name: str, table: Batches) -> Mask:
+    """The records of the service with this whole name, as it is or as it is shown; "" is any."""
+    numbers, services = read_services(table)
+    return np.array([name in ("", one, printable(one)) for one in services], np.bool_)[numbers]
+
+
 def read_services(table: Batches) -> tuple[Integers, list[str]]:
     """The number of each record's service, and the names of those numbers."""
     keys, names = table.codes("resource_attributes", "key")
@@ -76,6 +107,12 @@ def read_services(table: Batches) -> tuple[Integers, list[str]]:
     scopes = table.numbers(table.signal.records, "scope")
     resources = table.numbers("scopes", "resource")[scopes]
     return numbers[resources], [name or UNKNOWN_SERVICE for name in services]
+
+
+def read_kinds(table: Table) -> Integers:
+    """A span of an unknown kind counts as internal."""
+    kinds = table.numbers("spans", "kind")
+    return np.where(np.isin(kinds, list(KINDS.values())), kinds, SpanKind.INTERNAL)
 
 
 def read_levels(logs: Logs) -> Int64:
@@ -121,9 +158,7 @@ def _match_field(term: Term, table: Table | Logs) -> Mask:
     if term.field == "status":
         return match_numbers(term, CallAttributes(table).failed)
     if term.field == "kind":
-        kinds = table.numbers("spans", "kind")
-        is_known = np.isin(kinds, list(KINDS.values()))
-        return match_numbers(term, np.where(is_known, kinds, SpanKind.INTERNAL))
+        return match_numbers(term, read_kinds(table))
     starts, ends = (table.numbers("spans", f"{at}_time_unix_nano") for at in ("start", "end"))
     is_known = (ends > 0) & (ends >= starts) & ((starts > 0) | (ends < MODERN_NS))
     return is_known & match_numbers(term, ends - starts)
@@ -137,9 +172,7 @@ def _match_word(term: Term, table: Table | Logs) -> Mask:
         matches |= _find_records(table, batch, np.flatnonzero(chosen))
     for owner in OWNERS[records]:
         batch = f"{owner}_attributes"
-        rows = np.arange(getattr(table, batch).num_rows)
-        if owner == "resource":
-            rows = rows[~_match_keys(_RUNTIME_KEYS, table, batch)]
+        rows = _choose_attributes(term, table, batch)
         matches |= _find_records(table, batch, rows[_match_values(term, table, batch, rows)])
     if isinstance(table, Logs):
         matches |= _match_bodies(term, table)
@@ -152,7 +185,7 @@ def _match_key(term: Term, table: Table | Logs) -> Mask:
     present, matches = (np.zeros(len(table), np.bool_) for _ in range(2))
     for owner in OWNERS[table.signal.records]:
         batch = f"{owner}_attributes"
-        if (rows := np.flatnonzero(_match_keys(term.keys, table, batch))).size:
+        if (rows := _choose_attributes(term, table, batch)).size:
             present |= _find_records(table, batch, rows)
             matches |= _find_records(table, batch, rows[_match_values(term, table, batch, rows)])
     batch, column = COLUMNS.get(term.keys[0].lower(), ("", ""))
@@ -180,8 +213,13 @@ def _match_id_column(term: Term, table: Batches, column: str) -> Mask:
     return views.valid(ids) & match_ids(term, views.id_bytes(ids))
 
 
-def _match_keys(keys: Sequence[str], table: Batches, batch: str) -> Mask:
-    return _match_codes(*table.codes(batch, "key"), lambda texts: match_patterns(keys, texts))
+def _choose_attributes(term: Term, table: Batches, batch: str) -> Int64:
+    """The rows whose values a word or a comparison is about."""
+    if not term.keys and batch != "resource_attributes":
+        return np.arange(getattr(table, batch).num_rows)
+    keys = term.keys or RUNTIME_KEYS
+    has_key = _match_codes(*table.codes(batch, "key"), lambda texts: match_patterns(keys, texts))
+    return np.flatnonzero(has_key if term.keys else ~has_key)
 
 
 def _match_values(term: Term, table: Batches, batch: str, rows: Integers) -> Mask:

@@ -130,10 +130,17 @@ def courses(stream: Stream, group: Int64, n: int, over: Period) -> Float64:
         values = points.value[timed].astype(np.float64)
         cells = in_order(values, group[timed] * steps + step, n * steps)
         return cells.mean.reshape(n, steps)
+    return spread(found, points.time, group, n, over)
+
+
+def spread(counts: Growth, time: Int64, group: Int64, n: int, over: Period) -> Float64:
+    """float64[n, steps]: how much of the stretches that end at these times falls into each step."""
+    until = (time - over.begin_ns).astype(np.float64)
+    length, steps = float(over.end_ns - over.begin_ns), over.steps
     # In an order of their own, since what is added in another one rounds otherwise.
-    order = np.lexsort((found.value, found.seconds, points.time, group))
-    order = order[found.known[order]]
-    value, taken = found.value[order].astype(np.float64), found.seconds[order] * 1e9
+    order = np.lexsort((counts.value, counts.seconds, time, group))
+    order = order[counts.known[order]]
+    value, taken = counts.value[order].astype(np.float64), counts.seconds[order] * 1e9
     since, of = until[order] - taken, group[order]
     course = np.full((n, steps), np.nan)
     before = _share(0.0, since, taken)

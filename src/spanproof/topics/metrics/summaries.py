@@ -93,6 +93,11 @@ def summaries(
     return found, over
 
 
+def name_kind(data: Data, *, is_monotonic: bool) -> str:
+    """Such as "gauge" or "counter"."""
+    return KINDS[data] if is_monotonic or data != Data.SUM else UP_DOWN
+
+
 def _rows(
     metrics: Metrics,
     stream: Stream,
@@ -117,7 +122,7 @@ def _rows(
         yield Summary(
             name=name.name,
             unit=name.unit,
-            kind=KINDS[stream.data] if stream.monotonic or stream.data != Data.SUM else UP_DOWN,
+            kind=name_kind(stream.data, is_monotonic=stream.monotonic),
             temporality=TEMPORALITIES.get(stream.temporality, ""),
             attributes=dict(name.attributes),
             series=int(groups.n_series[i]),

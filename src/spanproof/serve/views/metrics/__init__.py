@@ -1,0 +1,1 @@
+"""The views of metrics: those of a period, and one over time."""

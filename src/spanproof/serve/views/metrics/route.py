@@ -1,0 +1,161 @@
+"""`/api/view/metrics` and `/api/view/metric`, and the bounded reading of the points they need.
+
+Points usually arrive soon after their time, so the requests that arrived around the period are read
+first, newest first. Those that arrived later follow, since they may have been imported.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable, Iterator
+from itertools import compress
+from typing import Final
+
+import numpy as np
+
+from spanproof.errors import UsageError
+from spanproof.findings.credentials import HIDDEN
+from spanproof.findings.durations import moment
+from spanproof.findings.printable import printable
+from spanproof.page.documents.metrics import MetricChart, MetricList
+from spanproof.serve.api import parameters
+from spanproof.serve.api.budget import Deadline
+from spanproof.serve.api.schemas import INTEGER, PERIOD, TEXT, list_of
+from spanproof.serve.query.language import parse_query
+from spanproof.serve.query.signals import ALL_TIME, SignalReader, read_metrics
+from spanproof.serve.query.terms import match_service
+from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
+from spanproof.serve.views.metrics.chart import Choices, draw_chart
+from spanproof.serve.views.metrics.listing import list_metrics
+from spanproof.serve.web import Request, Response, json_response
+from spanproof.table import views
+from spanproof.table.metrics import POINTS, Metrics
+
+LIST_SECONDS: Final = 0.25
+CHART_SECONDS: Final = 0.5
+POINTS_MAX: Final = 100_000
+STEPS_DEFAULT: Final = 60
+STEPS_MAX: Final = 120
+KEYS_MAX: Final = 10
+_MARGIN_NS: Final = 5 * 60 * 10**9  # for late requests, and for the point before a period's first
+_SERVICE: Final = Parameter("service", TEXT, "The service's whole name.")
+
+
+class MetricRoutes:
+    """Thread-safe."""
+
+    def __init__(self, signals: SignalReader, clock: Callable[[], float] = time.monotonic) -> None:
+        self._signals, self._clock = signals, clock
+
+    def list_routes(self) -> list[Route]:
+        steps = INTEGER | {"minimum": 1, "maximum": STEPS_MAX, "default": STEPS_DEFAULT}
+        keys = list_of(TEXT) | {"maxItems": KEYS_MAX}
+        grouping = "A line for each value of these attributes, not for each series; one if empty."
+        listing = Route(
+            "/api/view/metrics",
+            self._list,
+            "The metrics that have points in a period",
+            Answer("The metrics.", MetricList),
+            parameters=[*PERIOD, _SERVICE],
+            errors=describe_errors(400, 500),
+            pool="search",
+        )
+        chart = Route(
+            "/api/view/metric",
+            self._draw,
+            "One metric over time",
+            Answer("It has no lines if no point was found.", MetricChart),
+            parameters=[
+                Parameter("name", TEXT, "The metric's name.", is_required=True),
+                *PERIOD,
+                _SERVICE,
+                Parameter("q", TEXT, "Words and comparisons, for the attributes of the series."),
+                Parameter("by", keys, grouping),
+                Parameter("steps", steps, "The most steps."),
+            ],
+            errors=describe_errors(400, 500),
+            pool="search",
+        )
+        return [listing, chart]
+
+    def _list(self, request: Request) -> Response:
+        parameters.refuse_repeats(request.query)
+        period = parameters.read_period(request.query)
+        service = parameters.read_text(request.query, "service")
+        metrics, notes = self._read(period, 0, "", service, LIST_SECONDS)
+        return json_response(list_metrics(metrics, notes))
+
+    def _draw(self, request: Request) -> Response:
+        given = request.query
+        parameters.refuse_repeats(given, "by")
+        if not (name := parameters.read_text(given, "name")):
+            raise UsageError("the parameter name is required")
+        if len(given.get("by", ())) > KEYS_MAX:
+            raise UsageError(f"give the parameter by at most {KEYS_MAX} times")
+        choices = Choices(
+            parameters.read_period(given),
+            parse_query(parameters.read_text(given, "q"), "metrics"),
+            [key for key in given["by"] if key] if "by" in given else None,
+            parameters.read_count(given, "steps", STEPS_DEFAULT, range(1, STEPS_MAX + 1)),
+        )
+        service = parameters.read_text(given, "service")
+        metrics, notes = self._read(choices.period, _MARGIN_NS, name, service, CHART_SECONDS)
+        return json_response(draw_chart(printable(name), metrics, choices, notes))
+
+    def _read(
+        self, period: tuple[int, int], lead_ns: int, name: str, service: str, seconds: float
+    ) -> tuple[Metrics, list[str]]:
+        """The points from `lead_ns` before a period to its end, and notes on what is missing."""
+        deadline, tables, n_points = Deadline(seconds, self._clock), [], 0
+        notes = self._signals.describe_losses(period[0])
+        for table, unread in self._decode(period[0] - lead_ns, period[1], name):
+            if table is not None:
+                tables.append(_select(table, period[0] - lead_ns, period[1], name, service))
+                n_points += tables[-1].n_points
+            if unread and (n_points >= POINTS_MAX or deadline.has_passed()):
+                notes.append(f"not read, to answer in time: {unread}; choose a shorter period")
+                break
+        return Metrics.concat([table for table in tables[::-1] if len(table)]), notes
+
+    def _decode(self, since: int, until: int, name: str) -> Iterator[tuple[Metrics | None, str]]:
+        """Each batch that may have the name, and words for what is still unread."""
+        late = until + _MARGIN_NS
+        required = re.split(rf"[\\…]|{HIDDEN}", name)[0].encode()  # what `printable` keeps
+        later = "points that arrived long after the period"
+        has_later = self._signals.has_arrivals(late)
+        for arrivals in ((0, late), (late, ALL_TIME[1])) if has_later else ((0, late),):
+            arrival = 0
+            for records, rest in self._signals.read_newest("metrics", arrivals=arrivals):
+                named = [record for record in records if required in record.data]
+                table = read_metrics(named) if named else None
+                arrival = records[0].arrival if records else arrival
+                # Go on while there are points of the period: a sender's clock may be ahead.
+                is_past = 0 < arrival < since - _MARGIN_NS and not _has_points(table, since, until)
+                if is_past or rest is None:
+                    yield table, later if has_later and not arrivals[0] else ""
+                    break
+                before = f"before {moment(arrival)}" if arrival else "earlier"
+                yield table, later if arrivals[0] else f"points that arrived {before}"
+
+
+def _has_points(metrics: Metrics | None, since: int, until: int) -> bool:
+    times = (metrics.numbers(batch, "time_unix_nano") for batch in POINTS) if metrics else ()
+    return any(((own >= since) & (own < until)).any() for own in times)
+
+
+def _select(metrics: Metrics, since: int, until: int, name: str, service: str) -> Metrics:
+    chosen = match_service(service, metrics)
+    if name:
+        codes, texts = metrics.codes("metrics", "name")
+        used = np.unique(codes).tolist()
+        names = views.taken(texts, np.array(used, np.int64)).to_pylist()
+        chosen &= np.isin(
+            codes, [*compress(used, (name in (one, printable(one)) for one in names))]
+        )
+    masks = {"metrics": np.zeros_like(chosen)}
+    for batch in POINTS:
+        times, parents = (metrics.numbers(batch, own) for own in ("time_unix_nano", "parent_id"))
+        masks[batch] = chosen[parents] & (times >= since) & (times < until)
+        masks["metrics"][parents[masks[batch]]] = True
+    return metrics.keep_rows(masks, emptied=False)
