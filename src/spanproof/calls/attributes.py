@@ -26,6 +26,7 @@ _GRPC_NUMBERS: Final = {name: str(number) for number, name in enumerate(names.GR
 HIDDEN_VALUE: Final = re.compile(
     r"(?i)\?|\*+|[\W_]*+(?:redacted|masked|filtered|hidden|scrubbed\b.*)[\W_]*"
 )
+_HOST: Final = re.compile(r"[\w+.-]+://(?:[^/?#]*@)?([^/?#]+)")
 _ORIGIN: Final = re.compile(r"(\w+)://(?:[^/?#]*@)?(\[[^]]*]|[^/?#:]*)(?::(\d+))?")
 _LINE_MAX: Final = 10**9 - 1
 
@@ -281,6 +282,16 @@ def drop_users(peers: Texts) -> Texts:
     if not peers.may_contain([b"@"]).any():
         return peers
     return combine_texts(lambda peer: peer.rpartition("@")[2], peers)
+
+
+def name_callees(attributes: CallAttributes, rows: Integers) -> Texts:
+    """For these clients: the database or host that their attributes name."""
+    named = drop_users(attributes.texts(names.CALLEE).take(rows))
+    return combine_texts(_name_callee, named, attributes.url.take(rows).only(~named.present))
+
+
+def _name_callee(name: str, url: str) -> str:
+    return name or (match[1] if (match := _HOST.match(url)) else "")
 
 
 def _write_address(host: str, port: str, url: str) -> str:

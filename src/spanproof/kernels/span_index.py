@@ -10,13 +10,15 @@ from spanproof.kernels._steps import byte
 
 # A span's row of bytes: its trace id, span id, parent's id, start and end.
 AT_TRACE, AT_SPAN, AT_PARENT, AT_START, AT_END, ROW_BYTES = 0, 16, 24, 32, 40, 48
-# Its row of numbers: where it begins, where its service's name and its excerpt begin and end.
-OFFSET, SERVICE_AT, SERVICE_SIZE, EXCERPT_AT, EXCERPT_SIZE, ROW_NUMBERS = 0, 1, 2, 3, 4, 5
+# Its row of numbers: where it begins, where its service's name and its excerpt are, its links.
+OFFSET, SERVICE_AT, SERVICE_SIZE, EXCERPT_AT, EXCERPT_SIZE = 0, 1, 2, 3, 4
+N_LINKS, ROW_NUMBERS = 5, 6
+LINK_BYTES = 24  # the trace id and the span id of its target
 KEY_BYTES_MAX = 62
 
 _FIRST, _SECOND = 0x0A, 0x12  # tags of the fields 1 and 2, if they have a length
 _PARENT, _NAME, _KIND, _START, _END, _ATTRIBUTE, _STATUS = 0x22, 0x2A, 0x30, 0x39, 0x41, 0x4A, 0x7A
-_STATUS_CODE = 0x18
+_LINK, _STATUS_CODE = 0x6A, 0x18
 
 
 @inline
@@ -105,8 +107,8 @@ def copy(data, start, stop, target, at):
 
 
 @inline
-def read_span(data, pos, end, keys, firsts, rows, row, excerpts, written):
-    """Fill in the row that begins at `row`, and append the excerpt. Returns where that ends."""
+def read_span(data, pos, end, keys, firsts, rows, row, excerpts, written, links, linked):
+    """Fill in the row that begins at `row`; append the excerpt and the links. Returns their ends."""
     for k in range(ROW_BYTES):
         rows[uint64(row + k)] = 0
     while pos < end:
@@ -134,12 +136,18 @@ def read_span(data, pos, end, keys, firsts, rows, row, excerpts, written):
                 excerpts[written], excerpts[written + 2] = _STATUS, _STATUS_CODE
                 excerpts[written + 1] = 1 + stop - start
                 written = copy(data, start, stop, excerpts, written + 3)
+        elif tag == _LINK:
+            start, stop = find_last(data, content, after, _FIRST)
+            span_start, span_stop = find_last(data, content, after, _SECOND)
+            if stop - start == 16 and span_stop - span_start == 8:
+                linked = copy(data, start, stop, links, linked)
+                linked = copy(data, span_start, span_stop, links, linked)
         pos = after
-    return written
+    return written, linked
 
 
-@kernel(i8(ro(u1), ro(u1), ro(i4), i8, out(u1), out(i4), out(u1)))
-def scan_spans(data, keys, firsts, service_key, rows, numbers, excerpts):
+@kernel(i8(ro(u1), ro(u1), ro(i4), i8, out(u1), out(i4), out(u1), out(u1)))
+def scan_spans(data, keys, firsts, service_key, rows, numbers, excerpts, links):
     """The ids, the times, the service and an excerpt of each span.
 
     An excerpt is a Span message with only the name, the kind, the status code and some attributes.
@@ -149,12 +157,13 @@ def scan_spans(data, keys, firsts, service_key, rows, numbers, excerpts):
     firsts       int32[64]     read     where the keys of each length begin
     service_key  int64                  where the key of the service's name begins
     rows         uint8[48 n]   written  see AT_TRACE
-    numbers      int32[5 n]    written  see OFFSET
+    numbers      int32[6 n]    written  see OFFSET
     excerpts     uint8[b]      written
+    links        uint8[b]      written  see LINK_BYTES
     Returns the number of spans. If that is over n, call again with more room.
     O(fields + bytes copied), no allocation.
     """
-    pos, n, written = 0, 0, 0
+    pos, n, written, linked = 0, 0, 0, 0
     while pos < data.size:
         tag, resource, pos = next_field(data, pos, data.size)
         if tag != _FIRST:
@@ -172,9 +181,11 @@ def scan_spans(data, keys, firsts, service_key, rows, numbers, excerpts):
                     numbers[at + OFFSET], numbers[at + EXCERPT_AT] = offset, written
                     numbers[at + SERVICE_AT] = service
                     numbers[at + SERVICE_SIZE] = service_end - service
-                    written = read_span(
-                        data, span, scope, keys, firsts, rows, n * ROW_BYTES, excerpts, written
+                    row, linked_before = n * ROW_BYTES, linked
+                    written, linked = read_span(
+                        data, span, scope, keys, firsts, rows, row, excerpts, written, links, linked
                     )
+                    numbers[at + N_LINKS] = (linked - linked_before) // LINK_BYTES
                     numbers[at + EXCERPT_SIZE] = written - numbers[at + EXCERPT_AT]
                 n += 1
     return n

@@ -9,7 +9,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers
 from spanproof.formats.store.records import Record
-from spanproof.serve.query.columns import ELSEWHERE, OPERATION, RECORD, encode_texts
+from spanproof.serve.query.columns import ELSEWHERE, LINK, OPERATION, RECORD, encode_texts
 from spanproof.serve.query.operations import SPAN, Operation, SpanScanner
 from spanproof.serve.query.relations import find_copies, find_parents, number_rows
 from spanproof.table.grouping import number_keys
@@ -26,6 +26,7 @@ class ColumnsBuilder:
         self._scanner = scanner
         self._spans, self._operation = [np.zeros(0, SPAN)], [np.zeros(0, np.int32)]
         self._records, self._error_keys = [np.zeros(0, RECORD)], [np.zeros(0, np.int32)]
+        self._links = [np.zeros(0, LINK)]
         self._numbers: dict[tuple[str, Operation], int] = {}
         self._n_rows = 0
         self.end = 0  # the position after the last record that it has
@@ -51,12 +52,13 @@ class ColumnsBuilder:
         distinct_ids[trace] = trace_ids
         keys = trace, spans["span_id"], spans["start"], spans["end"], operation
         is_copy, sent_ends = find_copies(*keys), np.ascontiguousarray(records["end"])
-        sent_rows = np.zeros(0, np.int32)
+        sent_rows, links = np.zeros(0, np.int32), _join(self._links)
         if is_copy.any():
             sent_rows = number_rows(*keys)
             spans, operation, trace = spans[~is_copy], operation[~is_copy], trace[~is_copy]
             records = records.copy()
-            records["end"] = np.append(0, np.cumsum(~is_copy))[records["end"]]
+            links, new_row = links[~is_copy[links["row"]]], np.append(0, np.cumsum(~is_copy))
+            records["end"], links["row"] = new_row[records["end"]], new_row[links["row"]]
         parent = find_parents(trace, spans["span_id"], trace, spans["parent_id"])
         return {
             "n_unread": np.array([n_spans - self._n_rows], np.int64),
@@ -70,6 +72,7 @@ class ColumnsBuilder:
             **{name: np.ascontiguousarray(spans[name]) for name in ("span_id", "start", "end")},
             "parent": parent,
             "outside_parent_ids": spans["parent_id"][parent == ELSEWHERE],
+            "links": links,
             **self._list_operations(),
         }
 
@@ -92,6 +95,8 @@ class ColumnsBuilder:
         self._spans.append(scanned.spans)
         self._operation.append(np.array(numbers, np.int32)[pair])
         self._records.append(records)
+        scanned.links["row"] += self._n_rows
+        self._links.append(scanned.links)
         self._n_rows, self.end = self._n_rows + pair.size, batch[-1].position + 1
 
     def _list_operations(self) -> dict[str, np.ndarray]:

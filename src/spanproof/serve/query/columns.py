@@ -32,7 +32,9 @@ OPERATION: Final = np.dtype(
 """The fields of `Operation`, and the service. Each text is a place in the list of its kind."""
 RECORD: Final = np.dtype([("position", "<i8"), ("arrival", "<i8"), ("end", "<i8")])
 """A record with spans. `end` is the row after its last."""
-_RECORD_TYPES: Final = {"operations": OPERATION, "records": RECORD}
+LINK: Final = np.dtype([("row", "<i8"), ("trace_id", "S16"), ("span_id", "<i8")])
+"""The row of the span that has the link, and the ids of its target."""
+_RECORD_TYPES: Final = {"operations": OPERATION, "records": RECORD, "links": LINK}
 _PREFIX: Final = struct.Struct("<8sII")
 _CHECKED_FROM: Final = 12
 _BLOCK_BYTES: Final = 1 << 20
@@ -118,6 +120,10 @@ class SpanColumns:
     def read_error_keys(self) -> Integers:
         """Among the spans as they were sent: those that may have an attribute named `error`."""
         return self._read("error_keys")
+
+    def read_links(self) -> np.ndarray:
+        """A LINK for each, in the order of the rows."""
+        return self._read("links")
 
     @cached_property
     def records(self) -> np.ndarray:

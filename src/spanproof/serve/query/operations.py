@@ -12,13 +12,14 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Bytes, Int32
-from spanproof.calls.attributes import CallAttributes, drop_users
+from spanproof.calls.attributes import CallAttributes, name_callees
 from spanproof.calls.label_words import is_bare_method
 from spanproof.calls.labels import label_alone
 from spanproof.calls.requests import Requests
 from spanproof.formats.otlp import wire
 from spanproof.formats.otlp.protobuf_reader import collect
 from spanproof.kernels import span_index as k
+from spanproof.serve.query.columns import LINK
 from spanproof.table import Table
 from spanproof.table.identity import identify
 from spanproof.table.interning import Interner
@@ -70,7 +71,10 @@ class Operation(NamedTuple):
 
 
 class ScannedSpans(NamedTuple):
-    """By span: a SPAN, its offset in the data, and its places in `services` and `operations`."""
+    """By span: a SPAN, its offset in the data, and its places in `services` and `operations`.
+
+    `links` has a LINK for each link.
+    """
 
     spans: np.ndarray
     offset: Int32
@@ -78,6 +82,7 @@ class ScannedSpans(NamedTuple):
     services: list[str]
     operation: Int32
     operations: list[Operation]
+    links: np.ndarray
 
 
 class SpanScanner:
@@ -91,7 +96,7 @@ class SpanScanner:
         if self._n_bytes > _REMEMBERED_BYTES_MAX:
             self._forget()
         data = np.frombuffer(requests, np.uint8)
-        spans, numbers, excerpts = _cut_spans(data)
+        spans, numbers, excerpts, links = _cut_spans(data)
         services = Interner()
         service = services.codes(data, numbers[k.SERVICE_AT], numbers[k.SERVICE_SIZE])
         at, size = numbers[k.EXCERPT_AT], numbers[k.EXCERPT_SIZE]
@@ -112,6 +117,7 @@ class SpanScanner:
             services.dictionary().to_pylist(),
             self._operation_of_excerpt[excerpt],
             list(self._numbers),
+            links,
         )
 
     def _forget(self) -> None:
@@ -140,16 +146,19 @@ def find_incomplete(calls: CallAttributes) -> np.ndarray:
     )
 
 
-def _cut_spans(data: Bytes) -> tuple[np.ndarray, Int32, Bytes]:
-    """(a SPAN for each, the kernel's numbers by column, the excerpts)."""
-    excerpts = np.empty(data.size, np.uint8)
+def _cut_spans(data: Bytes) -> tuple[np.ndarray, Int32, Bytes, np.ndarray]:
+    """(a SPAN for each, the kernel's numbers by column, the excerpts, a LINK for each link)."""
+    excerpts, targets = np.empty(data.size, np.uint8), np.empty(data.size, np.uint8)
     n, room = data.size // _SPAN_BYTES_MIN + 1, 0
     while n > room:
         room = n
         rows, numbers = np.empty(n * k.ROW_BYTES, np.uint8), np.empty(n * k.ROW_NUMBERS, np.int32)
-        n = k.scan_spans(data, *_list_keys(), rows, numbers, excerpts)
+        n = k.scan_spans(data, *_list_keys(), rows, numbers, excerpts, targets)
     columns = np.ascontiguousarray(numbers.reshape(-1, k.ROW_NUMBERS)[:n].T)
-    return rows.view(SPAN)[:n].copy(), columns, excerpts
+    links = np.empty(columns[k.N_LINKS].sum(), LINK)
+    links["row"] = np.repeat(np.arange(n), columns[k.N_LINKS])
+    links[["trace_id", "span_id"]] = targets[: links.size * k.LINK_BYTES].view("S16,<i8")
+    return rows.view(SPAN)[:n].copy(), columns, excerpts, links
 
 
 @cache
@@ -176,7 +185,7 @@ def _read_operations(excerpts: list[bytes]) -> list[Operation]:
     columns = (
         calls.name.to_list(),
         label_alone(Requests(identify(table), calls), np.arange(len(table)), keep_names=True),
-        drop_users(calls.texts(names.CALLEE).only(kind == SpanKind.CLIENT)).to_list(),
+        name_callees(calls, np.arange(len(table))).only(kind == SpanKind.CLIENT).to_list(),
         np.where(is_known_kind, kind, SpanKind.INTERNAL).tolist(),
         np.where(np.isin(status, list(StatusCode)), status, len(StatusCode)).tolist(),
         calls.failed.tolist(),

@@ -15,7 +15,6 @@ unless its kind says otherwise. A *call* is one of these:
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from functools import partial
 from typing import Final, NamedTuple
@@ -23,7 +22,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
-from spanproof.calls.attributes import CallAttributes, drop_users
+from spanproof.calls.attributes import CallAttributes, name_callees
 from spanproof.calls.labels import Labels
 from spanproof.calls.trees import Calls
 from spanproof.recording import Recording
@@ -36,12 +35,10 @@ from spanproof.topics.speed.critical.contexts import Operation
 from spanproof.topics.speed.critical.operations import OPERATIONS_MAX, merge_by_key
 from spanproof.topics.speed.critical.quantiles import find_quantiles, send_amounts
 from spanproof.topics.speed.critical.totals import number_operations
-from spanproof.vocabulary.calls import CALLEE
 from spanproof.vocabulary.otlp import SpanKind
 
 FLOWS_MAX: Final = 1000  # services, and again pairs
 QUANTILES: Final = (0.5, 0.99)
-_HOST: Final = re.compile(r"[\w+.-]+://(?:[^/?#]*@)?([^/?#]+)")
 _Ends = tuple[str, ...]
 _Partners = dict[Operation, str | None]  # None: several
 
@@ -227,14 +224,7 @@ class _Roles:
         return np.array(numbers, np.int64)[self._label[rows]]
 
     def _name_peers(self, attributes: CallAttributes, rows: Integers) -> Integers:
-        def number_host(url: str) -> int:
-            return self._number(match[1]) + 1 if (match := _HOST.match(url)) else 0
-
-        peer = drop_users(attributes.texts(CALLEE).take(rows)).evaluate(
-            lambda name: self._number(name) + 1
-        )
-        peer[peer == 0] = attributes.url.take(rows[peer == 0]).evaluate(number_host)
-        return peer - 1
+        return name_callees(attributes, rows).evaluate(lambda name: self._number(name) + 1) - 1
 
 
 def _survey_part(roles: Derived[_Roles], part: Recording) -> _Survey | None:
