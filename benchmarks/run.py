@@ -12,7 +12,8 @@ metric_histograms, signals, minimisation, weak_minimisation, explanations, refin
 cspm_large, conformance, collector, consensus, simulation, exploration, guided, store, flp, pytest,
 probe.
 Only when named, since they take long: engines, hundred_million, serve, serve_latency,
-serve_large, page, web, backends, why_simulated, cspm_scripts, installing, ci.
+serve_large, serve_queries, serve_fetching, serve_checks, serve_indexing, serve_memory,
+page, web, backends, why_simulated, cspm_scripts, installing, ci.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
@@ -20,7 +21,8 @@ stand beside it, since machines are noisy.
 
 history_logs, linear_logs, cspm, cspm_large, precision, why_recorded and a row of versions and
 consensus read others' files in ../shared/data. Without it they are left out, and --keep leaves
-their figures.
+their figures. The same holds for the five parts from serve_queries on, which compare the server
+with an earlier release; see serve_release.py.
 """
 
 from __future__ import annotations
@@ -185,6 +187,8 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import races
     import recorder
     import refinement
+    import serve_checks
+    import serve_release
     import services
     import shop
     import signals
@@ -244,6 +248,8 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         nodes,
         engines,
         serve,
+        serve_release,
+        serve_checks,
         page,
         installing,
     ):
@@ -259,6 +265,11 @@ LONG = (
     "serve",
     "serve_latency",
     "serve_large",
+    "serve_queries",
+    "serve_fetching",
+    "serve_checks",
+    "serve_indexing",
+    "serve_memory",
     "page",
     "web",
     "why_simulated",

@@ -1,4 +1,4 @@
-"""Load for an OTLP server on loopback: the shop's spans, 512 a request, over eight connections."""
+"""Load for an OTLP server on loopback: recorded spans, 512 a request, over eight connections."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 import numpy as np
+import real_spans
 import shop_spans
 
 from spanproof.formats.otlp.outline import read_outline, select_items
@@ -22,19 +23,19 @@ TIMEOUT_S = 120
 _EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
 
 
-class Shop:
-    """One long run of the shop: no id comes twice, and each batch has only whole traces."""
+class Spans:
+    """Spans without end, of which no id comes twice. They come in pieces, each a request."""
 
-    def __init__(self, recorded: Path = shop_spans.RECORDED) -> None:
+    def __init__(self, pieces: Iterator[bytes]) -> None:
         self.n_spans = 0
-        self.trace_ids: list[str] = []  # one of each round
-        self._rounds = shop_spans.rounds(recorded=recorded)
+        self.trace_ids: list[str] = []  # one of each piece
+        self._pieces = pieces
 
     def make_requests(self, n_spans: int) -> Iterator[bytes]:
-        """The fewest further rounds that hold `n_spans`. Only the last request is smaller."""
+        """The fewest further pieces that hold `n_spans`. Only the last request is smaller."""
         rest, n_left, n_wanted = b"", 0, self.n_spans + n_spans
         while self.n_spans < n_wanted:
-            rest += _join_frames(next(self._rounds).tobytes())
+            rest += next(self._pieces)
             outline = read_outline("traces", rest)
             n_new = outline.count - n_left
             self.n_spans += n_new
@@ -48,6 +49,21 @@ class Shop:
                 rest = select_items(rest, outline, request == n_full)
         if rest:
             yield rest
+
+
+class Shop(Spans):
+    """One long run of the shop, in pieces that have only whole traces."""
+
+    def __init__(self, recorded: Path = shop_spans.RECORDED) -> None:
+        rounds = shop_spans.rounds(recorded=recorded)
+        super().__init__(_join_frames(frames.tobytes()) for frames in rounds)
+
+
+class RealSpans(Spans):
+    """The real recordings of ../shared, timed so that the first `n_spans` end about now."""
+
+    def __init__(self, n_spans: int) -> None:
+        super().__init__(batch.data for batch in real_spans.play_until_now(n_spans))
 
 
 def _join_frames(frames: bytes) -> bytes:

@@ -5,8 +5,8 @@
 
 Every size, that of a segment too, grows with --spans; the default gives the server's own 64 MiB
 and a store of 10 M spans. Processor time and memory are those of all of a server's processes, from
-/proc. Time is counted from after a warm-up until all is sealed and checked. The senders run on
-the same machine and are not counted, but they take their share of its cores.
+/proc. Time is counted from after a warm-up until all is sealed, indexed and checked. The senders
+run on the same machine and are not counted, but they take their share of its cores.
 """
 
 from __future__ import annotations
@@ -24,10 +24,11 @@ from contextlib import AbstractContextManager, ExitStack, closing, contextmanage
 from functools import partial
 from importlib.metadata import distribution
 from os import sysconf
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from measuring import ENVIRONMENT, Ratio, row, sample_processes, wait_until_idle
-from senders import HOST, SPANS_PER_REQUEST, TIMEOUT_S, Shop, send
+from senders import HOST, SPANS_PER_REQUEST, TIMEOUT_S, Shop, Spans, send
 from starting import SPANPROOF
 
 CHECKS = "causality, structure, skew, status and requests"  # the last are three checks
@@ -36,22 +37,28 @@ N_WARM_UP_SPANS = 5_000
 N_LOOKUPS = 50
 _POLL_S = 0.5
 _UNLIMITED = "1000GB"
+_SETTINGS = ("OTEL_", "ROTEL_", "SPANPROOF_TOKEN", "SPANPROOF_WEBHOOK")  # no server inherits them
 
 
 class Server(NamedTuple):
     process: subprocess.Popen
     ports: dict[str, int]
     has_status: bool
+    store: Path | None = None
+    has_index: bool = False
 
     def send(self, protocol: str, requests, rate: float = 0) -> list[float]:
         return send(protocol, self.ports[protocol], requests, rate)
 
     def get(self, path: str) -> Any:
+        return json.loads(self.download(path))
+
+    def download(self, path: str) -> bytes:
         with closing(http.client.HTTPConnection(HOST, self.ports["HTTP"], TIMEOUT_S)) as connection:
             connection.request("GET", path)
             response = connection.getresponse()
-            assert response.status == 200, (path, response.status)
-            return json.load(response)
+            assert response.status == 200, (path, response.status, response.read(500))
+            return response.read()
 
     def read_usage(self) -> tuple[float, int]:
         """Processor seconds so far, and bytes of memory now."""
@@ -60,17 +67,29 @@ class Server(NamedTuple):
         ticks, n_bytes = map(sum, zip(*samples, strict=True))
         return ticks / sysconf("SC_CLK_TCK"), n_bytes
 
-    def finish(self, n_spans: int) -> None:
+    def finish(self, n_spans: int, *, allow_unchecked: bool = False) -> None:
         """Wait until it has done all that it does with the spans, which are all that it got."""
         while self.has_status:
             status = self.get("/api/status")
             checking = status["checking"]
-            assert status["received"]["accepted"]["traces"] == n_spans, status
-            assert not checking or not (checking["unchecked"] or checking["restarts"]), status
+            assert status["received"]["accepted"].get("traces", 0) == n_spans, status
+            assert not checking or not checking["restarts"], status
+            assert not checking or allow_unchecked or not checking["unchecked"], status
             if not checking or checking["spans_checked"] >= n_spans:
                 break
             time.sleep(_POLL_S)
+        deadline = time.monotonic() + TIMEOUT_S
+        while self.store and (left := _list_unfinished(self.store, has_index=self.has_index)):
+            assert time.monotonic() < deadline, f"not sealed, or not indexed: {left}"
+            time.sleep(_POLL_S)
         wait_until_idle(self.process.pid)
+
+
+def _list_unfinished(store: Path, *, has_index: bool) -> list[str]:
+    """The logs other than the open one, and the segments that have no file in `index/` yet."""
+    logs = sorted(path.name for path in store.glob("*.log"))[:-1]
+    segments = list(store.glob("*.segment")) if has_index else []
+    return logs + [s.name for s in segments if not (store / "index" / f"{s.stem}.index").exists()]
 
 
 def find_ports(*names: str) -> dict[str, int]:
@@ -85,7 +104,7 @@ def _start(
 ) -> AbstractContextManager[Server]:
     """`command` takes the addresses for HTTP and gRPC."""
     ports = find_ports("HTTP", "gRPC")
-    environment = {k: v for k, v in ENVIRONMENT.items() if not k.startswith(("OTEL_", "ROTEL_"))}
+    environment = {k: v for k, v in ENVIRONMENT.items() if not k.startswith(_SETTINGS)}
     arguments = command(*(f"{HOST}:{port}" for port in ports.values()))
     return run_server(arguments, environment, ports, has_status=has_status)
 
@@ -117,7 +136,7 @@ def _is_listening(port: int) -> bool:
         return probe.connect_ex((HOST, port)) == 0
 
 
-def _start_rotel() -> AbstractContextManager[Server]:
+def start_rotel() -> AbstractContextManager[Server]:
     agent = str(distribution("rotel").locate_file("rotel/rotel-agent"))
     return _start(
         lambda http, grpc: [
@@ -129,24 +148,16 @@ def _start_rotel() -> AbstractContextManager[Server]:
 
 
 @contextmanager
-def start_spanproof(segment_size: object, *options: str) -> Iterator[Server]:
+def start_spanproof(segment_size: object, *options: str, release: str = "") -> Iterator[Server]:
+    """The work tree, or else the program of a release, which has no index of spans."""
+
     def command(http: str, grpc: str) -> list[str]:
+        places = ("--data", data, "--http", http, "--grpc", grpc)
         sizes = ("--max-size", _UNLIMITED, "--segment-size", str(segment_size))
-        return [
-            SPANPROOF,
-            "serve",
-            "--data",
-            data,
-            "--http",
-            http,
-            "--grpc",
-            grpc,
-            *sizes,
-            *options,
-        ]
+        return [release or SPANPROOF, "serve", *places, *sizes, *options]
 
     with tempfile.TemporaryDirectory() as data, _start(command, has_status=True) as server:
-        yield server
+        yield server._replace(store=Path(data), has_index=not release)
 
 
 def segment_bytes(n_spans: int) -> int:
@@ -156,13 +167,13 @@ def segment_bytes(n_spans: int) -> int:
 class Load:
     """A warm-up, and requests that fill just over five segments."""
 
-    def __init__(self, n_spans: int) -> None:
-        shop = Shop()
-        self.warm_up = list(shop.make_requests(N_WARM_UP_SPANS))
-        self.n_warm_up = shop.n_spans
-        span_bytes = sum(map(len, self.warm_up)) / shop.n_spans
-        self.requests = list(shop.make_requests(int(5.1 * segment_bytes(n_spans) / span_bytes)))
-        self.n_spans = shop.n_spans - self.n_warm_up
+    def __init__(self, n_spans: int, spans: Spans) -> None:
+        self.warm_up = list(spans.make_requests(N_WARM_UP_SPANS))
+        self.n_warm_up, self.requests = spans.n_spans, []
+        n_bytes, wanted = sum(map(len, self.warm_up)), 5.1 * segment_bytes(n_spans)
+        while (n_left := wanted - sum(map(len, self.requests))) > 0:
+            self.requests += spans.make_requests(1 + int(n_left * self.n_warm_up / n_bytes))
+        self.n_spans = spans.n_spans - self.n_warm_up
 
     @contextmanager
     def start_warm(self, start: Callable, protocol: str) -> Iterator[Server]:
@@ -191,7 +202,7 @@ class Load:
 
 
 def serve(n_spans: int, repeats: int) -> None:
-    load, segment = Load(n_spans), segment_bytes(n_spans)
+    load, segment = Load(n_spans, Shop()), segment_bytes(n_spans)
     for work, protocol, options, goal in (
         ("acknowledged on disk", "HTTP", (100 * segment, "--no-check"), "≥ 2"),
         ("acknowledged on disk", "gRPC", (100 * segment, "--no-check"), "≥ 1.3"),
@@ -200,7 +211,7 @@ def serve(n_spans: int, repeats: int) -> None:
     ):
         r = Ratio(
             partial(load.measure_cpu, partial(start_spanproof, *options), protocol),
-            partial(load.measure_cpu, _start_rotel, protocol),
+            partial(load.measure_cpu, start_rotel, protocol),
             repeats,
         )
         ours, theirs = (load.n_spans / seconds / 1e3 for seconds in (r.piece, r.baseline))
@@ -213,13 +224,13 @@ def serve(n_spans: int, repeats: int) -> None:
 
 
 def serve_latency(n_spans: int, repeats: int) -> None:
-    load = Load(n_spans)
+    load = Load(n_spans, Shop())
     start = partial(start_spanproof, segment_bytes(n_spans), *CHECKING)
     for protocol in ("HTTP", "gRPC"):
         rate = load.measure_rate(start, protocol) / 2
         r = Ratio(
             partial(load.measure_p99, start, protocol, rate),
-            partial(load.measure_p99, _start_rotel, protocol, rate),
+            partial(load.measure_p99, start_rotel, protocol, rate),
             repeats,
         )
         row(

@@ -1,4 +1,4 @@
-"""One large trace: a load test, under whose root span the faulty shop's requests go on.
+"""One large trace: a load test, under whose root span recorded requests go on.
 
 The spans keep their services, parents, attributes, events, links and times.
 """
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from opentelemetry.proto.trace.v1.trace_pb2 import ScopeSpans, Span, TracesData
-from senders import Shop
+from senders import Shop, Spans
 from shop_spans import FAULTY
 
 TRACE_ID = "10ad7e57" * 4
@@ -16,9 +16,13 @@ _ROOT_ID = bytes.fromhex(TRACE_ID[:16])
 _MARGIN_NS = 10**6
 
 
-def make_trace(n_spans: int) -> list[bytes]:
-    """OTLP requests with exactly that many spans: the root, and those that start first."""
-    requests = [TracesData.FromString(data) for data in Shop(FAULTY).make_requests(2 * n_spans)]
+def make_trace(n_spans: int, source: Spans | None = None) -> list[bytes]:
+    """OTLP requests with exactly that many spans: the root, and those that start first.
+
+    By default they are those of the faulty shop.
+    """
+    source = source or Shop(FAULTY)
+    requests = [TracesData.FromString(data) for data in source.make_requests(2 * n_spans)]
     scopes = [scope for request in requests for scope in _list_scopes(request)]
     spans = [span for scope in scopes for span in scope.spans if not _is_pending(span)]
     spans = sorted(spans, key=lambda span: span.start_time_unix_nano)[: n_spans - 1]

@@ -1,0 +1,105 @@
+"""The processor time of the live checks, at 200 spans a second in real time. Needs Linux.
+
+    python benchmarks/run.py serve_checks
+
+The work tree and the release of serve_release.py get the same requests at the same moments. Each
+of the two ways to send runs once, for 220 s by default, which fills two windows of the checks.
+Time is counted from when the new server is idle until it has checked all spans.
+"""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import time
+from collections import Counter
+from os import sysconf
+from pathlib import Path
+
+import real_spans
+from measuring import row, sample_processes
+from real_spans import SDK_PERIOD_NS, Batch
+from serve_release import RELEASE, Pair, start_pair
+from starting import SPANPROOF
+
+from serve import Server
+
+_SHORT_PERIOD_NS = 250 * 10**6
+_LEAD_NS = 3 * 10**9  # for making the batches, whose times must be known first
+
+
+def serve_checks(n_spans: int, _repeats: int) -> None:
+    if real_spans.are_missing():
+        return
+    seconds = max(220 * n_spans / 200_000, 15)
+    for how, period_ns in (
+        ("each process sends every 5 s", SDK_PERIOD_NS),
+        ("one request every 0.25 s", _SHORT_PERIOD_NS),
+    ):
+        real_spans.prepare(period_ns)
+        with start_pair("64M") as pair:
+            pair.finish(0)
+            before = [_read_seconds(server) for server in pair]
+            batches = real_spans.play_whole_traces(time.time_ns() + _LEAD_NS, seconds, period_ns)
+            if period_ns == _SHORT_PERIOD_NS:
+                batches = real_spans.join_batches(batches, period_ns)
+            _send_when_due(pair, batches)
+            pair.finish(n_sent := sum(batch.n_spans for batch in batches))
+            after = [_read_seconds(server) for server in pair]
+            work = f"`serve`, {n_sent:,} real spans in {seconds:.0f} s, {how}"
+            for part, goal in (("the checks", "≤ 0.33"), ("the whole server", "")):
+                ours, theirs = (b[part] - a[part] for a, b in zip(before, after, strict=True))
+                row(
+                    f"{work}: processor time of {part}",
+                    f"{ours:.1f} s; baseline {theirs:.1f} s",
+                    f"{ours / theirs:.2f} × release {RELEASE}",
+                    goal,
+                )
+            _compare_findings(pair, work)
+
+
+def _send_when_due(pair: Pair, batches: list[Batch]) -> None:
+    for batch in batches:
+        time.sleep(max(batch.due_ns - time.time_ns(), 0) / 1e9)
+        pair.send([batch.data])
+    late_ns = time.time_ns() - batches[-1].due_ns
+    assert late_ns < SDK_PERIOD_NS, "the machine is too busy to send in real time"
+
+
+def _read_seconds(server: Server) -> dict[str, float]:
+    """Processor time so far."""
+    ticks = {pid: used for pid, (used, _n_bytes) in sample_processes(server.process.pid)}
+    (judge,) = (pid for pid in ticks if b"serve.judge" in Path(f"/proc/{pid}/cmdline").read_bytes())
+    tick = sysconf("SC_CLK_TCK")
+    return {"the checks": ticks[judge] / tick, "the whole server": sum(ticks.values()) / tick}
+
+
+def _compare_findings(pair: Pair, work: str) -> None:
+    """Rules have changed since the release, so `check` on the store is the closer comparison."""
+    ours, theirs = map(_count_findings, pair)
+    command = [SPANPROOF, "check", str(pair.ours.store), "--format", "json"]
+    report = subprocess.run(command, stdout=subprocess.PIPE, check=False).stdout
+    stored = Counter(json.loads(report)["counts"])
+    assert ours, "the recordings have faults, but the server found none"
+    row(
+        f"{work}: findings",
+        f"{ours.total():,}; release {theirs.total():,}; `check` on the store {stored.total():,}",
+        f"{ours.total() / stored.total():.2f} × `check`",
+        "1",
+    )
+    for code in sorted(ours | theirs | stored):
+        if not ours[code] == theirs[code] == stored[code]:
+            counts = f"{ours[code]:,} live, {theirs[code]:,} in the release, {stored[code]:,}"
+            print(f"{code}: {counts} by `check`", file=sys.stderr)
+    for name, server in zip(("the work tree", "the release"), pair, strict=True):
+        for gap in server.get("/api/status")["checking"]["unchecked"]:
+            print(f"unchecked in {name}: {gap}", file=sys.stderr)
+
+
+def _count_findings(server: Server) -> Counter[str]:
+    findings = server.get("/api/findings")["findings"]
+    return sum((Counter({each["code"]: each["count"]}) for each in findings), Counter())
+
+
+PARTS = {"serve_checks": serve_checks}
