@@ -123,7 +123,7 @@ class Clocks:
 def test_a_clock_that_jumps_evicts_nothing_early(tmp_path, error):
     clocks, requests = Clocks(), make_requests(3)
     with open_writer(tmp_path, max_age=80, seal_bytes=1, **clocks.options) as writer:
-        for request, clocks.error in zip(requests, (0, error, max(error, 0)), strict=True):
+        for request, clocks.error in zip(requests, (error, 0, max(error, 0)), strict=True):
             writer.store(request)
     assert read_data(tmp_path) == data_of(requests)
 

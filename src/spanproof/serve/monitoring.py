@@ -75,7 +75,8 @@ class Monitor:
         if judge and (judge.problem or not judge.running):
             failures["checks"] = judge.problem or "the checking process is not running"
         stored = replace(stored, free_bytes=free_bytes, problem=problem)
-        return Status(received, stored, judge and self._describe_checking(judge), failures)
+        checking = self._describe_checking(judge) if judge else None
+        return Status(received, stored, checking, failures)
 
     def _read_stored(self) -> Stored:
         usage, listing = self._reader.usage(), self._reader.files.refresh()

@@ -11,17 +11,19 @@ import math
 import sys
 import time
 from collections.abc import Callable, Mapping
+from typing import Final
 
 from spanproof.formats.store.records import Summary
+
+# `time.monotonic` stops during a suspend on Linux and macOS, while these clocks go on.
+_STEADY_CLOCK: Final[int | None] = getattr(
+    time, "CLOCK_MONOTONIC" if sys.platform == "darwin" else "CLOCK_BOOTTIME", None
+)
 
 
 def read_steady_clock() -> int:
     """Nanoseconds on a clock that nobody sets, and that goes on while the machine sleeps."""
-    if sys.platform == "linux":  # clock_gettime(2): CLOCK_MONOTONIC stops during a suspend
-        return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
-    if sys.platform == "darwin":  # clock_gettime(3): this one continues while the system sleeps
-        return time.clock_gettime_ns(time.CLOCK_MONOTONIC)
-    return time.monotonic_ns()
+    return time.monotonic_ns() if _STEADY_CLOCK is None else time.clock_gettime_ns(_STEADY_CLOCK)
 
 
 class Ages:
