@@ -15,7 +15,8 @@ from typing import Final
 
 from spanproof.formats.store.records import Summary
 
-# `time.monotonic` stops during a suspend on Linux and macOS, while these clocks go on.
+# `time.monotonic` stops during a suspend, while these clocks go on: see PEP 418 for Linux, and the
+# manual page clock_gettime(3) for macOS.
 _STEADY_CLOCK: Final[int | None] = getattr(
     time, "CLOCK_MONOTONIC" if sys.platform == "darwin" else "CLOCK_BOOTTIME", None
 )
