@@ -38,12 +38,6 @@ def store(tmp_path):
         yield opened
 
 
-@pytest.fixture(params=["cheap", "general"])
-def _either_writer(request, monkeypatch):
-    if request.param == "general":
-        monkeypatch.setattr(traces, "SMALL_BYTES", 0)
-
-
 def write_generally(data):
     out = io.BytesIO()
     write_json(traces.decode_requests([data]), out)
@@ -99,7 +93,6 @@ def test_a_trace_is_whole_at_once_whatever_its_length_in_time(store):
     assert store.get(path, hint) == store.get(path)
 
 
-@pytest.mark.usefixtures("_either_writer")
 def test_copies_come_once_and_namesakes_both(store):
     root, child = make_span("web", 1, 1), make_span("db", 1, 2, 1)
     namesakes = [make_span("db", 1, 2, 1, name="other"), make_span("cache", 1, 2, 1)]

@@ -19,7 +19,7 @@ from tests.support.queries import (
 
 import spanproof
 from spanproof.findings.durations import moment
-from spanproof.serve.api import search
+from spanproof.serve.query import selection
 
 KINDS = ["internal", "internal", "server", "client", "producer", "consumer"]
 
@@ -207,33 +207,73 @@ def test_the_end_of_a_time_range_is_exclusive_only_in_v3(store):
 @pytest.fixture
 def decoded(monkeypatch):
     """The requests that searches have decoded."""
-    requests, decode = [], search.decode_requests
-    monkeypatch.setattr(search, "decode_requests", lambda r: requests.extend(r) or decode(r))
+    requests, decode = [], selection.decode_requests
+    monkeypatch.setattr(selection, "decode_requests", lambda r: requests.extend(r) or decode(r))
     return requests
 
 
 @pytest.mark.parametrize(
-    "parameters",
-    [{"service": "rare"}, {"operation": "odd"}, {"tag": "user:a-1"}, {"minDuration": "1s"}],
+    ("query", "n_decoded"),
+    [
+        *((query, 0) for query in ("service=rare", "operation=odd", "minDuration=1s")),
+        *(
+            (f"tag={tag}", 0)
+            for tag in ("error:true", "span.kind:client", "otel.status_code:ERROR")
+        ),
+        *((f"q={q}", 0) for q in ("name=O*", "kind=client", "duration>1ms", "trace=100", "RAR")),
+        *((query, 1) for query in ("tag=user:a-1", "q=A-1", "q=user=a*")),
+    ],
 )
-def test_records_that_cannot_match_are_not_decoded(store, decoded, parameters):
+def test_only_what_the_index_leaves_open_is_decoded(store, decoded, query, n_decoded):
     user = [{"key": "user", "value": {"string_value": "a-1"}}]
-    store.send(make_span("rare", 1, 1, name="odd", lasts=10**9, attributes=user))
+    fields = {"kind": 3, "status": {"code": 2}, "attributes": user}
+    store.send(make_span("rare", 1, 1, name="odd", lasts=10**9, **fields))
     store.send(*(make_span("web", n, 1) for n in range(2, 9)))
-    assert (find_numbers(store, parameters), len(decoded)) == ([1], 1)
+    assert (find_numbers(store, [query.split("=", 1)]), len(decoded)) == ([1], n_decoded)
 
 
-def test_a_search_stops_at_its_limit(store, decoded):
-    store.send(*(make_span("web", n, 1, name="x" * 100_000) for n in range(1, 10)))
-    assert (find_numbers(store, {"limit": 2}), len(decoded)) == ([9, 8], 3)
+def test_an_attribute_named_error_counts_wherever_it_is(store, decoded):
+    error = {"key": "error", "value": {"bool_value": True}}
+    level = {"key": "level", "value": {"string_value": "error"}}
+    of_resource, of_scope = make_span("web", 4, 1), make_span("web", 5, 1)
+    of_resource.resource_spans[0].resource.attributes.add(**error)
+    of_scope.resource_spans[0].scope_spans[0].scope.attributes.add(**error)
+    store.send(
+        join(
+            make_span("web", 1, 1),
+            make_span("web", 1, 1, attributes=[error]),  # for the index, this is a copy
+            make_span("web", 2, 1, name="x" * 20_000, events=[{"attributes": [error]}]),
+            make_span("web", 3, 1, attributes=[level]),
+        ),
+        join(make_span("web", 6, 1), of_resource),
+        of_scope,
+        make_span("web", 7, 1),
+    )
+    assert find_numbers(store, {"tag": "error:true"}) == [5, 4, 1, 2]
+    assert len(selection.decode_requests(decoded[:])) == 5
 
 
-def test_an_answer_that_ran_out_of_time_says_so(store, tmp_path):
+def test_a_retry_moves_its_trace_to_the_front(store):
+    store.send(*(make_span("web", n, 1) for n in (1, 2, 1, 3)))
+    assert find_numbers(store, {}) == [3, 1, 2]
+
+
+def test_a_search_stops_at_its_limit(store, decoded, monkeypatch):
+    monkeypatch.setattr(selection, "WORK_MAX", 1)
+    store.send(*(make_span("web", n, 1) for n in range(1, 10)))
+    assert (find_numbers(store, {"limit": 2, "tag": "service.name:web"}), len(decoded)) == (
+        [9, 8],
+        2,
+    )
+
+
+def test_an_answer_that_ran_out_of_time_says_so(store, tmp_path, monkeypatch):
+    monkeypatch.setattr(selection, "WORK_MAX", 1)
     store.send(*(make_span("old" if n == 1 else "web", n, 1) for n in range(1, 30)))
     store.reopen(budget=10, clock=count().__next__)
-    for path, key in (("/api/v3/traces", "query.serviceName"), ("/api/traces", "service")):
-        assert store.get(path, {key: "old"})[0] == 503
-        answer = store.ask(path, {key: "web"})
+    for path, key in (("/api/v3/traces", "query.attributes"), ("/api/traces", "tags")):
+        assert store.get(path, {key: '{"service.name":"old"}'})[0] == 503
+        answer = store.ask(path, {key: '{"service.name":"web"}'})
         (tmp_path / "answer.json").write_bytes(answer.body)
         recording = spanproof.Recording(tmp_path / "answer.json")
         assert (answer.status, 0 < len(recording.spans) < 28) == (200, True)
@@ -242,7 +282,7 @@ def test_an_answer_that_ran_out_of_time_says_so(store, tmp_path):
 
 def test_an_answer_that_ran_out_of_room_says_so(store, monkeypatch):
     store.send(join(*(make_span("web", n, 1, at=NOW + n) for n in (1, 2, 3))))
-    monkeypatch.setattr(search, "ANSWER_BYTES_MAX", 1)
+    monkeypatch.setattr("spanproof.serve.api.traces.ANSWER_BYTES_MAX", 1)
     body = store.get("/api/traces")[1]
     assert [each["traceID"] for each in body["data"]] == [id_of(3).hex()]
     assert "lower the limit" in body["errors"][0]["msg"]

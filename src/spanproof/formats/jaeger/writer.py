@@ -23,25 +23,95 @@ from spanproof.table import Table
 from spanproof.vocabulary.attributes import FOLLOWS_FROM, REF_TYPE, SERVICE_NAME
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
-_TYPES: Final = {
-    "stringValue": "string",
-    "boolValue": "bool",
-    "intValue": "int64",
-    "doubleValue": "float64",
-    "bytesValue": "binary",
+
+class _Value(msgspec.Struct, rename="camel", gc=False):
+    string_value: str | None = None
+    bool_value: bool | None = None
+    int_value: int | None = None
+    double_value: Any = None  # a number, or a word such as "NaN"
+    bytes_value: str | None = None
+    array_value: Fields | None = None
+    kvlist_value: Fields | None = None
+
+
+class _Attribute(msgspec.Struct, gc=False):
+    key: str = ""
+    value: _Value | None = None
+
+
+class _Event(msgspec.Struct, rename="camel", gc=False):
+    time_unix_nano: int = 0
+    name: str = ""
+    attributes: tuple[_Attribute, ...] = ()
+
+
+class _Link(msgspec.Struct, rename="camel", gc=False):
+    trace_id: str = ""
+    span_id: str = ""
+    attributes: tuple[_Attribute, ...] = ()
+
+
+class _Status(msgspec.Struct, frozen=True, gc=False):
+    code: int = 0
+    message: str = ""
+
+
+class _Span(_Link):
+    trace_state: str = ""
+    parent_span_id: str = ""
+    name: str = ""
+    kind: int = 0
+    start_time_unix_nano: int = 0
+    end_time_unix_nano: int | None = None
+    events: tuple[_Event, ...] = ()
+    links: tuple[_Link, ...] = ()
+    status: _Status = _Status()
+    flags: int = 0
+    dropped_attributes_count: int = 0
+    dropped_events_count: int = 0
+    dropped_links_count: int = 0
+
+
+class _Scope(msgspec.Struct, frozen=True, gc=False):
+    name: str = ""
+    version: str = ""
+
+
+class _ScopeSpans(msgspec.Struct, gc=False):
+    scope: _Scope = _Scope()
+    spans: tuple[msgspec.Raw, ...] = ()  # decoded one at a time
+
+
+class _Resource(msgspec.Struct, gc=False):
+    attributes: tuple[_Attribute, ...] = ()
+
+
+class _ResourceSpans(msgspec.Struct, rename="camel", gc=False):
+    resource: msgspec.Raw = msgspec.Raw(b"{}")
+    scope_spans: tuple[_ScopeSpans, ...] = ()
+
+
+class _Tag(msgspec.Struct, gc=False):
+    key: str
+    type: str
+    value: object
+
+
+# Not strict, since OTLP's JSON has its integers of 64 bits in quotes.
+_DOCUMENT: Final = msgspec.json.Decoder(dict[str, list[_ResourceSpans]])
+_RESOURCE: Final = msgspec.json.Decoder(_Resource, strict=False)
+_SPAN: Final = msgspec.json.Decoder(_Span, strict=False)
+_KINDS: Final = {int(k): _Tag("span.kind", "string", k.name.lower()) for k in SpanKind if k}
+_CODES: Final = {
+    int(StatusCode.OK): [_Tag("otel.status_code", "string", "OK")],
+    int(StatusCode.ERROR): [
+        _Tag("otel.status_code", "string", "ERROR"),
+        _Tag("error", "bool", value=True),
+    ],
 }
-_KINDS: Final = {int(kind): kind.name.lower() for kind in SpanKind if kind}
-_CODES: Final = {int(code): code.name for code in StatusCode if code}
-
-
-class _Scoped(msgspec.Struct):
-    scope: dict[str, Any] = {}
-    spans: list[msgspec.Raw] = []  # decoded one at a time
-
-
-class _Sourced(msgspec.Struct, rename="camel"):
-    resource: dict[str, Any] = {}
-    scope_spans: list[_Scoped] = []
+_FOLLOWS: Final = _Tag(REF_TYPE, "string", FOLLOWS_FROM)
+_WAS_PARENT: Final = _Tag(REF_TYPE, "string", "child_of")
+_RESOURCES_MAX: Final = 1024  # whose JSON is remembered
 
 
 def write_jaeger(table: Table, out: BinaryIO) -> None:
@@ -73,96 +143,110 @@ def convert_traces(lines: Iterable[bytes]) -> Iterator[bytes]:
 
 def _spans(lines: Iterable[bytes]) -> Iterator[tuple[bytes, Fields]]:
     """Each span with the JSON of its process."""
+    processes: dict[bytes, bytes] = {}
     for line in lines:
-        for source in msgspec.json.decode(line, type=dict[str, list[_Sourced]])["resourceSpans"]:
-            tags = _tags(source.resource)
-            names = [str(tag["value"]) for tag in tags if tag["key"] == SERVICE_NAME]
-            process = msgspec.json.encode(
-                {
-                    "serviceName": names[-1] if names else "unknown_service",
-                    "tags": [tag for tag in tags if tag["key"] != SERVICE_NAME],
-                }
-            )
+        if len(processes) > _RESOURCES_MAX:
+            processes.clear()
+        for source in _DOCUMENT.decode(line)["resourceSpans"]:
+            if not (process := processes.get(resource := bytes(source.resource))):
+                process = processes[resource] = _write_process(_RESOURCE.decode(resource))
             for scoped in source.scope_spans:
+                scope = [("name", scoped.scope.name), ("version", scoped.scope.version)]
+                tags = [_Tag(f"otel.scope.{key}", "string", text) for key, text in scope if text]
                 for span in scoped.spans:
-                    yield process, _span(msgspec.json.decode(span), scoped.scope)
+                    yield process, _span(_SPAN.decode(span), tags)
 
 
-def _span(span: Fields, scope: Fields) -> Fields:
-    start, end = (_micros(span, f"{point}TimeUnixNano") for point in ("start", "end"))
-    references = [_reference(_ref_type(link), link) for link in span.get("links", ())]
-    own, follows = _tags(span), _tag(REF_TYPE, "string", FOLLOWS_FROM)
-    if parent := span.get("parentSpanId"):
+def _write_process(resource: _Resource) -> bytes:
+    tags = _tags(resource.attributes)
+    names = [str(tag.value) for tag in tags if tag.key == SERVICE_NAME]
+    return msgspec.json.encode(
+        {
+            "serviceName": names[-1] if names else "unknown_service",
+            "tags": [tag for tag in tags if tag.key != SERVICE_NAME],
+        }
+    )
+
+
+def _span(span: _Span, scope_tags: list[_Tag]) -> Fields:
+    own, references = _tags(span.attributes), []
+    fields: Fields = {"traceID": span.trace_id, "spanID": span.span_id}
+    if span.parent_span_id:
         kind = "CHILD_OF"
-        if follows in own and span.get("kind") != SpanKind.CONSUMER:
+        if _FOLLOWS in own and span.kind != SpanKind.CONSUMER:
             kind = "FOLLOWS_FROM"
-            own.remove(follows)
-        references.insert(0, _reference(kind, span | {"spanId": parent}))
-    # Else a reader would take its link for its parent.
-    linked_root = not parent and any(to["traceID"] == span.get("traceId") for to in references)
-    status = span.get("status", {})
-    fields = {
-        "span.kind": ("string", _KINDS.get(span.get("kind", 0))),
-        "otel.status_code": ("string", _CODES.get(status.get("code"))),
-        "error": ("bool", status.get("code") == StatusCode.ERROR),
-        "otel.status_description": ("string", status.get("message")),
-        "w3c.tracestate": ("string", span.get("traceState")),
-        **{f"otel.scope.{key}": ("string", scope.get(key)) for key in ("name", "version")},
-        **{
-            f"otel.dropped_{what}_count": ("int64", span.get(f"dropped{what.title()}Count"))
-            for what in ("attributes", "events", "links")
-        },
-    }
+            own.remove(_FOLLOWS)
+        references.append(_reference(kind, span.trace_id, span.parent_span_id))
+    elif span.trace_id and any(link.trace_id == span.trace_id for link in span.links):
+        fields["parentSpanID"] = "0" * 16  # else a reader would take its link for its parent
+    for link in span.links:
+        kind = "CHILD_OF" if _WAS_PARENT in _tags(link.attributes) else "FOLLOWS_FROM"
+        references.append(_reference(kind, link.trace_id, link.span_id))
+    fields["flags"] = span.flags & 1  # sampled; the next bit would mean "debug" to Jaeger
+    fields["operationName"] = span.name
+    fields["references"] = references
+    fields["startTime"] = start = span.start_time_unix_nano // 1000
+    if span.end_time_unix_nano is not None:
+        fields["duration"] = span.end_time_unix_nano // 1000 - start
     # First, since of two tags with one key the reader takes the first for the field.
-    tags = [_tag(key, kind, value) for key, (kind, value) in fields.items() if value]
-    return {
-        "traceID": span.get("traceId", ""),
-        "spanID": span.get("spanId", ""),
-        **({"parentSpanID": "0" * 16} if linked_root else {}),
-        "flags": span.get("flags", 0) & 1,  # sampled; the next bit would mean "debug" to Jaeger
-        "operationName": span.get("name", ""),
-        "references": references,
-        "startTime": start,
-        **({"duration": end - start} if "endTimeUnixNano" in span else {}),
-        "tags": tags + own,
-        "logs": [
-            {
-                "timestamp": _micros(event, "timeUnixNano"),
-                "fields": [_tag("event", "string", event.get("name", "")), *_tags(event)],
-            }
-            for event in span.get("events", ())
-        ],
-    }
+    fields["tags"] = _tag_fields(span, scope_tags) + own
+    fields["logs"] = [*map(_log, span.events)]
+    return fields
 
 
-def _micros(fields: Fields, key: str) -> int:
-    return int(fields.get(key, 0)) // 1000
-
-
-def _ref_type(link: Fields) -> str:
-    was_parent = _tag(REF_TYPE, "string", "child_of") in _tags(link)
-    return "CHILD_OF" if was_parent else "FOLLOWS_FROM"
-
-
-def _reference(kind: str, to: Fields) -> Fields:
-    return {"refType": kind, "traceID": to.get("traceId", ""), "spanID": to.get("spanId", "")}
-
-
-def _tag(key: str, kind: str, value: object) -> Fields:
-    return {"key": key, "type": kind, "value": value}
-
-
-def _tags(owner: Fields) -> list[Fields]:
-    tags = []
-    for attribute in owner.get("attributes", ()):
-        held = attribute.get("value", {})
-        kind, value = _TYPES.get(next(iter(held), "")), _plain(held)
-        if kind is None:
-            value = "" if value is None else msgspec.json.encode(value).decode()
-        elif kind == "int64" and abs(value) >= 2**53:  # a browser would round the number
-            value = str(value)
-        tags.append(_tag(attribute.get("key", ""), kind or "string", value))
+def _tag_fields(span: _Span, scope_tags: list[_Tag]) -> list[_Tag]:
+    """The fields for which Jaeger has no place of their own."""
+    tags = [_KINDS[span.kind]] if span.kind in _KINDS else []
+    tags += _CODES.get(span.status.code, ())
+    if span.status.message:
+        tags.append(_Tag("otel.status_description", "string", span.status.message))
+    if span.trace_state:
+        tags.append(_Tag("w3c.tracestate", "string", span.trace_state))
+    tags += scope_tags
+    counts = span.dropped_attributes_count, span.dropped_events_count, span.dropped_links_count
+    if any(counts):
+        named = zip(("attributes", "events", "links"), counts, strict=True)
+        tags += [_Tag(f"otel.dropped_{what}_count", "int64", n) for what, n in named if n]
     return tags
+
+
+def _log(event: _Event) -> Fields:
+    fields = [_Tag("event", "string", event.name), *_tags(event.attributes)]
+    return {"timestamp": event.time_unix_nano // 1000, "fields": fields}
+
+
+def _reference(kind: str, trace_id: str, span_id: str) -> Fields:
+    return {"refType": kind, "traceID": trace_id, "spanID": span_id}
+
+
+def _tags(attributes: tuple[_Attribute, ...]) -> list[_Tag]:
+    tags = []
+    for attribute in attributes:
+        key, held = attribute.key, attribute.value
+        if held is None:
+            tags.append(_Tag(key, "string", ""))
+        elif held.string_value is not None:
+            tags.append(_Tag(key, "string", held.string_value))
+        elif (n := held.int_value) is not None:  # a browser would round a larger number
+            tags.append(_Tag(key, "int64", n if abs(n) < 2**53 else str(n)))
+        else:
+            tags.append(_Tag(key, *_convert_rare(held)))
+    return tags
+
+
+def _convert_rare(held: _Value) -> tuple[str, object]:
+    """The type and the value of a tag."""
+    if held.bool_value is not None:
+        return "bool", held.bool_value
+    if held.double_value is not None:
+        return "float64", held.double_value
+    if held.bytes_value is not None:
+        return "binary", held.bytes_value
+    if held.array_value is not None:
+        return "string", msgspec.json.encode(_plain({"arrayValue": held.array_value})).decode()
+    if held.kvlist_value is not None:
+        return "string", msgspec.json.encode(_plain({"kvlistValue": held.kvlist_value})).decode()
+    return "string", ""
 
 
 def _plain(held: Fields) -> Any:

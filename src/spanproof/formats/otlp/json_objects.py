@@ -1,7 +1,7 @@
-"""A small protobuf message of traces as the objects of its OTLP/JSON, without a table.
+"""A protobuf message of traces as the objects of its OTLP/JSON, without a table.
 
-`json_writer` spends tens of milliseconds before its first span, and this about 50 µs on each.
-Both give the same JSON. The message must be well formed: `outline.read_outline` has accepted it.
+It takes about 50 µs for a span, so `json_parts` uses it only for what its kernel leaves. The
+message must be well formed: `outline.read_outline` has accepted its request.
 
 Source: protobuf.dev, "Encoding" (the last value wins, and messages merge); ProtoJSON.
 """
@@ -54,9 +54,10 @@ _LEN: Final = int(WireType.LEN)  # the loop below would spend a tenth of its tim
 _ONEOF: Final = Message.ANY_VALUE
 
 
-def read_objects(data: bytes) -> Fields:
-    """The JSON document of an ExportTraceServiceRequest. O(bytes)."""
-    return _merge({"resourceSpans": []}, Message.TRACES, data, 0, len(data))
+def read_objects(data: bytes, kind: Message = Message.TRACES) -> Fields:
+    """The JSON object of a message; by default, of an ExportTraceServiceRequest. O(bytes)."""
+    empty: Fields = {"resourceSpans": []} if kind is Message.TRACES else {}
+    return _merge(empty, kind, data, 0, len(data))
 
 
 def _merge(target: Fields, kind: Message, data: bytes, at: int, end: int) -> Fields:

@@ -65,12 +65,12 @@ class Outline:
     invalid: Mask
 
 
-def read_outline(signal: str, data: bytes) -> Outline:
+def read_outline(signal: str, data: bytes, *, bounded: bool = True) -> Outline:
     """Check a request of "traces", "metrics" or "logs", and outline it. O(bytes).
 
     Raises TraceError if it is malformed, nested too deeply or has text that is not UTF-8, and
     LimitError if it has more rows than the decoder takes in that many bytes. That bound is for
-    one request: decode several together, or a selection of items, with `bounded=False`.
+    one request: read several together, or a selection of items, with `bounded=False`.
     """
     if len(data) > k.ROWS_MAX:
         raise LimitError("a request of over 2 GiB", hint="send smaller batches")
@@ -82,7 +82,7 @@ def read_outline(signal: str, data: bytes) -> Outline:
         ids, flags = np.empty(16 * n, np.uint8), np.empty(n, np.uint8)
         first, second = np.empty(n, np.int64), np.empty(n, np.int64)
         n = k.outline(
-            request, _rules(signal), ROOM_BYTES, ROOM_A_BYTE[signal],
+            request, _rules(signal), ROOM_BYTES if bounded else 2**62, ROOM_A_BYTE[signal],
             ids, first, second, flags, stack, status,
         )  # fmt: skip
     if n < 0:

@@ -17,6 +17,10 @@ class Found(Generic[T]):
     gap: str = ""
 
 
+class OutOfTimeError(Exception):
+    """The deadline has passed before a scan was complete."""
+
+
 class Deadline:
     def __init__(self, seconds: float, clock: Callable[[], float]) -> None:
         self.seconds, self._clock, self._end = seconds, clock, clock() + seconds

@@ -20,6 +20,7 @@ from msgspec import Raw
 
 from spanproof.errors import UsageError
 from spanproof.formats.jaeger.writer import convert_traces
+from spanproof.formats.otlp.json_parts import join_documents
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api import parameters
 from spanproof.serve.api.budget import Deadline, Found
@@ -41,7 +42,10 @@ from spanproof.serve.api.schemas import (
 from spanproof.serve.api.search import search_traces
 from spanproof.serve.api.summary import Operation
 from spanproof.serve.api.trace_summaries import summarize_trace
-from spanproof.serve.api.traces import fetch_traces, join_documents, render_trace
+from spanproof.serve.api.traces import render_traces
+from spanproof.serve.query import conditions
+from spanproof.serve.query.index import SpanIndex
+from spanproof.serve.query.spans import StoredSpans
 from spanproof.serve.routing import (
     Answer,
     ErrorForm,
@@ -76,6 +80,7 @@ _V3_SEARCH: Final = (
     Parameter("query.durationMin", DURATION, "The span lasts at least this long."),
     Parameter("query.durationMax", DURATION, "The span lasts at most this long."),
     Parameter("query.searchDepth", COUNT, _LIMIT),
+    Parameter("q", TEXT, conditions.DESCRIPTION),
 )
 _OLDER_SEARCH: Final = (
     Parameter("service", TEXT, "The span's service."),
@@ -87,6 +92,7 @@ _OLDER_SEARCH: Final = (
     Parameter("minDuration", DURATION, "The span lasts at least this long."),
     Parameter("maxDuration", DURATION, "The span lasts at most this long."),
     Parameter("limit", COUNT, _LIMIT),
+    Parameter("q", TEXT, conditions.DESCRIPTION),
     Parameter("traceID", list_of(TRACE_ID), "Return these traces instead of searching."),
 )
 _OF_OPERATIONS: Final = (
@@ -105,11 +111,13 @@ class QueryApi:
         self,
         directory: Path,
         reader: StoreReader,
+        index: SpanIndex,
         *,
         budget: float = BUDGET_SECONDS,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._reader, self._listing = reader, Listing(directory, reader)
+        self._stored = StoredSpans(reader, index)
         self._start_deadline = partial(Deadline, budget, clock)
         self._scans = Semaphore(SCANS_AT_ONCE)
 
@@ -161,11 +169,11 @@ class QueryApi:
             self._scans.release()
 
     def _find_traces(self, query: Query, convert: Callable[[bytes], bytes]) -> Found[bytes]:
-        return self._scan(lambda deadline: search_traces(self._reader, query, deadline, convert))
+        return self._scan(lambda deadline: search_traces(self._stored, query, deadline, convert))
 
     def _fetch(self, *texts: str) -> list[bytes]:
         ids = [parameters.parse_trace_id(text) for text in texts]
-        return [render_trace(data) for data in fetch_traces(self._reader, ids).values()]
+        return list(render_traces(self._reader, ids))
 
     def _find_operations(self, service: str, kind: str = "") -> Found[Operation]:
         found = self._scan(partial(self._listing.list_operations, service))

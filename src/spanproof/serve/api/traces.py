@@ -1,85 +1,127 @@
-"""Whole traces from the store, as they were sent but without copies, in OTLP's JSON."""
+"""Whole traces for Jaeger's APIs, as they were sent but without copies, in OTLP's JSON.
+
+The traces of an answer are fetched and written together, since they share their records.
+"""
 
 from __future__ import annotations
 
-import io
-from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
 from typing import Final
 
-import msgspec
 import numpy as np
 
+from spanproof.arrays import Int64, Mask
 from spanproof.errors import LimitError
-from spanproof.formats.json_values import Fields
-from spanproof.formats.otlp.json_objects import read_objects
-from spanproof.formats.otlp.json_writer import write_json
+from spanproof.formats.otlp.json_parts import SpanTexts
 from spanproof.formats.otlp.outline import read_outline, select_items
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording.rules.duplicate_exact import drop_copies
-from spanproof.serve.query.traces import decode_requests
+from spanproof.serve.api.budget import Deadline, Found, OutOfTimeError
+from spanproof.serve.query.traces import decode_requests, fetch_traces
 from spanproof.table.identity import identify
 
 FETCH_BYTES_MAX: Final = 128 * 2**20
-SMALL_BYTES: Final = 2**18
-"""About where the writer of tables overtakes `read_objects`."""
+ANSWER_BYTES_MAX: Final = 64 * 2**20
+BATCH_BYTES_MAX: Final = 24 * 2**20  # of protobuf; as JSON, it about fills an answer
+_BATCH_TRACES_MAX: Final = 1024
+_JOINED_BYTES: Final = 2**18  # so that a request and its text stay in the processor's cache
 
-_OPENING: Final = b'{"resourceSpans":['
-_CLOSING: Final = b"]}"
 
+def collect_traces(
+    reader: StoreReader,
+    trace_ids: Iterator[bytes],
+    deadline: Deadline,
+    convert: Callable[[bytes], bytes],
+) -> Found[bytes]:
+    """The answer to a search: these traces in this order, as `convert` makes them of OTLP's JSON.
 
-def fetch_traces(reader: StoreReader, trace_ids: Sequence[bytes]) -> dict[bytes, bytes]:
-    """For each trace that is stored, one protobuf request of its spans; in the order asked for.
-
-    Raises LimitError beyond FETCH_BYTES_MAX.
+    The iterator gives distinct ids, and may raise OutOfTimeError or LimitError; the traces that
+    it gave before are still returned. Memory: the answer, and the JSON of one batch of traces.
     """
-    size = 0
-    parts: dict[bytes, list[bytes]] = defaultdict(list)
-    for record in reader.find(trace_ids):
-        if record.signal != "traces":
+    advice = "narrow the time range, or name a service or an operation"
+    too_slow = f"the search stopped after {deadline.seconds:g} s; {advice}"
+    traces: list[bytes] = []
+    waiting: list[bytes] = []
+    size, n_at_once, gap = 0, _BATCH_TRACES_MAX, ""
+    while True:
+        is_late = bool(traces) and deadline.has_passed()
+        try:
+            for trace_id in islice(trace_ids, 0 if gap else max(n_at_once - len(waiting), 0)):
+                waiting.append(trace_id)  # noqa: PERF402 - those before an exception must stay
+        except OutOfTimeError:
+            gap = too_slow
+        except LimitError as error:
+            gap = error.found
+        if not waiting or is_late:
+            return Found(traces, too_slow if waiting else gap)
+        batch = waiting[:n_at_once]
+        try:
+            documents = render_traces(reader, batch, BATCH_BYTES_MAX if batch[1:] else None)
+        except LimitError as error:
+            if not batch[1:]:
+                return Found(traces, error.found)
+            n_at_once = max(len(batch) // 8, 1)
             continue
-        outline = read_outline("traces", record.data)
-        for trace_id in set(trace_ids):
-            keep = outline.trace_ids == np.array(trace_id, "S16")
-            if keep.any():
-                parts[trace_id].append(select_items(record.data, outline, keep))
-                size += len(parts[trace_id][-1])
-            if size > FETCH_BYTES_MAX:
-                largest = max(parts, key=lambda each: sum(map(len, parts[each])))
-                raise LimitError(
-                    f"over {FETCH_BYTES_MAX >> 20} MiB of spans are too many for one answer;"
-                    f" read the trace {largest.hex()} from the directory with `spanproof show`"
+        for document in documents:
+            if size > ANSWER_BYTES_MAX:
+                return Found(
+                    traces, f"it is cut after {ANSWER_BYTES_MAX >> 20} MiB; lower the limit"
                 )
-    return {trace_id: b"".join(parts[trace_id]) for trace_id in trace_ids if trace_id in parts}
+            traces.append(convert(document))
+            size += len(traces[-1])
+        del waiting[:n_at_once]
+        n_at_once = min(2 * n_at_once, _BATCH_TRACES_MAX)
 
 
-def render_trace(data: bytes) -> bytes:
-    """The JSON document of one trace's request, in one line."""
-    is_small = len(data) <= SMALL_BYTES
-    if is_small and not _repeats_an_id(document := read_objects(data)):
-        return msgspec.json.encode(document)
-    table = decode_requests([data])
-    change = drop_copies(identify(table))
-    kept = change.kept if change else None
-    if is_small:
-        data = data if kept is None else select_items(data, read_outline("traces", data), kept)
-        return msgspec.json.encode(read_objects(data))
-    out = io.BytesIO()
-    write_json(table if kept is None else table.keep(kept, emptied=False), out)
-    return out.getvalue()
+def render_traces(
+    reader: StoreReader, trace_ids: Sequence[bytes], bytes_max: int | None = None
+) -> Iterator[bytes]:
+    """A document for each trace that is stored, once and in the order asked for. O(bytes).
+
+    Raises LimitError at once if their protobuf exceeds `bytes_max`, by default FETCH_BYTES_MAX.
+    """
+    requests, traces = _fetch_spans(reader, trace_ids, bytes_max or FETCH_BYTES_MAX)
+    texts = SpanTexts(requests)
+    rows = np.flatnonzero(_mark_originals(requests, traces, texts.span_ids))
+    rows = rows[np.argsort(traces[rows], kind="stable")]
+    groups = np.split(rows, np.flatnonzero(np.diff(traces[rows])) + 1) if rows.size else []
+    return map(texts.write_document, groups)
 
 
-def join_documents(documents: Iterable[bytes]) -> bytes:
-    """One document with the spans of several from `render_trace`."""
-    lists = (memoryview(document)[len(_OPENING) : -len(_CLOSING)] for document in documents)
-    return _OPENING + b",".join(lists) + _CLOSING
+def _fetch_spans(
+    reader: StoreReader, trace_ids: Sequence[bytes], bytes_max: int
+) -> tuple[list[bytes], Int64]:
+    """Requests of the traces' spans, and for each span the index of its trace."""
+    requests, traces, size = [], [np.zeros(0, np.int64)], 0
+    for piece in fetch_traces(reader, trace_ids, joined_bytes=_JOINED_BYTES):
+        requests.append(piece.data)
+        traces.append(piece.traces[piece.is_wanted])
+        if (size := size + len(piece.data)) > bytes_max:
+            means = [len(data) / own.size for data, own in zip(requests, traces[1:], strict=True)]
+            sizes = np.repeat(means, [own.size for own in traces[1:]])
+            largest = trace_ids[int(np.bincount(np.concatenate(traces), sizes).argmax())]
+            raise LimitError(
+                f"over {bytes_max >> 20} MiB of spans are too many for one answer;"
+                f" read the trace {largest.hex()} from the directory with `spanproof show`"
+            )
+    return requests, np.concatenate(traces)
 
 
-def _repeats_an_id(document: Fields) -> bool:
-    ids = [
-        span.get("spanId")
-        for resource in document["resourceSpans"]
-        for scope in resource.get("scopeSpans", ())
-        for span in scope.get("spans", ())
-    ]
-    return len(set(ids)) < len(ids)
+def _mark_originals(requests: list[bytes], traces: Int64, span_ids: Int64) -> Mask:
+    """False for each copy of an earlier span. Only spans that share their ids are decoded."""
+    order = np.lexsort((span_ids, traces))
+    repeats = np.flatnonzero((np.diff(span_ids[order]) == 0) & (np.diff(traces[order]) == 0))
+    is_original = np.ones(traces.size, np.bool_)
+    if not repeats.size:
+        return is_original
+    shares_id, cut, at = ~is_original, [], 0
+    shares_id[order[repeats]] = shares_id[order[repeats + 1]] = True
+    for request in requests:
+        outline = read_outline("traces", request, bounded=False)
+        cut.append(select_items(request, outline, shares_id[at : at + outline.count]))
+        at += outline.count
+    change = drop_copies(identify(decode_requests(cut)))
+    if change and change.kept is not None:
+        is_original[shares_id] = change.kept
+    return is_original

@@ -70,6 +70,7 @@ def fetch_traces(
     stop: int | None = None,
     newest_first: bool = False,
     also: Iterable[Record] | None = None,
+    joined_bytes: int = 0,
     bytes_max: int = _UNLIMITED,
     items_max: int = _UNLIMITED,
 ) -> Iterator[Piece]:
@@ -80,6 +81,8 @@ def fetch_traces(
     - `newest_first`: the opposite order, which gives no log records.
     - `also`: further records in the same order, of any signal. With it, every record that is
       read gives a piece, even one without a wanted item.
+    - `joined_bytes`: join records up to this size, which is faster if they are small.
+      Such a record has the position and the arrival of its last part.
 
     Raises LimitError instead of the piece that exceeds a limit; TraceError, OSError.
     O(bytes of the records that are read + their items * log(ids)).
@@ -102,8 +105,8 @@ def fetch_traces(
     if stop is not None and not newest_first:
         records = takewhile(lambda record: record.position < stop, records)
     n_bytes = n_items = 0
-    for record in records:
-        outline = read_outline(record.signal, record.data)
+    for record in _join(records, joined_bytes) if joined_bytes else records:
+        outline = read_outline(record.signal, record.data, bounded=False)
         piece = Piece(record, outline, _look_up(outline.trace_ids, ids, indices))
         n_wanted = int(np.count_nonzero(piece.is_wanted))
         n_items += n_wanted
@@ -114,6 +117,24 @@ def fetch_traces(
             raise LimitError(f"the traces have over {bytes_max >> 20} MiB")
         if n_wanted or also is not None:
             yield piece
+
+
+def _join(records: Iterable[Record], bytes_max: int) -> Iterator[Record]:
+    """Requests of one signal behind each other are one request."""
+    for _signal, of_signal in groupby(records, attrgetter("signal")):
+        batch: list[Record] = []
+        size = 0
+        for record in of_signal:
+            if batch and size + len(record.data) > bytes_max:
+                yield _merge(batch)
+                batch, size = [], 0
+            batch.append(record)
+            size += len(record.data)
+        yield _merge(batch)
+
+
+def _merge(records: list[Record]) -> Record:
+    return records[-1]._replace(data=b"".join([record.data for record in records]))
 
 
 def _look_up(trace_ids: np.ndarray, sorted_ids: np.ndarray, indices: Int64) -> Int64:
