@@ -13,6 +13,7 @@ START_A_PROCESS = (
     "/api/view/traces",
     "/api/import",
 )
+QUERIES = {"/api/clear": {"mode": "unhide"}, "/api/view/metric": {"name": "depth"}}
 
 
 @pytest.fixture(
@@ -59,11 +60,13 @@ def test_all_answers_with_data_keep_to_the_document(server, schema):
 def ask_for_data(server, schema, paths):
     trace_id = list_spans(*read_shop("crash"))[0][2].trace_id.hex()
     file = {"body": make_span("web", 2, 1).SerializeToString()}
+    no_file = {"body": {}, "media_type": "application/json"}
     for path in paths:
         case = get_operation(schema, path).Case(
             path_parameters={"trace_id": trace_id, "service": "web"},
-            query={"service": "web"} if path.endswith("/operations") else {},
+            query={"service": "web"} if path.endswith("/operations") else QUERIES.get(path, {}),
             **(file if path == "/api/import" else {}),
+            **(no_file if path == "/api/clear" else {}),
         )
         assert call_and_validate(server, case).status_code == 200, path
 
@@ -92,6 +95,8 @@ def try_drawn_requests(server, schema, paths, n_examples):
         for mode in schemathesis.GenerationMode if operation.definition.raw["parameters"] else ():
             if mode.is_negative and path in ("/api/services/{service}/operations", "/api/import"):
                 continue  # any text is a name
+            if path == "/api/clear" and not mode.is_negative:
+                continue  # the other tests need the data
 
             @settings(
                 max_examples=n_examples,
