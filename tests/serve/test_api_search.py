@@ -3,6 +3,7 @@
 import json
 import random
 from itertools import count
+from urllib.parse import parse_qs
 
 import pytest
 from tests.support.queries import (
@@ -229,7 +230,7 @@ def test_only_what_the_index_leaves_open_is_decoded(store, decoded, query, n_dec
     fields = {"kind": 3, "status": {"code": 2}, "attributes": user}
     store.send(make_span("rare", 1, 1, name="odd", lasts=10**9, **fields))
     store.send(*(make_span("web", n, 1) for n in range(2, 9)))
-    assert (find_numbers(store, [query.split("=", 1)]), len(decoded)) == ([1], n_decoded)
+    assert (find_numbers(store, parse_qs(query)), len(decoded)) == ([1], n_decoded)
 
 
 def test_an_attribute_named_error_counts_wherever_it_is(store, decoded):

@@ -13,8 +13,9 @@ from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
 from spanproof.page.services import describe_services
 from spanproof.serve.api.parameters import read_view_search
+from spanproof.serve.query import selection
+from spanproof.serve.query.spans import StoredSpans
 from spanproof.serve.routing import Site
-from spanproof.serve.views.search import batches as search_batches
 from spanproof.serve.views.search import route as search
 from spanproof.serve.views.search import traces as search_traces
 from spanproof.serve.views.services.route import Question
@@ -73,7 +74,7 @@ def text_attribute(key, value):
 
 
 def ask(store, query, clock=float):
-    route = search.SearchRoute(store.reader, Faults(), clock)
+    route = search.SearchRoute(StoredSpans(store.reader, store.index), Faults(), clock)
     answer = Site(route.list_routes()).answer(
         Request("GET", "/api/view/search", parse_qs(query, keep_blank_values=True))
     )
@@ -157,7 +158,7 @@ def test_any_steps_find_what_the_twin_finds(world, monkeypatch, query):
     assert keep_longest(whole["hits"]) == expected
     assert whole["n_matches"] == len(whole["hits"]) == len(expected) > 0
     assert whole["hits"] == sorted(whole["hits"], key=lambda hit: -hit["start_us"])
-    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
+    monkeypatch.setattr(selection, "WORK_MAX", 1)
     for seconds_a_batch in (1, 0.12):
         steps = take_steps(store, query, count(0, seconds_a_batch).__next__)
         assert keep_longest(hit for step in steps for hit in step["hits"]) == expected
@@ -174,7 +175,7 @@ def test_a_duration_or_status_alone_is_about_the_trace(world, monkeypatch, query
     failing = {span.trace for span in spans if span.failed}
     expected = keep_longest(s.as_hit() for s in roots if BY_TRACE[query](s, s.trace in failing))
     assert keep_longest(take_steps(store, query)[0]["hits"]) == expected
-    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
+    monkeypatch.setattr(selection, "WORK_MAX", 1)
     steps = take_steps(store, query, count().__next__)
     assert keep_longest(hit for step in steps for hit in step["hits"]) == expected
 
@@ -212,7 +213,7 @@ def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch)
         add(f"SELECT n FROM stock @ {peer}", "SELECT", 3, values)
     store.send(*(join(*spans) for spans in requests))
 
-    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
+    monkeypatch.setattr(selection, "WORK_MAX", 1)
     overview = summarize_period(Task(directory=store.directory), Question()).overview
     found = {}
     for row in describe_services(overview).operations:
@@ -245,19 +246,16 @@ def test_summaries_count_each_span_once_and_admit_a_limit(world, monkeypatch):
         }
     assert summarize(99) == [None]
     assert "at most 50" in summarize(*range(51))["error"]["message"]
-    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
+    monkeypatch.setattr(selection, "WORK_MAX", 1)
     monkeypatch.setattr(search_traces, "BYTES_MAX", 1)
     assert summarize(1)[0]["is_partial"]
-    assert "too large" in take_steps(store, "status=error&min_duration=1ns")[0]["notes"][0]
+    assert "too large" in take_steps(store, "operation=get&match=label")[0]["notes"][0]
 
 
-def test_limits_are_named(world, monkeypatch):
+def test_limits_are_named(world):
     store, _ = world
     nothing = {"hits": [], "n_matches": 0, "cursor": None, "progress": 1}
     assert take_steps(store, "finding=other") == [nothing | {"notes": ["unknown"]}]
-    monkeypatch.setattr(search_batches, "BATCH_BYTES", 1)
-    monkeypatch.setattr(search_batches, "TRACE_BATCHES_MAX", 1)
-    assert "roots" in take_steps(store)[0]["notes"][0]
 
 
 def test_unreadable_findings_stop_only_a_search_by_finding(world, monkeypatch):

@@ -17,6 +17,7 @@ from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
 from spanproof.serve.api.routes import QueryApi
+from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.routing import Site
 from spanproof.serve.web import Request
 
@@ -29,10 +30,11 @@ class Store:
     def __init__(self, directory, writer):
         self.directory, self._writer = directory, writer
         self.reader = StoreReader(directory)
+        self.index = SpanIndex(directory, self.reader)
         self.reopen(budget=600)
 
     def reopen(self, **options):
-        self.api = QueryApi(self.directory, self.reader, **options)
+        self.api = QueryApi(self.directory, self.reader, self.index, **options)
         self.site = Site(self.api.list_routes())
 
     def send(self, *requests, signal="traces"):

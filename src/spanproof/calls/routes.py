@@ -14,7 +14,7 @@ from spanproof.table.texts import MASK, Style, Texts, combine_texts
 from spanproof.vocabulary.otlp import SpanKind
 
 _PROXIES_MAX: Final = 3  # in a row
-_CATCH_ALL: Final = re.compile(r"/?(?:\*+|\{\*?\w*(?::path)\}|\{\*\w*\}|<path:\w+>)")
+CATCH_ALL: Final = re.compile(r"/?(?:\*+|\{\*?\w*(?::path)\}|\{\*\w*\}|<path:\w+>)")
 _GENERIC_NAME: Final = re.compile(r"(?:HTTPS? ?)?[A-Z]*(?: ?/?\*+)?|[a-z]+")  # "GET", "handler"
 
 
@@ -23,9 +23,9 @@ def find_own_routes(requests: Requests) -> Texts:
     route = requests.attributes.route
     rows = rows_where(route.present & (requests.local_parent >= 0) & ~requests.is_call)
     of_entry = route.take(requests.entry[rows])
-    rows = rows[~of_entry.present | of_entry.matches(_CATCH_ALL.fullmatch)]
+    rows = rows[~of_entry.present | of_entry.matches(CATCH_ALL.fullmatch)]
     # Middleware has the prefix at which it is mounted.
-    return _give_to_entries(requests, route, rows[~route.take(rows).matches(_CATCH_ALL.fullmatch)])
+    return _give_to_entries(requests, route, rows[~route.take(rows).matches(CATCH_ALL.fullmatch)])
 
 
 def find_routes(requests: Requests) -> Texts:

@@ -26,6 +26,7 @@ from spanproof.serve.monitoring import Monitor
 from spanproof.serve.protocol import Limits, Receiver
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.query.signals import SignalReader
+from spanproof.serve.query.spans import StoredSpans
 from spanproof.serve.replies import JSON
 from spanproof.serve.routing import Route, Site
 from spanproof.serve.site import StateRoutes, list_page_routes
@@ -36,6 +37,7 @@ from spanproof.serve.views.importing.route import ImportRoute
 from spanproof.serve.views.logs import LogsRoute
 from spanproof.serve.views.metrics.route import MetricRoutes
 from spanproof.serve.views.search import route as search
+from spanproof.serve.views.search.live import LiveRoute
 from spanproof.serve.views.search.traces import list_summary_routes
 from spanproof.serve.views.services import route as services
 from spanproof.serve.views.suggestions import SuggestionsRoute
@@ -127,12 +129,14 @@ class Server:
         task, faults = self._describe_comparisons(), StoredFaults(directory)
         plan, signals = judging.plan if judging else None, SignalReader(reader)
         state = StateRoutes(self.read_status, lambda: read_findings(directory), faults.describe)
+        stored = StoredSpans(reader, self._index)
         return [
-            *QueryApi(directory, reader).list_routes(),
+            *QueryApi(directory, reader, self._index).list_routes(),
             *state.list_routes(),
             *WhyRoute(task, workers).list_routes(),
             *services.ServicesRoute(task, workers, faults.list_locations).list_routes(),
-            *search.SearchRoute(reader, faults).list_routes(),
+            *search.SearchRoute(stored, faults).list_routes(),
+            *LiveRoute(stored, faults).list_routes(),
             *list_summary_routes(reader),
             *TraceRoute(reader, task, plan, faults.find_marks).list_routes(),
             *LogsRoute(signals).list_routes(),

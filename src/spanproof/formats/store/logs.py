@@ -6,7 +6,7 @@ import os
 import threading
 from array import array
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import BinaryIO
 
@@ -49,6 +49,14 @@ class Log:
             self._extend()
             low, high = (bisect_left(self._positions, bound) for bound in (start, stop))
             return self._read(self._offsets[low:high])
+
+    def read_positions(self, positions: Sequence[int]) -> Iterator[Record]:
+        """The records at these positions, which ascend."""
+        with self._lock:
+            self._extend()
+            held = self._positions
+            rows = ((bisect_left(held, one), one) for one in positions)
+            return self._read([self._offsets[k] for k, one in rows if one in held[k : k + 1]])
 
     def read_period(
         self, since: int, until: int, stop: int, keys: np.ndarray | None

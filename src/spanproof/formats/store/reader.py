@@ -96,17 +96,6 @@ class StoreReader:
                 question = methodcaller("read_period", since, until, end, keys)
                 yield from self._files.read(number, question)
 
-    def estimate_progress(self, since: int, until: int, position: int) -> float:
-        """The share of its spans that `newest_spans` has given when it is at this position."""
-        done = total = 0.0
-        for number in self._files.refresh().files:
-            summary, _size = self._files.summarize(number)
-            if max(since, summary.earliest_start) <= min(until, summary.latest_start):
-                share = (summary.end - position) / (summary.end - summary.first)
-                done += summary.spans * min(max(share, 0), 1)
-                total += summary.spans
-        return done / total if total else 1.0
-
     def logs_and_metrics(self, arrivals: Sequence[tuple[int, int]]) -> Iterator[Record]:
         """Their records that arrived in any of these ranges, ends included; oldest first."""
 

@@ -17,7 +17,7 @@ import struct
 import zlib
 from array import array
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple
@@ -146,6 +146,12 @@ class Segment:
             return iter(())
         table = self.read_table()
         chosen = (table["position"] >= start) & (table["position"] < stop)
+        return self.read_offsets(table["offset"][chosen].tolist())
+
+    def read_positions(self, positions: Sequence[int]) -> Iterator[Record]:
+        """The records at these positions, which ascend."""
+        table = self.read_table()
+        chosen = np.isin(table["position"], np.array(positions, table["position"].dtype))
         return self.read_offsets(table["offset"][chosen].tolist())
 
     def read_period(

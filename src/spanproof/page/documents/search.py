@@ -1,4 +1,4 @@
-"""One step of a search, and the result of importing a file."""
+"""One step of a search, the live list of requests, and the result of importing a file."""
 
 from __future__ import annotations
 
@@ -40,6 +40,18 @@ class Hits(Struct, frozen=True):
     n_matches: int
     cursor: str | None
     progress: float
+    notes: list[str]
+
+
+class NewRequests(Struct, frozen=True):
+    """Ask again with `cursor` as the parameter `after`. Each trace is shown by its root.
+
+    If too many are new, `hits` has the last to arrive, and `n_left_out` counts the others.
+    """
+
+    hits: list[Hit]
+    n_left_out: int
+    cursor: str
     notes: list[str]
 
 

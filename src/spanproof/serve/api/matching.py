@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64encode
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
@@ -17,10 +17,19 @@ from typing import Final
 import msgspec
 import numpy as np
 
-from spanproof.arrays import Integers, Mask
+from spanproof.arrays import Int64, Integers, Mask
 from spanproof.findings.printable import printable
-from spanproof.formats.otlp.outline import read_outline
-from spanproof.serve.api.summary import KINDS, UNKNOWN_SERVICE, number_services, read_kinds
+from spanproof.serve.query.comparing import UNKNOWN_SERVICE
+from spanproof.serve.query.language import KINDS, Term
+from spanproof.serve.query.selection import (
+    Condition,
+    Test,
+    by_operation,
+    by_text,
+    choose_all,
+    choose_none,
+)
+from spanproof.serve.query.spans import FileSpans
 from spanproof.table import Table, views
 from spanproof.table.values import python_value
 from spanproof.vocabulary.otlp import StatusCode, ValueType
@@ -44,6 +53,7 @@ class Query:
     duration_min: int = 0
     duration_max: int = TIME_END
     limit: int = 100
+    terms: Sequence[Term] = ()
 
 
 class Shown(str):
@@ -62,48 +72,67 @@ class Shown(str):
         spelled = printable(text, len(self) + 1)
         return self in (text, spelled) or (self.endswith("…") and spelled.startswith(self[:-1]))
 
-
-def list_required_bytes(
-    names: Iterable[str], attributes: Iterable[tuple[str, str | None]]
-) -> list[bytes]:
-    """What a request contains if one of its spans has these names and attributes."""
-    texts = list(names)
-    for key, value in attributes:
-        if key not in _FIELDS:
-            texts.append(key)
-            if value and _parse_number(value) is None and not _MAYBE_NOT_TEXT.fullmatch(value):
-                texts.append(value)
-    return [(text.prefix if isinstance(text, Shown) else text).encode() for text in texts if text]
+    def matches_exactly(self, text: str) -> bool:
+        """A text without an escape or an ellipsis matches only itself."""
+        return text == self if self.prefix == self else self.matches(text)
 
 
-def may_match(query: Query, data: bytes) -> bool:
-    """Whether a request is worth decoding: False only if none of its spans matches."""
-    names = [query.operation, "" if query.service == UNKNOWN_SERVICE else query.service]
-    if not all(text in data for text in list_required_bytes(names, query.attributes.items())):
-        return False
-    if (query.duration_min, query.duration_max) == (0, TIME_END):
-        return True
-    outline = read_outline("traces", data)
-    return bool(match_times(query, outline.starts, outline.ends).any())
-
-
-def match_spans(query: Query, table: Table) -> Mask:
-    """bool[spans]"""
-    times = (table.numbers("spans", f"{point}_time_unix_nano") for point in ("start", "end"))
-    found = match_times(query, *times)
+def list_conditions(query: Query) -> list[Condition]:
+    """Those of Jaeger's parameters, the cheapest first."""
+    conditions = []
     if query.service:
-        service, services = number_services(table)
-        found &= np.array([name == query.service for name in services], np.bool_)[service]
+        is_wanted = by_text("service", lambda name: (name or UNKNOWN_SERVICE) == query.service)
+        conditions.append(Condition(is_wanted))
     if query.operation:
-        found &= match_text(table, "spans", "name", query.operation)
-    for key, value in query.attributes.items():
-        if found.any():
-            found &= match_tag(table, key, value)
-    return found
+        conditions.append(Condition(by_text("name", query.operation.__eq__)))
+    tags = [make_tag_condition(key, value) for key, value in query.attributes.items()]
+    return [*conditions, *tags, *list_time_conditions(query)]
+
+
+def list_time_conditions(query: Query) -> list[Condition]:
+    """None if the query limits neither start nor duration."""
+    if (query.since, query.until, query.duration_min, query.duration_max) == (0, TIME_END) * 2:
+        return []
+    return [Condition(lambda file, at: match_times(query, file.start[at], file.end[at]))]
+
+
+def make_tag_condition(key: str, value: str | None) -> Condition:
+    """As `match_tag`. A key that stands for a field may be that of an attribute too."""
+    texts = [] if key in _FIELDS else [key]
+    is_text = value and _parse_number(value) is None and not _MAYBE_NOT_TEXT.fullmatch(value)
+    texts += [value] if value and is_text and texts else []
+    required = [(text.prefix if isinstance(text, Shown) else text).encode() for text in texts]
+    test = Test(
+        _may_have_error_key if key == "error" else choose_all,
+        lambda data: all(text in data for text in required),
+        lambda table: match_tag(table, key, value),
+    )
+    if key not in _INDEXED_FIELDS:
+        return Condition(choose_none, test)
+    return Condition(by_operation(lambda file: _match_field(file.operations, key, value)), test)
+
+
+def _may_have_error_key(file: FileSpans, places: Int64) -> Mask:
+    keys = file.columns.read_error_keys()
+    return np.isin(places, keys) if keys.size else choose_none(file, places)
+
+
+def _match_field(operations: np.ndarray, key: str, value: str | None) -> Mask:
+    """For one of `_INDEXED_FIELDS`."""
+    if value is None:
+        return ~_match_field(operations, key, _UNSET.get(key, ""))
+    if key == "span.kind":
+        return np.asarray(operations["kind"] == KINDS.get(value, -1))
+    if key == "otel.status_code":
+        return np.asarray(
+            operations["status"] == int(StatusCode.__members__.get(value.upper(), -1))
+        )
+    failed = operations["status"] == StatusCode.ERROR
+    return np.asarray((failed & (value == "true")) | (~failed & (value == "false")))
 
 
 def match_tag(table: Table, key: str, value: str | None) -> Mask:
-    """The spans with this attribute, or with the field that it stands for. None is any value."""
+    """The spans with this attribute, or with a field of `_FIELDS`. None is any value."""
     found = _match_attribute(table, key, value)
     if key not in _FIELDS:
         return found
@@ -111,7 +140,7 @@ def match_tag(table: Table, key: str, value: str | None) -> Mask:
         return found | _FIELDS[key](table, value)
     if key == "event":
         return found | _find_spans(table, "events", np.ones(table.events.num_rows, np.bool_))
-    return found | ~_FIELDS[key](table, _UNSET.get(key, ""))
+    return found | ~_FIELDS[key](table, "")
 
 
 def match_times(query: Query, starts: Integers, ends: Integers) -> Mask:
@@ -199,30 +228,14 @@ def _find_spans(table: Table, batch: str, chosen: Mask) -> Mask:
     return spans
 
 
-def _match_status(table: Table, name: str) -> Mask:
-    code = StatusCode.__members__.get(name.upper())
-    return np.asarray((table.numbers("spans", "status_code") == code) & (code is not None))
-
-
-def _match_error(table: Table, value: str) -> Mask:
-    failed = _match_status(table, "error")
-    return (failed & (value == "true")) | (~failed & (value == "false"))
-
-
-def _match_kind(table: Table, name: str) -> Mask:
-    return np.asarray(read_kinds(table) == KINDS.get(name, -1))
-
-
 def _match_scope(table: Table, column: str, text: str) -> Mask:
     return match_text(table, "scopes", column, text)[table.numbers("spans", "scope")]
 
 
+_INDEXED_FIELDS: Final = ("error", "otel.status_code", "span.kind")
 _UNSET: Final = {"error": "false", "otel.status_code": "unset"}
 _FIELDS: Final[dict[str, Callable[[Table, str], Mask]]] = {
-    "error": _match_error,
-    "otel.status_code": _match_status,
     "otel.status_description": lambda t, text: match_text(t, "spans", "status_message", text),
-    "span.kind": _match_kind,
     "w3c.tracestate": lambda t, text: match_text(t, "spans", "trace_state", text),
     "otel.scope.name": lambda t, text: _match_scope(t, "name", text),
     "otel.scope.version": lambda t, text: _match_scope(t, "version", text),

@@ -20,7 +20,7 @@ from spanproof.findings.printable import printable
 from spanproof.formats.timestamps import go_duration_ns, rfc3339_ns
 from spanproof.serve.api.matching import TIME_END, Query, Shown
 from spanproof.serve.api.summary import KINDS
-from spanproof.serve.query.language import parse_duration
+from spanproof.serve.query.language import parse_duration, parse_query
 from spanproof.serve.why.task import FORMATS, WINDOW_MINUTES, Periods
 from spanproof.table.schema import snake_case
 
@@ -44,7 +44,7 @@ Parameters = Mapping[str, list[str]]
 
 
 class Search(NamedTuple):
-    """A search of the page. `times` has only the conditions on a span's start and duration."""
+    """A search of the page. `times` has only `q` and the limits of start and duration."""
 
     times: Query
     service: Shown
@@ -66,7 +66,7 @@ class Search(NamedTuple):
     @property
     def shows_roots(self) -> bool:
         """Whether it asks about whole traces. A search for errors alone shows the failed spans."""
-        if self.service or self.operation or self.attributes:
+        if self.service or self.operation or self.attributes or self.times.terms:
             return False
         return self.status != "error" or self.limits_duration
 
@@ -98,6 +98,7 @@ def read_v3_search(given: Parameters) -> Query:
             duration_min=_read(given, "query.durationMin", _parse_duration, 0),
             duration_max=_read(given, "query.durationMax", _parse_duration, 0) or TIME_END,
             limit=depth or _read(given, "query.numTraces", _parse_count, 0) or LIMIT_DEFAULT,
+            terms=parse_query(read_text(given, "q")),
         )
     )
 
@@ -126,6 +127,7 @@ def read_older_search(given: Parameters) -> Query:
             duration_min=_read(given, "minDuration", _parse_duration, 0),
             duration_max=_read(given, "maxDuration", _parse_duration, 0) or TIME_END,
             limit=_read(given, "limit", _parse_count, 0) or LIMIT_DEFAULT,
+            terms=parse_query(read_text(given, "q")),
         )
     )
 
@@ -162,6 +164,7 @@ def read_view_search(given: Parameters) -> Search:
         until=until,
         duration_min=_read(given, "min_duration", parse_duration, 0),
         duration_max=_read(given, "max_duration", parse_duration, TIME_END),
+        terms=parse_query(read_text(given, "q")),
     )
     return Search(
         _check(times),

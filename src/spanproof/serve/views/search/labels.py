@@ -22,7 +22,6 @@ from spanproof.findings.printable import printable
 from spanproof.recording import Recording
 from spanproof.serve.api.matching import Shown
 from spanproof.table.texts import combine_texts
-from spanproof.vocabulary.otlp import SpanKind
 
 _LETTER: Final = r'[^/ :?&=,"()]'  # as in calls/rare_words.py
 _PLACEHOLDER: Final = re.compile(
@@ -72,21 +71,6 @@ def find_first_word(operation: str) -> str:
     return re.split(r"[^\w.-]", operation, maxsplit=1)[0]
 
 
-def find_candidates(operation: str, calls: CallAttributes) -> Mask:
-    """False only for spans that cannot have this label."""
-    word = find_first_word(operation)
-    found = calls.name.matches(lambda name: word in name or not name.strip())
-    for texts in (calls.statement, calls.method, calls.rpc_service, calls.rpc_method):
-        found |= texts.matches(lambda text: word in text)
-    return found
-
-
-def find_callers(calls: CallAttributes) -> Mask:
-    """The spans whose label may depend on their parent or child."""
-    is_http = calls.method.present | calls.name.matches(is_bare_method)
-    return np.asarray(is_http & (calls.table.numbers("spans", "kind") != SpanKind.SERVER))
-
-
 def match_labels(operation: str, recording: Recording, rows: Integers) -> Mask:
     """For these rows of the recording. O(spans + bytes of their distinct calls)."""
     pattern, labels = Pattern(operation), recording.labels
@@ -118,12 +102,10 @@ def _list_labels(call: Call, label: str, callee: str) -> Iterator[str]:
             yield f"{alone} @ {call.peer}"
 
 
-def match_targets(operation: Shown, calls: CallAttributes, rows: Integers) -> Mask:
-    """For these spans: whether it is their bare verb with the path or statement as recorded."""
+def match_targets(operation: Shown, calls: CallAttributes) -> Mask:
+    """By span: whether it is its bare verb with the path or statement as recorded."""
     target = calls.statement.otherwise(calls.route).otherwise(calls.path).otherwise(calls.url)
-    return combine_texts(_add_target, calls.name.take(rows), target.take(rows)).matches(
-        operation.matches
-    )
+    return combine_texts(_add_target, calls.name, target).matches(operation.matches)
 
 
 def _add_target(name: str, target: str) -> str:
@@ -133,10 +115,3 @@ def _add_target(name: str, target: str) -> str:
         return name
     words = target.split()
     return " ".join(words if target.upper().split()[:1] == [name.upper()] else [name, *words])
-
-
-def find_incomplete(calls: CallAttributes) -> Mask:
-    """The spans whose label may depend on other spans: callers, and servers without a route."""
-    return np.asarray(
-        find_callers(calls) | (calls.name.matches(is_bare_method) & ~calls.route.present)
-    )

@@ -6,51 +6,29 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.formats.otlp.outline import select_items
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.search import TraceSummary
 from spanproof.recording import Recording
 from spanproof.serve.api.parameters import SUMMARIES_MAX, read_trace_ids
-from spanproof.serve.api.schemas import (
-    TRACE_ID,
-    list_of,
-)
-from spanproof.serve.query.traces import decode_requests
-from spanproof.serve.routing import (
-    Answer,
-    Parameter,
-    Route,
-    describe_errors,
-)
-from spanproof.serve.views.search.batches import (
-    UNKNOWN,
-    find_ids,
-    measure_spans,
-    read_ids,
-    read_traces,
-)
+from spanproof.serve.api.schemas import TRACE_ID, list_of
+from spanproof.serve.query.spans import UNKNOWN, measure_spans
+from spanproof.serve.query.traces import decode_requests, fetch_traces
+from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.web import json_response
+from spanproof.table import views
 
 BYTES_MAX: Final = 64 << 20
 
 
-class TraceFetcher:
-    """`is_partial` becomes true once a limit has left spans unread."""
-
-    def __init__(self, reader: StoreReader) -> None:
-        self._reader, self.is_partial = reader, False
-
-    def fetch(self, trace_ids: np.ndarray) -> Recording:
-        """Their spans without copies. Raises TraceError, OSError."""
-        requests, is_whole = [], True
-        for data, outline, is_last in read_traces(self._reader, trace_ids):
-            keep = find_ids(outline.trace_ids, trace_ids) & ~outline.invalid
-            requests.append(data if keep.all() else select_items(data, outline, keep))
-            is_whole = is_last
-            if sum(map(len, requests)) > BYTES_MAX:
-                break
-        self.is_partial |= not is_whole
-        return Recording(decode_requests(requests), names=False)
+def read_recording(reader: StoreReader, trace_ids: np.ndarray) -> tuple[Recording, bool]:
+    """The traces' spans without copies, and whether those are all. Raises TraceError, OSError."""
+    requests, size = [], 0
+    for piece in fetch_traces(reader, trace_ids):
+        if size > BYTES_MAX:
+            return Recording(decode_requests(requests), names=False), False
+        requests.append(piece.data)
+        size += len(piece.data)
+    return Recording(decode_requests(requests), names=False), True
 
 
 def list_summary_routes(reader: StoreReader) -> list[Route]:
@@ -67,10 +45,10 @@ def list_summary_routes(reader: StoreReader) -> list[Route]:
 
 
 def _summarize(reader: StoreReader, trace_ids: list[bytes]) -> list[TraceSummary | None]:
-    fetcher, wanted = TraceFetcher(reader), np.array(trace_ids, "S16")
-    recording = fetcher.fetch(wanted)
+    wanted = np.array(trace_ids, "S16")
+    recording, is_whole = read_recording(reader, wanted)
     table = recording.spans
-    ids = read_ids(table, "trace_id").view("S16")
+    ids = views.id_bytes(table.spans["trace_id"]).reshape(-1).view("S16")
     starts, durations = measure_spans(
         table.numbers("spans", "start_time_unix_nano"), table.numbers("spans", "end_time_unix_nano")
     )
@@ -83,7 +61,7 @@ def _summarize(reader: StoreReader, trace_ids: list[bytes]) -> list[TraceSummary
             n_services=np.unique(recording.identity.service[rows]).size,
             n_errors=int(recording.call_attributes.failed[rows].sum()),
             duration_ns=int(ends[timed].max() - starts[timed].min()) if timed.size else None,
-            is_partial=fetcher.is_partial,
+            is_partial=not is_whole,
         )
 
     traces = (np.flatnonzero(ids == one) for one in wanted)

@@ -1,0 +1,120 @@
+"""Spans that have the same label, so that only the trace of one of them needs decoding.
+
+A call's label depends on its operation, on its parent's and on its children's. If a server lacks
+its route, that may come from any span of the trace but a call to a database or the like.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int64, Integers, Mask
+from spanproof.recording import Recording
+from spanproof.serve.query.columns import SpanColumns
+from spanproof.serve.query.spans import UNKNOWN, FileSpans, KeySet, StoredSpans, hash_traces
+from spanproof.serve.views.search.traces import read_recording
+from spanproof.table.hashes import hash_columns, hash_texts, id_words, match_keys
+from spanproof.vocabulary.otlp import SpanKind
+
+MATCH: Final = np.dtype(
+    [
+        ("trace_id", "V16"),
+        *((name, np.int64) for name in ("span_id", "parent_id", "start_ns", "duration_ns", "file")),
+        ("operation", np.int32),  # in that file
+        *((flag, np.bool_) for flag in ("needs_trace", "failed", "is_root", "is_pending")),
+    ]
+)
+"""A span. A pending one has the id of the span that it stands for."""
+_TRACES_AT_ONCE: Final = 250
+_CHILD, _PARENT, _SAME_TRACE = range(3)
+
+
+def list_matches(file: FileSpans, places: Int64) -> np.ndarray:
+    """A MATCH for each."""
+    matches = np.zeros(places.size, MATCH)
+    if places.size:
+        matches["start_ns"], matches["duration_ns"], is_pending = file.measure(places)
+        matches["trace_id"], matches["is_pending"] = file.trace_ids[file.trace[places]], is_pending
+        matches["parent_id"] = parent_ids = file.read_parent_ids(places)
+        matches["span_id"] = np.where(is_pending, parent_ids, file.span_id[places])
+        matches["file"], matches["operation"] = file.columns.source.number, file.operation[places]
+        matches["is_root"] = parent_ids == 0
+        for flag in ("needs_trace", "failed"):
+            matches[flag] = file.read_field(flag, places)
+    return matches
+
+
+def classify_spans(
+    stored: StoredSpans, files: Mapping[int, SpanColumns], spans: np.ndarray
+) -> Int64:
+    """For each MATCH, a hash of all operations on which its label depends."""
+    classes, may_serve = np.zeros(spans.size, np.int64), np.zeros(spans.size, np.bool_)
+    for number in np.unique(spans["file"]).tolist():
+        rows, file = np.flatnonzero(spans["file"] == number), FileSpans(files[number])
+        own = spans["operation"][rows]
+        classes[rows] = _hash_operations(file, own) ^ (spans["duration_ns"][rows] == UNKNOWN)
+        may_serve[rows] = file.operations["kind"][own] != SpanKind.CLIENT
+    if (at := np.flatnonzero(spans["needs_trace"])).size:
+        classes[at] += _hash_relatives(stored, spans[at], may_serve[at])
+    return classes
+
+
+def read_examples(
+    stored: StoredSpans, spans: np.ndarray
+) -> Iterator[tuple[Recording, Int64, Int64, bool]]:
+    """Whole traces, some rows of `spans`, their rows there, and whether all could be read."""
+    for first in range(0, spans.size, _TRACES_AT_ONCE):
+        own = spans[first : first + _TRACES_AT_ONCE]
+        recording, is_whole = read_recording(stored.reader, own["trace_id"])
+        table = recording.spans
+        traces, ids = (id_words(table, "spans", name) for name in ("trace_id", "span_id"))
+        wanted = hash_columns(hash_traces(own["trace_id"]), own["span_id"])
+        at, rows = match_keys(wanted, hash_columns(hash_columns(*traces.T), ids[:, 0]))
+        yield recording, first + at, rows, is_whole
+
+
+def _hash_relatives(stored: StoredSpans, spans: np.ndarray, may_serve: Mask) -> Int64:
+    traces, parts = stored.read_traces(spans["trace_id"])
+    wanted = KeySet(_make_keys(traces.number, spans["span_id"], spans["parent_id"]))
+    keys, values, identities = ([np.zeros(0, np.int64)] for _ in range(3))
+    is_open = np.zeros(len(wanted), np.bool_)  # other spans of the trace may matter
+    for file, places, trace in parts:
+        ids, is_untimed = file.span_id[places], file.measure(places)[1] == UNKNOWN
+        needs_trace = file.read_field("needs_trace", places)
+        key = wanted.find(_make_keys(trace, file.read_parent_ids(places), ids)).reshape(3, -1)
+        key[_SAME_TRACE, (file.read_field("kind", places) == SpanKind.CLIENT) & ~needs_trace] = -1
+        for relation, opens in ((_CHILD, needs_trace), (_SAME_TRACE, is_untimed)):
+            is_open[key[relation, opens & (key[relation] >= 0)]] = True
+        relations, row = np.nonzero(key >= 0)
+        key = key[relations, row]
+        value = _hash_operations(file, file.operation[places[row]]) ^ is_untimed[row]
+        identity = hash_columns(key, value, ids[row] * (relations == _CHILD))  # children count
+        kept = np.unique(identity, return_index=True)[1]
+        for column, own in ((keys, key), (values, value), (identities, identity)):
+            column.append(own[kept])
+    kept = np.unique(np.concatenate(identities), return_index=True)[1]
+    sums = np.zeros(len(wanted), np.int64)
+    np.add.at(sums, np.concatenate(keys)[kept], hash_columns(np.concatenate(values)[kept]))
+    asked = wanted.number.reshape(3, -1)
+    hashes = sums[asked]
+    hashes[_SAME_TRACE] *= may_serve | is_open[asked].any(axis=0)
+    return hash_columns(*hashes)
+
+
+def _make_keys(trace: Int64, of_child: Int64, of_parent: Int64) -> Int64:
+    """For each relation in turn: equal for a span and those relatives."""
+    relations = np.repeat([_CHILD, _PARENT, _SAME_TRACE], trace.size)
+    ids = np.concatenate([of_child, of_parent, np.zeros_like(of_child)])
+    return hash_columns(np.tile(trace, 3) * 3 + relations, ids)
+
+
+def _hash_operations(file: FileSpans, operations: Integers) -> Int64:
+    """Equal in all files."""
+    used, number = np.unique(operations, return_inverse=True)
+    own, fields = file.operations[used], ("service", "name", "label", "peer")
+    texts = ([file.read_texts(field)[k] for k in own[field].tolist()] for field in fields)
+    rows = zip(*texts, own["kind"].tolist(), own["is_pending"].tolist(), strict=True)
+    return hash_texts(map(repr, rows))[number]

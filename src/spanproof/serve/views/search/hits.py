@@ -1,0 +1,96 @@
+"""The span that stands for a trace, as a row of an array and as the page gets it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, Protocol
+
+import numpy as np
+
+from spanproof.arrays import Int64
+from spanproof.calls.labels import label_alone
+from spanproof.errors import UsageError
+from spanproof.findings.printable import printable
+from spanproof.page.documents.search import Hit
+from spanproof.serve.query.columns import SpanColumns
+from spanproof.serve.query.spans import UNKNOWN, StoredSpans
+from spanproof.serve.views.search.examples import classify_spans, read_examples
+
+NO_SERVICE: Final = "(no service)"
+NO_NAME: Final = "(no name)"
+
+
+class Faults(Protocol):
+    """Which traces have cases of which findings. Trace ids are in hex. Raises UsageError."""
+
+    def find_faults(self, trace_ids: Sequence[str], /) -> dict[str, list[str]]:
+        """The ids of the findings, by trace."""
+
+    def list_traces(
+        self, finding_id: str, since_ns: int, until_ns: int, /
+    ) -> tuple[list[str], str | None]:
+        """The traces of a finding, and a note if some are missing."""
+
+
+def describe_hits(
+    stored: StoredSpans,
+    files: Mapping[int, SpanColumns],
+    matches: np.ndarray,
+    faults: Faults,
+    notes: list[str],
+) -> list[Hit]:
+    """A hit for each MATCH. Adds to the notes."""
+    trace_ids = [one.hex() for one in matches["trace_id"].tolist()]
+    try:
+        findings = faults.find_faults(trace_ids)
+    except UsageError as error:
+        findings = {}
+        notes.append(f"findings are not marked: {printable(error.message)}")
+    services, labels = (_read_texts(files, matches, field) for field in ("service", "label"))
+    _complete_labels(stored, files, matches, labels)
+    shown = {text: printable(text) for text in {*services, *labels}}
+    span_ids = np.ascontiguousarray(matches["span_id"]).view("V8").tolist()
+    others = matches[["start_ns", "duration_ns", "failed"]].tolist()
+    rows = zip(trace_ids, span_ids, services, labels, others, strict=True)
+    return [
+        Hit(
+            trace_id=trace,
+            span_id=span.hex(),
+            service=shown[service] or NO_SERVICE,
+            name=shown[label] or NO_NAME,
+            start_us=None if start == UNKNOWN else start // 1000,
+            duration_ns=None if duration == UNKNOWN else duration,
+            failed=failed,
+            findings=findings.get(trace, []),
+        )
+        for trace, span, service, label, (start, duration, failed) in rows
+    ]
+
+
+def _read_texts(files: Mapping[int, SpanColumns], matches: np.ndarray, field: str) -> np.ndarray:
+    texts = np.zeros(matches.size, object)
+    for columns, rows in _group_by_file(files, matches):
+        own = columns.read_texts(field)
+        texts[rows] = [own[k] for k in columns.operations[field][matches["operation"][rows]]]
+    return texts
+
+
+def _complete_labels(
+    stored: StoredSpans, files: Mapping[int, SpanColumns], matches: np.ndarray, labels: np.ndarray
+) -> None:
+    """Label those matches again that need their whole trace for it."""
+    if not (at := np.flatnonzero(matches["needs_trace"])).size:
+        return
+    classes = classify_spans(stored, files, matches[at])
+    _classes, firsts, number = np.unique(classes, return_index=True, return_inverse=True)
+    by_class = labels[at[firsts]]
+    for recording, own, rows, _is_whole in read_examples(stored, matches[at[firsts]]):
+        by_class[own] = label_alone(recording.requests, rows, keep_names=True)
+    labels[at] = by_class[number]
+
+
+def _group_by_file(
+    files: Mapping[int, SpanColumns], matches: np.ndarray
+) -> Iterator[tuple[SpanColumns, Int64]]:
+    for number in np.unique(matches["file"]).tolist():
+        yield files[number], np.flatnonzero(matches["file"] == number)
