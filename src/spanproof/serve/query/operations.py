@@ -16,6 +16,7 @@ from spanproof.calls.attributes import CallAttributes, name_callees
 from spanproof.calls.label_words import is_bare_method
 from spanproof.calls.labels import label_alone
 from spanproof.calls.requests import Requests
+from spanproof.calls.routes import CATCH_ALL
 from spanproof.formats.otlp import wire
 from spanproof.formats.otlp.protobuf_reader import collect
 from spanproof.kernels import span_index as k
@@ -141,9 +142,8 @@ def find_incomplete(calls: CallAttributes) -> np.ndarray:
     """The spans whose label may depend on other spans: callers, and servers without a route."""
     is_bare = calls.name.matches(is_bare_method)
     is_server = calls.table.numbers("spans", "kind") == SpanKind.SERVER
-    return np.asarray(
-        ((calls.method.present | is_bare) & ~is_server) | (is_bare & ~calls.route.present)
-    )
+    has_route = calls.route.present & ~calls.route.matches(CATCH_ALL.fullmatch)
+    return np.asarray(((calls.method.present | is_bare) & ~is_server) | (is_bare & ~has_route))
 
 
 def _cut_spans(data: Bytes) -> tuple[np.ndarray, Int32, Bytes, np.ndarray]:
