@@ -1,10 +1,10 @@
-"""Requests of spans as OTLP/JSON, straight from their protobuf: a line for each part.
+"""Requests of spans as OTLP/JSON, straight from their protobuf and in any order of their parts.
 
 A part is a span, or a ResourceSpans or ScopeSpans without its list. What is rare is left to the
 caller, as a hole in the text: a message with a double or bytes, with a field that must replace or
 be merged with an earlier one, or with a list that other fields interrupt.
 
-Source: protobuf.dev, "Encoding"; ProtoJSON. Oracle: `formats.otlp.json_objects.read_objects`.
+Oracle: `formats.otlp.json_objects.read_objects`, which names the sources.
 """
 
 from numpy import uint64
@@ -14,7 +14,10 @@ from spanproof.kernels._steps import byte
 
 # A row of parts: its level (0 to 2), where its content begins and ends, and a span's id.
 LEVEL, BEGIN, END, ID_HIGH, ID_LOW, PART_WIDTH = 0, 1, 2, 3, 4, 5
-HOLE_WIDTH = 3  # its kind of message, BEGIN and END
+# Instead of an id, the others have where the first unbroken stretch of their list begins and ends.
+_LIST_BEGIN, _LIST_END = ID_HIGH, ID_LOW
+# A row of holes: its kind of message, BEGIN, END, and its place in the text.
+KIND, PLACE, HOLE_WIDTH = 0, 3, 4
 # A row of rules, for each kind of message and each tag below TAGS.
 TYPE, CHILD, FLAGS, NAME_AT, NAME_END, RULE_WIDTH, TAGS = 0, 1, 2, 3, 4, 5, 256
 UNKNOWN, MESSAGE, STRING, HEX, UINT32, ENUM, FIXED32, FIXED64, INT64, BOOL, OTHER = range(11)
@@ -25,7 +28,7 @@ STACK = 7 * 128
 _RESOURCE_SPANS, _SPAN_ID, _WORD = 0x0A, 0x12, 0xFFFFFFFF
 _FIELD_BYTES_MAX = 64  # of a field's text without its content, with the brackets before it
 _QUOTE, _COMMA, _BACKSLASH, _MINUS, _ZERO = b'",\\-0'
-_OPEN, _CLOSE, _OPEN_LIST, _CLOSE_LIST, _NEWLINE = b"{}[]\n"
+_OPEN, _CLOSE, _CLOSE_LIST, _NEWLINE = b"{}]\n"
 _TRUE, _FALSE = (int.from_bytes(word, "little") for word in (b"true", b"false"))
 _ESCAPE = int.from_bytes(b"\\u00", "little")
 
@@ -84,27 +87,31 @@ def list_parts(data, parts):
     parts  int64[n * PART_WIDTH]  written  the first n of them
     Returns how many there are. O(fields of the parts), no allocation.
     """
-    pos, level, n, resource_end, scope_end = 0, 0, 0, 0, 0
+    pos, n, resource_end, scope_end, resource, scope = 0, 0, 0, 0, 0, 0
     while pos < data.size:
         level = 2 if pos < scope_end else 1 if pos < resource_end else 0
         end = scope_end if level == 2 else resource_end if level == 1 else data.size
         tag, content, after = next_field(data, pos, end)
-        pos = after
+        before, pos = pos, after
         if tag != (_RESOURCE_SPANS if level == 0 else TAG_WITHIN):
             continue
-        high, low, at = 0, 0, content
+        high, low, at, row = 0, 0, content, n * PART_WIDTH
         if level == 0:
-            pos, resource_end = content, after
+            pos, resource_end, resource = content, after, row
         elif level == 1:
-            pos, scope_end = content, after
+            pos, scope_end, scope = content, after, row
         while level == 2 and at < after:
             tag, begin, at = next_field(data, at, after)
             if tag == _SPAN_ID:
                 high, low = read_word(data, begin, at), read_word(data, begin + 4, at)
-        if (n + 1) * PART_WIDTH <= parts.size:
-            row = n * PART_WIDTH
+        if row + PART_WIDTH <= parts.size:
             parts[row + LEVEL], parts[row + BEGIN], parts[row + END] = level, content, after
             parts[row + ID_HIGH], parts[row + ID_LOW] = high, low
+            owner = scope if level == 2 else resource
+            if level > 0 and parts[owner + _LIST_END] == 0:
+                parts[owner + _LIST_BEGIN] = parts[owner + _LIST_END] = before
+            if level > 0 and parts[owner + _LIST_END] == before:
+                parts[owner + _LIST_END] = after
         n += 1
     return n
 
@@ -122,6 +129,14 @@ def put_word(text, at, characters):
         at = put(text, at, characters & 0xFF)
         characters >>= 8
     return at
+
+
+@inline
+def put_name(text, at, rules, rule, names):
+    begin, size = int(rules[rule + NAME_AT]), int(rules[rule + NAME_END] - rules[rule + NAME_AT])
+    for k in range(size):
+        text[uint64(at + k)] = names[uint64(begin + k)]
+    return at + size
 
 
 @inline
@@ -155,6 +170,12 @@ def put_number(text, at, high, low):
 
 @inline
 def put_string(text, at, data, pos, end):
+    needs_escape = False
+    for k in range(end - pos):  # without a branch, so that it takes many bytes at a time
+        text[uint64(at + k)] = plain = data[uint64(pos + k)]
+        needs_escape |= (plain < 0x20) | (plain == _QUOTE) | (plain == _BACKSLASH)
+    if not needs_escape:
+        return at + end - pos
     for k in range(pos, end):
         character = byte(data, k)
         if character >= 0x20 and character != _QUOTE and character != _BACKSLASH:
@@ -201,22 +222,26 @@ def read_scalar(data, pos, end, kind):
 
 
 @kernel(i8(ro(u1), ro(i8), ro(i4), ro(i4), ro(u1), out(u1), out(i8), out(i8), out(i8)))
-def write_parts(data, parts, kinds, rules, names, text, holes, stack, status):
-    """Write a line of JSON for each part. A zero byte stands for the message of each hole.
+def write_parts(data, parts, kinds, rules, names, text, ends, holes, stack):
+    """Write the JSON of these parts behind each other, but for the last one.
+
+    A ResourceSpans or ScopeSpans ends with its list open. A span closes the lists that the next
+    part is outside of, and ends with a comma. A hole is a whole message, or such an open one.
 
     data    uint8[b]               read     a request that `outline` accepts
-    parts   int64[n * PART_WIDTH]  read     from `list_parts`
+    parts   int64[n * PART_WIDTH]  read     rows of `list_parts`
     kinds   int32[3]               read     the kind of message at each level
     rules   int32[r]               read     RULE_WIDTH numbers for each kind of message and tag
-    names   uint8[m]               read     `"name":` of each field, of at most 32 bytes
-    text    uint8[t]               written  the lines
+    names   uint8[m]               read     `"name":` or `"name":[` of each field
+    text    uint8[t]               written  the JSON
+    ends    int64[n - 1]           written  where the text of each part ends
     holes   int64[h * HOLE_WIDTH]  written  in the order of the text
     stack   int64[STACK]           written  scratch
-    status  int64[1]               written  the number of holes
-    Returns the text's length, or −1 if `text` or `holes` is too short. O(bytes), no allocation.
+    Returns the number of holes, or −1 if `text` or `holes` is too short. O(bytes), no allocation.
     """
     at, n_holes = 0, 0
-    for row in range(0, parts.size - PART_WIDTH + 1, PART_WIDTH):
+    for part in range(min(ends.size, parts.size // PART_WIDTH - 1)):
+        row = part * PART_WIDTH
         level, begin, end = int(parts[row + LEVEL]), int(parts[row + BEGIN]), int(parts[row + END])
         kind, pos, top = int(kinds[level]), begin, 0
         # Of the current message: the fields so far, the list that is open, what to rewind to.
@@ -228,6 +253,8 @@ def write_parts(data, parts, kinds, rules, names, text, holes, stack, status):
             is_hole = False
             if at + _FIELD_BYTES_MAX > text.size:
                 return -1
+            if top == 0 and level < 2 and pos == parts[row + _LIST_BEGIN]:
+                pos = int(parts[row + _LIST_END])
             if pos < end:
                 tag, content, pos = next_field(data, pos, end)
                 if tag >= TAGS or (top == 0 and level < 2 and tag == TAG_WITHIN):
@@ -250,10 +277,8 @@ def write_parts(data, parts, kinds, rules, names, text, holes, stack, status):
                     if at > opened + 1:
                         at = put(text, at, _COMMA)
                     if tag != listing:
-                        for k in range(rules[rule + NAME_AT], rules[rule + NAME_END]):
-                            at = put(text, at, byte(names, k))
+                        at = put_name(text, at, rules, rule, names)
                         listing = tag if flags & REPEATED else 0
-                        at = put(text, at, _OPEN_LIST) if listing else at
                     if sort != MESSAGE:
                         at = put_scalar(text, at, sort, data, content, pos, high, low)
                         continue
@@ -268,8 +293,11 @@ def write_parts(data, parts, kinds, rules, names, text, holes, stack, status):
                 hole, n_holes = holes_before * HOLE_WIDTH, holes_before + 1
                 if hole + HOLE_WIDTH > holes.size:
                     return -1
-                holes[hole], holes[hole + BEGIN], holes[hole + END] = kind, begin, end
-                at = put(text, opened, 0)
+                holes[hole + KIND], holes[hole + BEGIN], holes[hole + END] = kind, begin, end
+                holes[hole + PLACE] = at = opened
+            elif top == 0 and level < 2:
+                at = put(text, at, _COMMA) if at > opened + 1 else at
+                at = put_name(text, at, rules, (kind * TAGS + TAG_WITHIN) * RULE_WIDTH, names)
             else:
                 at = put(text, put(text, at, _CLOSE_LIST) if listing else at, _CLOSE)
             if top == 0:
@@ -278,6 +306,9 @@ def write_parts(data, parts, kinds, rules, names, text, holes, stack, status):
             kind, begin, end = int(stack[top]), int(stack[top + 1]), int(stack[top + 2])
             seen, listing = int(stack[top + 3]), int(stack[top + 4])
             opened, holes_before = int(stack[top + 5]), int(stack[top + 6])
-        at = put(text, at, _NEWLINE)
-    status[0] = n_holes
-    return at
+        if level == 2:
+            for _list in range(min(2 - parts[row + PART_WIDTH + LEVEL], 2)):
+                at = put(text, put(text, at, _CLOSE_LIST), _CLOSE)
+            at = put(text, at, _COMMA)
+        ends[part] = at
+    return n_holes

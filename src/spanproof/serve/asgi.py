@@ -223,7 +223,8 @@ class Application:
 
         Source: W3C, Fetch Metadata Request Headers, "The Sec-Fetch-Site HTTP Request Header".
         """
-        is_foreign = headers.get("sec-fetch-site", "none") not in ("same-origin", "none")
+        site = headers.get("sec-fetch-site", "")
+        is_foreign = "cross-site" in site or "same-site" in site  # unknown values are ignored
         if is_foreign and not self._access.shares_with(headers.get("origin", "")):
             message = "requests from other sites are not allowed; see --allow-origin"
             raise RefusalError(Reason.FORBIDDEN, message)

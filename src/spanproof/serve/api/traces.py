@@ -25,7 +25,7 @@ FETCH_BYTES_MAX: Final = 128 * 2**20
 ANSWER_BYTES_MAX: Final = 64 * 2**20
 BATCH_BYTES_MAX: Final = 24 * 2**20  # of protobuf; as JSON, it about fills an answer
 _BATCH_TRACES_MAX: Final = 1024
-_JOINED_BYTES: Final = 2**18  # so that a request and its text stay in the processor's cache
+_JOINED_BYTES: Final = 2**18
 
 
 def collect_traces(
@@ -37,7 +37,7 @@ def collect_traces(
     """The answer to a search: these traces in this order, as `convert` makes them of OTLP's JSON.
 
     The iterator gives distinct ids, and may raise OutOfTimeError or LimitError; the traces that
-    it gave before are still returned. Memory: the answer, and the JSON of one batch of traces.
+    it gave before are still returned. Memory: the answer, and the protobuf of one batch of traces.
     """
     advice = "narrow the time range, or name a service or an operation"
     too_slow = f"the search stopped after {deadline.seconds:g} s; {advice}"
@@ -81,47 +81,42 @@ def render_traces(
 
     Raises LimitError at once if their protobuf exceeds `bytes_max`, by default FETCH_BYTES_MAX.
     """
-    requests, traces = _fetch_spans(reader, trace_ids, bytes_max or FETCH_BYTES_MAX)
-    texts = SpanTexts(requests)
-    rows = np.flatnonzero(_mark_originals(requests, traces, texts.span_ids))
+    request, traces = _fetch_spans(reader, trace_ids, bytes_max or FETCH_BYTES_MAX)
+    texts = SpanTexts(request)
+    rows = np.flatnonzero(_mark_originals(request, traces, texts.span_ids))
     rows = rows[np.argsort(traces[rows], kind="stable")]
-    groups = np.split(rows, np.flatnonzero(np.diff(traces[rows])) + 1) if rows.size else []
-    return map(texts.write_document, groups)
+    return texts.write_documents(rows, traces[rows])
 
 
 def _fetch_spans(
     reader: StoreReader, trace_ids: Sequence[bytes], bytes_max: int
-) -> tuple[list[bytes], Int64]:
-    """Requests of the traces' spans, and for each span the index of its trace."""
-    requests, traces, size = [], [np.zeros(0, np.int64)], 0
+) -> tuple[bytearray, Int64]:
+    """One request of the traces' spans, and for each span the index of its trace."""
+    request, traces, sizes = bytearray(), [np.zeros(0, np.int64)], np.zeros(len(trace_ids))
     for piece in fetch_traces(reader, trace_ids, joined_bytes=_JOINED_BYTES):
-        requests.append(piece.data)
-        traces.append(piece.traces[piece.is_wanted])
-        if (size := size + len(piece.data)) > bytes_max:
-            means = [len(data) / own.size for data, own in zip(requests, traces[1:], strict=True)]
-            sizes = np.repeat(means, [own.size for own in traces[1:]])
-            largest = trace_ids[int(np.bincount(np.concatenate(traces), sizes).argmax())]
+        request += piece.data
+        traces.append(own := piece.traces[piece.is_wanted])
+        np.add.at(sizes, own, len(piece.data) / own.size)
+        if len(request) > bytes_max:
+            largest = trace_ids[int(sizes.argmax())]
             raise LimitError(
                 f"over {bytes_max >> 20} MiB of spans are too many for one answer;"
                 f" read the trace {largest.hex()} from the directory with `spanproof show`"
             )
-    return requests, np.concatenate(traces)
+    return request, np.concatenate(traces)
 
 
-def _mark_originals(requests: list[bytes], traces: Int64, span_ids: Int64) -> Mask:
+def _mark_originals(request: bytearray, traces: Int64, span_ids: Int64) -> Mask:
     """False for each copy of an earlier span. Only spans that share their ids are decoded."""
     order = np.lexsort((span_ids, traces))
     repeats = np.flatnonzero((np.diff(span_ids[order]) == 0) & (np.diff(traces[order]) == 0))
     is_original = np.ones(traces.size, np.bool_)
     if not repeats.size:
         return is_original
-    shares_id, cut, at = ~is_original, [], 0
+    shares_id, data = ~is_original, bytes(request)
     shares_id[order[repeats]] = shares_id[order[repeats + 1]] = True
-    for request in requests:
-        outline = read_outline("traces", request, bounded=False)
-        cut.append(select_items(request, outline, shares_id[at : at + outline.count]))
-        at += outline.count
-    change = drop_copies(identify(decode_requests(cut)))
+    data = select_items(data, read_outline("traces", data, bounded=False), shares_id)
+    change = drop_copies(identify(decode_requests([data])))
     if change and change.kept is not None:
         is_original[shares_id] = change.kept
     return is_original
