@@ -12,8 +12,9 @@ import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from itertools import cycle
 from pathlib import Path
 
 import grpc
@@ -21,6 +22,7 @@ import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from tests.support.server import PATIENCE_S, SERVE, running_server
 from tests.support.small_disks import on_small_disk
+from tests.support.stored_spans import assert_found, list_spans
 from tests.support.stores import data_of, make_request, make_requests, read_data
 
 import spanproof
@@ -32,6 +34,14 @@ EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
 DOORS = ("http", "grpc")
 MS = 10**6
 SERVER, CLIENT, ERROR = 2, 3, 2
+QUERIES = (
+    "/api/view/search?service=stock&status=error",
+    "/api/findings",
+    "/api/traces?service=web&limit=20",
+    "/api/services",
+    "/metrics",
+    "/api/view/services?lookback=all",
+)
 
 
 @contextmanager
@@ -163,15 +173,28 @@ def is_evicting(directory):
     return bool(parse_names(list_names(directory)).leftovers)
 
 
-def kill_repeatedly(directory, n_kills, options, is_busy):
+def ask_until_killed(server, paths):
+    with suppress(OSError, http.client.HTTPException):
+        for path in cycle(paths):
+            status, body = server.get(path)
+            assert status == 200, (path, body)
+
+
+def kill_repeatedly(directory, n_kills, options, is_busy, queries=()):
     """Kills are aimed in turn at a moment when `is_busy(directory)`, and at a judge at work."""
     load, n_busy = Load(random.Random(n_kills)), 0
     for i in range(n_kills):
-        with running_server(directory, *options, start_new_session=True) as server:
+        with (
+            ThreadPoolExecutor(2) as pool,
+            running_server(directory, *options, start_new_session=True) as server,
+        ):
+            askers = [pool.submit(ask_until_killed, server, queries[j::2]) for j in range(2)]
             load.send_unanswered(server)
             if i % 2 and "--no-check" not in options:
                 wait_for_judge(server, load)
             load.send_until_killed(server, lambda i=i: i % 2 or is_busy(directory))
+        for asker in askers:
+            asker.result()
         load.assert_kept(directory)
         n_busy += is_busy(directory)
     print(f"{n_kills} kills, {n_busy} with {is_busy.__name__}, {len(load.acknowledged)} requests")
@@ -232,6 +255,24 @@ def test_kills_while_sealing_change_neither_spans_nor_findings(tmp_path, n_kills
     assert len(load.assert_kept(store)) == len(load.acknowledged)
     report = spanproof.check(store)
     assert (sum(one.spans for one in report.inputs), report.counts) == (n_spans, expected)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("n_kills", [4, 200], ids=["few", "many"])
+def test_after_kills_under_queries_each_span_is_found_and_checked_once(tmp_path, n_kills):
+    store, options = tmp_path / "store", ("--segment-size", "64kB", "--quiet-time", "0.2")
+    load = kill_repeatedly(store, n_kills, options, is_sealing, QUERIES)
+    with running_server(store, *options) as server:
+        load.send_unanswered(server)
+        assert_found(server, list_spans(data_of(load.acknowledged)))
+        # A request whose answer was lost is stored again, and both copies count as checked.
+        n_stored = len(list_spans(read_data(store)))
+        (tmp_path / "sent.pb").write_bytes(b"".join(data_of(load.acknowledged)))
+        expected = spanproof.check(tmp_path / "sent.pb").counts
+        poll(lambda: count_checked_spans(server) >= n_stored)
+        poll(lambda: count_findings(server) == expected)
+        assert (count_checked_spans(server), count_findings(server)) == (n_stored, expected)
+    assert len(load.assert_kept(store)) == len(load.acknowledged)
 
 
 @pytest.mark.compiled
