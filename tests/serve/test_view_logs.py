@@ -34,7 +34,7 @@ def filled(tmp_path_factory):
         store.send(make_metric("gauge", [(0, 1, 1)]), signal="metrics")
         add_span(store, "web", 1, {"http.status_code": 200, "url.full": URL, "status": "a\n b"})
         add_span(store, "web", 2, {"http.response.status_code": 200, "api_key": "hunter2hunter2"})
-        add_span(store, "cart", 3, {"http.response.status_code": 500, "tags": ["x", "y"]})
+        add_span(store, "cart", 7, {"http.response.status_code": 500, "tags": ["x", "y"]})
         yield store, open_views(store.reader)
 
 
@@ -82,8 +82,10 @@ def test_bad_parameters_are_refused(filled, view, parameters):
 
 
 def test_the_records_of_traces_are_counted_without_copies(filled):
-    reader = signals.SignalReader(filled[0].reader)
-    assert reader.count_logs([id_of(1), id_of(7), bytes(16)]) == ([0, 2, 0], True)
+    ids = [id_of(1).hex(), id_of(7).hex(), "0"]
+    first, second, third = filled[1]("summaries", trace=ids, count="logs")
+    assert (first["n_logs"], second["n_logs"], third) == (0, 2, None)
+    assert "n_logs" not in filled[1]("summaries", trace=ids)[1]
 
 
 def test_a_live_view_gets_only_what_is_new(tmp_path):

@@ -48,6 +48,10 @@ REQUESTS = [
     make_metric("sum", [(-900, 30, 50)], name="old", attributes={"code": 500}, **COUNTER),
     make_metric("sum", [(0, 10, 10), (0, 20, 20), (0, 30, 30)], name="two", **COUNTER),
     make_metric("sum", [(5, 15, 20), (5, 25, 40)], name="two", service="cart", **COUNTER),
+    make_metric("sum", [(0, 10, 10), (0, 20, 20)], name="new", **COUNTER),
+    make_metric("sum", [(9, 10, 1)], name="new", attributes={"code": 500}, **COUNTER),
+    make_metric("sum", [(-900, 11, 10), (-900, 21, 20)], name="twins", **COUNTER),
+    make_metric("sum", [(-900, 21, 999)], name="twins", service="cart", **COUNTER),
     *(
         make_metric(
             kind,
@@ -104,7 +108,7 @@ def test_the_list_has_the_metrics_of_a_period(get):
     assert (listed["sum"]["type"], listed["reset"]["n_series"]) == ("up-down counter", 1)
     late = get("metrics", start=to_us(31))
     assert [one["name"] for one in late["metrics"]] == ["cumulative", "delta", "deltas", "reset"]
-    assert [one["name"] for one in get("metrics", service="cart")["metrics"]] == ["two"]
+    assert [one["name"] for one in get("metrics", service="cart")["metrics"]] == ["twins", "two"]
     assert get("metrics", end=to_us(10)) == {"metrics": [], "notes": []}
 
 
@@ -117,7 +121,9 @@ def test_the_list_has_the_metrics_of_a_period(get):
         ({"name": "delta"}, "rate", [[1, 2, None, 0.5]], "overlap or contradict others (1)"),
         ({"name": "old", "by": ""}, "rate", [[None, 1, 6]], "1 series counted before"),
         ({"name": "old", "q": "code>=500"}, "rate", [[5]], ""),
-        ({"name": "two", "by": ""}, "rate", [[3, 3, 3]], ""),
+        ({"name": "two", "by": ""}, "rate", [[2, 3, 3]], ""),
+        ({"name": "new", "by": ""}, "rate", [[1.1, 1]], ""),
+        ({"name": "twins", "by": "", "start": to_us(1)}, "rate", [[None, 1]], "2 series counted"),
         ({"name": "two", "q": "service!=web"}, "rate", [[2, 2]], ""),
         ({"name": "gauge"}, "mean", [[3, 6], [1, 2]], ""),
         ({"name": "gauge", "by": "service"}, "mean", [[2, 4]], ""),

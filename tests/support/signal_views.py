@@ -11,6 +11,7 @@ from spanproof.serve.query.signals import SignalReader
 from spanproof.serve.routing import Site
 from spanproof.serve.views.logs import LogsRoute
 from spanproof.serve.views.metrics.route import MetricRoutes
+from spanproof.serve.views.search.traces import list_summary_routes
 from spanproof.serve.views.suggestions import SuggestionsRoute
 from spanproof.serve.web import Request
 
@@ -21,7 +22,7 @@ def open_views(reader, clock=lambda: 0):
     """A function from a view's name and parameters to its document, or to its refusal."""
     signals = SignalReader(reader)
     views = LogsRoute(signals, clock), MetricRoutes(signals, clock), SuggestionsRoute(signals)
-    site = Site(route for view in views for route in view.list_routes())
+    site = Site(sum((view.list_routes() for view in views), list_summary_routes(reader)))
 
     def get(view, /, **parameters):
         query = parse_qs(urlencode(parameters, doseq=True), keep_blank_values=True)

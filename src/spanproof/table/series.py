@@ -43,6 +43,13 @@ def series_of(metrics: Metrics, points: str = "number_points") -> Int32:
     return numbered(metric[metrics.numbers(points, "parent_id")], own)
 
 
+def senders_of(metrics: Metrics, points: str) -> Int32:
+    """int32[n]: equal numbers for the rows of that batch whose resources have equal attributes."""
+    resource = metrics.numbers("scopes", "resource")[metrics.numbers("metrics", "scope")]
+    senders = _sets(metrics, "resource_attributes", "resources")
+    return senders[resource[metrics.numbers(points, "parent_id")]]
+
+
 def _sets(table: Batches, batch: str, owner: str) -> Int32:
     """int32[owners]: equal numbers for equal sets of attributes."""
     parent = table.numbers(batch, "parent_id")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec import Struct
 
 
-class TraceSummary(Struct, frozen=True):
+class TraceSummary(Struct, frozen=True, omit_defaults=True):
     """All spans of a trace. If `is_partial`, some may be unread, so these are lower bounds."""
 
     n_spans: int
@@ -13,6 +13,7 @@ class TraceSummary(Struct, frozen=True):
     n_errors: int
     duration_ns: int | None  # from the first start to the last end, as recorded
     is_partial: bool
+    n_logs: int | None = None  # only if asked for
 
 
 class Hit(Struct, frozen=True):

@@ -15,6 +15,7 @@ import numpy as np
 from spanproof.arrays import Float64, Int64, Mask
 from spanproof.table import views
 from spanproof.table.metrics import Metrics
+from spanproof.table.series import numbered, senders_of
 from spanproof.topics.metrics import explicit
 from spanproof.topics.metrics.distributions import Histogram, Histograms
 from spanproof.topics.metrics.explicit import Explicit
@@ -34,26 +35,33 @@ def choose_period(
 
     It begins where its first point began to count, but at most one usual interval earlier.
     """
-    times, starts, intervals = ([np.zeros(0, np.int64)] for _ in range(3))
+    times, starts, usual = [np.zeros(0, np.int64)], [np.zeros(0, np.int64)], 0
     for stream, is_chosen in streams:
         points = stream.points
         inside = is_chosen & (points.time >= max(since, 1)) & (points.time < until)
         times.append(points.time[inside])
         starts.append(points.start[inside & (points.start > 0) & is_counting(stream)])
-        if stream.temporality == DELTA:  # a series that counted nothing may send no point
-            intervals.append((points.time - points.start)[inside & (points.start > 0)])
-        else:
-            intervals.append(np.diff(points.time, prepend=0)[inside & ~points.first])
-    time, start, interval = map(np.concatenate, (times, starts, intervals))
+        interval = _find_interval(stream, inside) or _find_interval(stream, points.time > 0)
+        usual = max(usual, interval)
+    time, start = np.concatenate(times), np.concatenate(starts)
     if not time.size:
         return Period(0, 0, 0)
     first, end = int(time.min()), int(time.max())
-    interval = interval[interval > 0]
-    usual = int(np.quantile(interval, 0.9, method="lower")) if interval.size else end
-    begin = int(start.min(initial=first)) if start.size else first - usual * bool(interval.size)
-    begin = max(begin, first - usual, since, 0)
+    begin = int(start.min(initial=first)) if start.size else first - usual
+    begin = max(begin, first - usual if usual else 0, since, 0)
     begin = begin if begin < end else end - _SECOND_NS
-    return Period(begin, end, max(min((end - begin) // usual, steps_max), 1))
+    return Period(begin, end, max(min((end - begin) // usual, steps_max), 1) if usual else 1)
+
+
+def _find_interval(stream: Stream, is_chosen: Mask) -> int:
+    """The nanoseconds between exports that nine in ten chosen points keep to, or 0 if unknown."""
+    points = stream.points
+    if stream.temporality == DELTA:  # a series that counted nothing may send no point
+        lengths = (points.time - points.start)[is_chosen & (points.start > 0)]
+    else:
+        lengths = np.diff(points.time, prepend=0)[is_chosen & ~points.first]
+    lengths = lengths[lengths > 0]
+    return int(np.quantile(lengths, 0.9, method="lower")) if lengths.size else 0
 
 
 def is_counting(stream: Stream) -> bool:
@@ -68,9 +76,12 @@ class Steps:
     time before them, which no step shows. Overlapping and conflicting points are left out too.
     """
 
-    def __init__(self, stream: Stream, group: Int64, n: int, over: Period) -> None:
+    def __init__(
+        self, metrics: Metrics, stream: Stream, group: Int64, n: int, over: Period
+    ) -> None:
         self._stream, self._group, self._n, self._over = stream, group, n, over
-        points = stream.points
+        self._metrics, points = metrics, stream.points
+        self._interval_ns = _find_interval(stream, points.time > 0)
         share = (points.time - over.begin_ns) / (over.end_ns - over.begin_ns)
         self._step = np.maximum(np.ceil(np.round(share * over.steps, 9)) - 1, 0).astype(np.int64)
         self._is_inside = (group >= 0) & (share >= 0) & (points.time <= over.end_ns)
@@ -99,26 +110,27 @@ class Steps:
         """Growth a second.
 
         Senders export at different moments, so the first and last steps lack a part of most
-        series. There, each series is divided by the time that it covers, not by the step's length.
+        series. There, each series is divided by the time that is known of it, not by the step.
         """
-        growth, time, over = self._growth, self._stream.points.time, self._over
+        growth, points, over = self._growth, self._stream.points, self._over
         growth = growth._replace(known=growth.known & (self._group >= 0))
         step_ns = (over.end_ns - over.begin_ns) / over.steps
-        rates = spread(growth, time, self._group, self._n, over) / (step_ns / _SECOND_NS)
+        rates = spread(growth, points.time, self._group, self._n, over) / (step_ns / _SECOND_NS)
         series, groups = self._number_series()
+        firsts = points.first & (self._group >= 0)
+        since = np.where(growth.known[firsts], over.begin_ns, points.time[firsts])
+        until = points.time[np.roll(points.first, -1) & (self._group >= 0)]
+        until = np.where(over.end_ns - until > self._interval_ns, over.end_ns, until)  # it ended
         for step in {0, over.steps - 1}:
             begin, end = (over.begin_ns + round(at * step_ns) for at in (step, step + 1))
-            edge = Period(begin, end, 1)
-            counted, seconds = (
-                spread(growth._replace(value=value), time, series, groups.size, edge)
-                for value in (growth.value, growth.seconds)
-            )
-            rates[:, step] = self._add_rows(counted / seconds, groups)[:, 0]
+            counted = spread(growth, points.time, series, groups.size, Period(begin, end, 1))
+            seconds = (np.minimum(until, end) - np.maximum(since, begin)) / _SECOND_NS
+            rates[:, step] = self._add_rows(counted / seconds[:, None], groups)[:, 0]
         return rates
 
-    def measure_recorded_means(self, metrics: Metrics) -> Float64:
+    def measure_recorded_means(self) -> Float64:
         """The mean of the values that histograms or summaries got in each step."""
-        column = getattr(metrics, self._stream.batch)["sum"]
+        column = getattr(self._metrics, self._stream.batch)["sum"]
         sums = views.values(column, null=np.nan)[self._stream.ordered]
         counts = self._growth.value.astype(np.float64)
         chosen = self._is_counted & (counts > 0)
@@ -127,9 +139,9 @@ class Steps:
         )
         return self._add(sums - before, chosen) / self._add(counts, chosen)
 
-    def measure_quantiles(self, metrics: Metrics, quantiles: Sequence[float]) -> Float64:
+    def measure_quantiles(self, quantiles: Sequence[float]) -> Float64:
         """float64[quantiles, n, steps], of the values that histograms got in each step."""
-        histograms, rows = Histograms(metrics, self._stream.batch), self._stream.ordered
+        histograms, rows = Histograms(self._metrics, self._stream.batch), self._stream.ordered
         is_sound = histograms.sound[rows]
         chosen = self._is_counted & is_sound & (self._begins | np.roll(is_sound, 1))
         at = np.flatnonzero(chosen & (self._growth.value > 0))
@@ -154,20 +166,29 @@ class Steps:
             start, value, is_known = to_delta(points)
             start = np.where(points.first, self._find_last_absence(), start)
             is_known &= ~points.first | (start >= self._over.begin_ns)
+            # Some SDKs start a series with its first value, a moment before they export it.
+            earlier = np.maximum(points.time - self._interval_ns, self._over.begin_ns)
+            is_new = points.first & (start < points.time)
+            start = np.where(is_new, np.minimum(start, earlier), start)
         is_known &= (points.time > start) & ~points.overlap & ~points.conflict
         return Growth(value, (points.time - start) / _SECOND_NS, is_known)
 
     def _find_last_absence(self) -> Int64:
         """For a series' first point: its sender's previous export, or else the point's start.
 
-        Some SDKs give every series the start of the process, so equal starts mark one sender.
+        Some SDKs give every series the start of the process. The points of one export may have
+        different times, so an earlier export lies at least half an interval back.
         """
         points = self._stream.points
-        pairs, places = np.unique(
-            np.stack([points.start, points.time]), axis=1, return_inverse=True
-        )
-        has_earlier = np.append(False, pairs[0, 1:] == pairs[0, :-1])
-        return np.where(has_earlier, np.roll(pairs[1], 1), pairs[0])[places.reshape(-1)]
+        if not self._interval_ns:
+            return points.start
+        senders = senders_of(self._metrics, self._stream.batch)[self._stream.ordered]
+        runs, times = numbered(senders, points.start).astype(np.int64), np.unique(points.time)
+        exports = np.unique(runs * times.size + np.searchsorted(times, points.time))
+        limits = np.searchsorted(times, points.time - self._interval_ns // 2)
+        at = np.searchsorted(exports, runs * times.size + limits) - 1
+        has_earlier = (at >= 0) & (exports[at] // times.size == runs)
+        return np.where(has_earlier, times[exports[at] % times.size], points.start)
 
     def _number_series(self) -> tuple[Int64, Int64]:
         """For each point a number of its series, counting only those in a group; their groups."""

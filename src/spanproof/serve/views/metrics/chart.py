@@ -65,7 +65,7 @@ def draw_chart(name: str, metrics: Metrics, choices: Choices, notes: list[str]) 
         sizes = [
             (-size, groups.names[group], number, group)
             for number, groups in enumerate(every)
-            for group, size in enumerate(_measure_sizes(groups, over))
+            for group, size in enumerate(_measure_sizes(metrics, groups, over))
         ]
         largest = [(number, group) for *_, number, group in sorted(sizes)[:LINES_MAX]]
         lines, omissions = dict[tuple[int, int], MetricLine](), Counter[str]()
@@ -131,8 +131,10 @@ def _measure(stream: Stream, steps: Steps) -> tuple[_Measure, Float64]:
     return "change" if stream.temporality == DELTA else "sum", steps.measure_sums()
 
 
-def _measure_sizes(groups: _Groups, over: Period) -> list[float]:
-    steps = Steps(groups.stream, groups.of_point, len(groups.names), over._replace(steps=1))
+def _measure_sizes(metrics: Metrics, groups: _Groups, over: Period) -> list[float]:
+    steps = Steps(
+        metrics, groups.stream, groups.of_point, len(groups.names), over._replace(steps=1)
+    )
     sizes: list[float] = np.nan_to_num(np.abs(_measure(groups.stream, steps)[1][:, 0])).tolist()
     return sizes
 
@@ -145,14 +147,14 @@ def _draw_lines(
     numbers = np.full(len(groups.names) + 1, -1)
     numbers[chosen] = np.arange(len(chosen))
     of_point = numbers[groups.of_point]
-    steps = Steps(stream, of_point, len(chosen), over)
+    steps = Steps(metrics, stream, of_point, len(chosen), over)
     measure, values = _measure(stream, steps)
     others: dict[str, Float64] = {}
     is_wrong = (points.overlap | points.conflict) & (measure in ("rate", "change"))
     if stream.batch != "number_points":
-        others["mean"] = steps.measure_recorded_means(metrics)
+        others["mean"] = steps.measure_recorded_means()
     if stream.data in _HISTOGRAMS:
-        quantiles = steps.measure_quantiles(metrics, QUANTILES)
+        quantiles = steps.measure_quantiles(QUANTILES)
         others |= {f"p{q * 100:.0f}": own for q, own in zip(QUANTILES, quantiles, strict=True)}
         is_unsound = ~Histograms(metrics, stream.batch).sound[stream.ordered] & (of_point >= 0)
         omissions["left out of the quantiles: miscounted histograms ({})"] += int(is_unsound.sum())

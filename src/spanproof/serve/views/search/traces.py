@@ -6,11 +6,13 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.errors import UsageError
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.search import TraceSummary
 from spanproof.recording import Recording
-from spanproof.serve.api.parameters import SUMMARIES_MAX, read_trace_ids
-from spanproof.serve.api.schemas import TRACE_ID, list_of
+from spanproof.serve.api.parameters import SUMMARIES_MAX, Parameters, read_text, read_trace_ids
+from spanproof.serve.api.schemas import TRACE_ID, list_of, one_of
+from spanproof.serve.query.signals import SignalReader
 from spanproof.serve.query.spans import UNKNOWN, measure_spans
 from spanproof.serve.query.traces import decode_requests, fetch_traces
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
@@ -35,16 +37,23 @@ def list_summary_routes(reader: StoreReader) -> list[Route]:
     ids = list_of(TRACE_ID) | {"maxItems": SUMMARIES_MAX}
     route = Route(
         "/api/view/summaries",
-        lambda request: json_response(_summarize(reader, read_trace_ids(request.query))),
+        lambda request: json_response(_summarize(reader, request.query)),
         "The spans, services, errors and length of some traces",
         Answer("In the order asked for; null where no span was found.", list[TraceSummary | None]),
-        parameters=[Parameter("trace", ids, "The ids of the traces.")],
+        parameters=[
+            Parameter("trace", ids, "The ids of the traces."),
+            Parameter("count", one_of("logs"), "Also count their log records."),
+        ],
         errors=describe_errors(400, 500),
     )
     return [route]
 
 
-def _summarize(reader: StoreReader, trace_ids: list[bytes]) -> list[TraceSummary | None]:
+def _summarize(reader: StoreReader, given: Parameters) -> list[TraceSummary | None]:
+    trace_ids, count = read_trace_ids(given), read_text(given, "count")
+    if count not in ("", "logs"):
+        raise UsageError("malformed parameter count: expected logs")
+    n_logs, has_all_logs = SignalReader(reader).count_logs(trace_ids if count else [])
     wanted = np.array(trace_ids, "S16")
     recording, is_whole = read_recording(reader, wanted)
     table = recording.spans
@@ -54,15 +63,16 @@ def _summarize(reader: StoreReader, trace_ids: list[bytes]) -> list[TraceSummary
     )
     ends = starts + np.maximum(durations, 0)
 
-    def summarize(rows: np.ndarray) -> TraceSummary:
+    def summarize(rows: np.ndarray, number: int) -> TraceSummary:
         timed = rows[starts[rows] != UNKNOWN]
         return TraceSummary(
             n_spans=rows.size,
             n_services=np.unique(recording.identity.service[rows]).size,
             n_errors=int(recording.call_attributes.failed[rows].sum()),
             duration_ns=int(ends[timed].max() - starts[timed].min()) if timed.size else None,
-            is_partial=not is_whole,
+            is_partial=not (is_whole and has_all_logs),
+            n_logs=n_logs[number] if count else None,
         )
 
     traces = (np.flatnonzero(ids == one) for one in wanted)
-    return [summarize(rows) if rows.size else None for rows in traces]
+    return [summarize(rows, n) if rows.size else None for n, rows in enumerate(traces)]
