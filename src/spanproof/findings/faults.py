@@ -10,6 +10,7 @@ from spanproof.findings.cases import Cases
 from spanproof.findings.harm import Harm, Impact, Rate
 from spanproof.findings.printable import label, printable
 from spanproof.findings.spans import SourceLine, SpanLine
+from spanproof.findings.templates import Template
 from spanproof.findings.verdicts import UNLISTED, Code, Severity, find_harm
 
 _CHAIN_MAX: Final = 8  # a program may pass any selection of findings, whose indexes then mislead
@@ -49,6 +50,8 @@ class NamedFinding:
     cause: int | None = field(default=None, compare=False, repr=False)
     source: SourceLine | None = field(default=None, compare=False, repr=False)  # of its spans
     input: str = field(default="", compare=False, repr=False)  # of its first span, among several
+    common_identity: str = field(default="", compare=False, repr=False)
+    template: Template | None = field(default=None, compare=False, repr=False)
 
     def __post_init__(self) -> None:
         if len(self.trace_ids) != len(self.spans):

@@ -15,6 +15,7 @@ from typing import Any, Final, Literal, NamedTuple, cast
 from spanproof.findings.cases import Cases
 from spanproof.findings.harm import Harm, Impact
 from spanproof.findings.spans import NamedSpan, SourceLine
+from spanproof.findings.templates import Template
 
 FINDINGS_MAX: Final = 100  # listed of one code, unless all are asked for
 ROWS_MAX: Final = 40  # spans that a finding about a group of requests names
@@ -77,6 +78,8 @@ class Finding:
     - `explained_by`: the code of the finding that is the cause of this one, if any.
     - `subject`: identifies the problem in a later run, if its spans are only examples.
     - `identity`: internal; the same, where it tells more problems apart than `subject` does.
+    - `common_identity`: internal; that without the route, if the rule joins those of all routes.
+    - `template`: internal; its message for other numbers of cases.
     - `source`: internal; the line to fix, if that is not the first one that its spans name.
     - `series`: internal; if it joins several statements or routes, a finding for each.
     - `impact`: internal; what decides its harm. A check lists its minor findings last.
@@ -116,6 +119,8 @@ class Finding:
     rank: tuple[Any, ...] = field(default=(), compare=False, repr=False)
     cases: Cases | None = field(default=None, compare=False, repr=False)
     cause: int | None = field(default=None, compare=False, repr=False)
+    common_identity: str = field(default="", compare=False, repr=False)
+    template: Template | None = field(default=None, compare=False, repr=False)
 
     @property
     def check(self) -> str:

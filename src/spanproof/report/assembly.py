@@ -117,7 +117,7 @@ def _name(
     stacks = {span.line.span_id: list(span.stack) for span in own if span.stack}
     if stacks and (check := registry.check_of(finding.code)) and check.stacks:
         evidence["stacks"] = stacks
-    impact = finding.impact
+    impact, template = finding.impact, finding.template
     blamed = (k for k, span in enumerate(own) if span.line.service in finding.services)
     culprit = next(blamed, 0) if finding.culprit is None else finding.culprit
     series = (
@@ -157,6 +157,8 @@ def _name(
         cause=finding.cause,
         source=finding.source or next((span.source for span in own if span.source), None),
         input=path,
+        common_identity=finding.common_identity,
+        template=template and template._replace(text=hide_credentials(template.text)),
     )
     return named if named.key else replace(named, key=subject(named))
 

@@ -7,7 +7,7 @@ earlier releases have only fingerprints, which tell fewer faults apart.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -140,21 +140,41 @@ def refuse_other_file(target: str) -> None:
         ) from None
 
 
+class BaselineEntry(NamedTuple):
+    """`identity` is "" if only the fingerprint is known."""
+
+    code: str
+    subject: str
+    fingerprint: str
+    names: str
+    identity: str
+    is_minor: bool
+
+
+def list_entries(finding: NamedFinding) -> list[BaselineEntry]:
+    """One for each of its series."""
+    is_minor = finding.harm is Harm.MINOR
+    return [
+        BaselineEntry(one.code, subject(one), fingerprint(one), one.key, identify(one), is_minor)
+        for one in finding.series or (finding,)
+    ]
+
+
 def baseline_of(findings: Iterable[NamedFinding]) -> tuple[str, int]:
-    """(the file's text, how many faults it has). Sorted, so that it changes only with them."""
+    """(the file's text, how many faults it has)."""
+    findings = list(findings)
+    entries = [entry for finding in findings for entry in list_entries(finding)]
+    return write_baseline(entries), len(set(map(identify, findings)))
+
+
+def write_baseline(entries: Sequence[BaselineEntry]) -> str:
+    """Sorted, so that the text changes only with the entries."""
     from spanproof.drawing.json_text import written
 
-    findings = list(findings)
-    entries = {
-        (one.code, subject(one), fingerprint(one), one.key, identify(one))
-        for finding in findings
-        for one in finding.series or (finding,)
-    }
-    fields = "code", "subject", "fingerprint", "names", "identity"
-    serious = {identify(s) for f in findings if f.harm is not Harm.MINOR for s in f.series or (f,)}
+    serious = {(one.identity or one.fingerprint) for one in entries if not one.is_minor}
     listed = [
-        dict(zip(fields, one, strict=True)) | ({} if one[-1] in serious else {"minor": True})
-        for one in sorted(entries)
+        dict(zip(BaselineEntry._fields, one[:-1], strict=False))
+        | ({} if (one.identity or one.fingerprint) in serious else {"minor": True})
+        for one in sorted({one._replace(is_minor=False) for one in entries})
     ]
-    content = {"schema": SCHEMA, "findings": listed, "codes": sorted(BUILT_IN.list_codes())}
-    return written(content), len(set(map(identify, findings)))
+    return written({"schema": SCHEMA, "findings": listed, "codes": sorted(BUILT_IN.list_codes())})

@@ -27,6 +27,7 @@ from spanproof.findings import ROWS_MAX, Code, Finding
 from spanproof.findings.cases import CaseColumns, Cases, add_cases
 from spanproof.findings.harm import Impact, Receiver, unite
 from spanproof.findings.spans import SourceLine
+from spanproof.findings.templates import CASES, COST_NS, SPANS, Sums, Template
 from spanproof.table.grouping import Groups, number_keys
 
 _ADDRESS: Final = re.compile(r"\b\d{1,3}(?:\.\d{1,3}){3}\b|(?<=:)\d{4,5}\b")  # differs between runs
@@ -141,9 +142,10 @@ def join_routes(
     by_key: dict[tuple[str, ...], list[Total]] = {}
     for total in found.values():
         by_key.setdefault(total.worst.key[:n_names], []).append(total)
-    for totals in by_key.values():
+    for key, totals in by_key.items():
         whole = reduce(Total.plus, (total._replace(requests=Counter()) for total in totals))
-        finding = describe(whole._replace(requests=unite(total.requests for total in totals)))
+        whole = whole._replace(requests=unite(total.requests for total in totals))
+        finding = describe_with_template(describe, whole, key if whole.worst.route else ())
         if len(totals) > 1:
             totals.sort(key=lambda total: total.rank, reverse=True)
             routes = [total.worst.route for total in totals[:_ROUTES_MAX]]
@@ -152,6 +154,20 @@ def join_routes(
             series = tuple(map(describe, totals))
             finding = join_series(finding, series, detail)
         yield finding
+
+
+def describe_with_template(
+    describe: Callable[[Total], Finding], total: Total, common_names: Iterable[str] = ()
+) -> Finding:
+    """`common_names` are what the findings of several routes share if the rule joins them."""
+    finding = describe(total)
+    common_identity = re.sub(_IPV6, "#", join_names(common_names))
+    if finding.template:
+        return replace(finding, common_identity=common_identity)
+    many = total._replace(n_cases=CASES, n_spans=SPANS, cost_ns=total.cost_ns and COST_NS)
+    sums = Sums(total.n_cases, total.n_spans, total.cost_ns)
+    template = Template(describe(many).message, sums, total.rank)
+    return replace(finding, template=template, common_identity=common_identity)
 
 
 def join_series(finding: Finding, series: Sequence[Finding], *details: str) -> Finding:

@@ -10,6 +10,7 @@ import numpy as np
 from spanproof.arrays import Integers
 from spanproof.findings import Finding, Severity
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.templates import CASES, Sums, Template
 from spanproof.order.clocks import of_one_process
 from spanproof.order.relations import DEFINITE, Relation
 from spanproof.order.skew import Constraint, Step
@@ -113,15 +114,16 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
     row = int(rows[by.argmax()])
     edge = scene.edge(row)
     server, n = scene.service(edge.cause), found.count(rows)
-    what = "ends after the call that it answers, by"
-    if n > 1:
-        what = "end after the calls that they answer, by up to"
-    message = f"{plural(n, 'span')} of {server} {what} {duration(int(by.max()))}"
+    most_ns = int(by.max())
+    many = f"of {server} end after the calls that they answer, by up to {duration(most_ns)}"
+    message = f"{n:,} spans {many}"
+    if n == 1:
+        message = f"1 span of {server} ends after the call that it answers, by {duration(most_ns)}"
     trusted = bool(found.definite[row])
     edges = [edge]
     evidence: dict[str, Any] = {
         "violations": scene.by_kind(rows),
-        "early_ns": int(by.max()),
+        "early_ns": most_ns,
         "services": [server],
     }
     if found.source[row] != found.target[row]:  # the proof: a call's two edges, whatever the offset
@@ -156,6 +158,7 @@ def assumed(scene: Scene, rows: Integers) -> Finding:
         details=(f"{call}. {meaning}",),
         advice=advice,
         subject=f"{server} ends late",
+        template=Template(f"{CASES:,} spans {many}", Sums(n), (most_ns,)),
     )
 
 
@@ -163,16 +166,13 @@ def _linked_later(scene: Scene, rows: Integers) -> Finding:
     row, n = scene.worst(rows), scene.found.count(rows)
     edge, label = scene.edge(row), Relation.LINK_START.label
     service = scene.service(edge.effect)
-    what = (
-        "starts before the span that it links to"
-        if n == 1
-        else "start before spans that they link to"
-    )
+    early_ns = scene.early_ns(row)
+    many = f"of {service} start before spans that they link to, by up to {duration(early_ns)}"
+    one = f"of {service} starts before the span that it links to, by {duration(early_ns)}"
     return scene.single(
         CONTRADICTION,
         row,
-        f"{plural(n, 'span')} of {service} {what}, by "
-        f"{'up to ' * (n > 1)}{duration(scene.early_ns(row))}",
+        f"{plural(n, 'span')} {one if n == 1 else many}",
         {"violations": scene.by_kind(rows), "assumes": [label]},
         details=(
             (
@@ -182,6 +182,7 @@ def _linked_later(scene: Scene, rows: Integers) -> Finding:
         ),
         advice=sentences.settle([label]),
         subject=f"{service} links late",
+        template=Template(f"{CASES:,} spans {many}", Sums(n), (early_ns,)),
     )
 
 

@@ -9,6 +9,7 @@ import numpy as np
 from spanproof.arrays import Integers, distinct
 from spanproof.findings import Finding
 from spanproof.findings.durations import compared, duration, plural
+from spanproof.findings.templates import CASES, Sums, Template
 from spanproof.order.resolution import SECOND_NS, from_script
 from spanproof.order.skew import Interval
 from spanproof.order.skew.reconciling import Reconciled
@@ -120,11 +121,14 @@ def read_apart(scene: Scene, rows: Integers) -> Finding:
     row = scene.worst(rows)
     edge, n = scene.edge(row), scene.found.count(rows)
     call = f"{scene.service(edge.cause)} → {scene.service(edge.effect)}"
+    what = (
+        f"calls {call} the server starts up to {duration(scene.early_ns(row))} "
+        "early: caller and server read the clock in different ways"
+    )
     return scene.single(
         EXPLAINED,
         row,
-        f"in {n:,} calls {call} the server starts up to {duration(scene.early_ns(row))} "
-        "early: caller and server read the clock in different ways",
+        f"in {n:,} {what}",
         {"violations": scene.by_kind(rows)},
         details=(
             (
@@ -135,6 +139,7 @@ def read_apart(scene: Scene, rows: Integers) -> Finding:
         ),
         advice="ignore differences of this size between the two, or instrument both alike",
         subject=call,
+        template=Template(f"in {CASES:,} {what}", Sums(n), (scene.early_ns(row),)),
     )
 
 

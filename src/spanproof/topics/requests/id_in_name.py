@@ -21,6 +21,7 @@ from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests
 from spanproof.findings import Finding
 from spanproof.findings.cases import Cases, merge_cases
+from spanproof.findings.templates import SPANS, Sums, Template
 from spanproof.recording import Recording
 from spanproof.recording.steps import (
     Columns,
@@ -164,7 +165,12 @@ def _describe(total: Total) -> Finding:
     message = f"{n:,} span names{service} differ only in an id: {shorten(facts['template'])}"
     evidence = {"names": n, "spans": total.n_spans}
     details = (f"One is {shorten(facts['example'])}.",)
-    return total.finding(CODES, "convention.id_in_name", message, evidence, details=details)
+    # Two windows may have the same names, so only their spans add up.
+    many = f"{SPANS:,} spans{service} have an id in their name: {shorten(facts['template'])}"
+    template = Template(many, Sums(total.n_spans, total.n_spans))
+    return total.finding(
+        CODES, "convention.id_in_name", message, evidence, details=details, template=template
+    )
 
 
 RULE: Final = Rule(

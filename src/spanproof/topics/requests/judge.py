@@ -68,8 +68,10 @@ def _rank(finding: Finding) -> tuple[bool, bool, Harm, int]:
 
 def _rename(finding: Finding, names: StableNames) -> Finding:
     series = tuple(_rename(one, names) for one in finding.series)
-    identity = finding.identity and names.rewrite(finding.identity)
-    return replace(finding, identity=identity, series=series)
+    identity, common = (
+        text and names.rewrite(text) for text in (finding.identity, finding.common_identity)
+    )
+    return replace(finding, identity=identity, common_identity=common, series=series)
 
 
 def _look_over(part: Recording) -> _Overview:

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import numpy as np
@@ -22,7 +23,7 @@ from spanproof.calls.requests import Requests, find_tops
 from spanproof.findings import ROWS_MAX, Finding
 from spanproof.recording import Recording
 from spanproof.rules.searches import Rule
-from spanproof.rules.tallies import Example, Tally, Total, tally
+from spanproof.rules.tallies import Example, Tally, Total, describe_with_template, tally
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.vocabulary.otlp import SpanKind
@@ -141,7 +142,7 @@ def list_leaks(tallies: Mapping[str, Tally], limits: Thresholds) -> Iterable[Fin
     for how, found in tallies.items():
         for service, total in found.items():
             if service not in leaks and (how != "ended" or total.n_spans >= limits[REQUESTS]):
-                leaks[service] = _describe(how, total)
+                leaks[service] = describe_with_template(partial(_describe, how), total)
     return leaks.values()
 
 

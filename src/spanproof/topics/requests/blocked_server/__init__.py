@@ -11,7 +11,7 @@ spans only show that the process serves one request at a time (stalls.py).
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from functools import reduce
+from functools import partial, reduce
 from typing import Final
 
 from spanproof.calls.operation import Operation
@@ -20,7 +20,14 @@ from spanproof.findings.durations import plural, roughly
 from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.rules.searches import Across, Rule
-from spanproof.rules.tallies import Example, Tally, Total, number_operations, tally
+from spanproof.rules.tallies import (
+    Example,
+    Tally,
+    Total,
+    describe_with_template,
+    number_operations,
+    tally,
+)
 from spanproof.topics.requests.blocked_server.holds import HOLDS, TIME, search_holds
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.wording import advise, name_place
@@ -69,7 +76,8 @@ def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[F
         operations = frozenset().union(*(one.worst.operations for one in totals))
         whole = whole._replace(worst=whole.worst._replace(key=key, operations=operations))
         victims = [one.worst.facts["victim"] for one in totals[is_probed:]]
-        yield _describe_probed(whole) if is_probed else _describe_held(whole, victims)
+        describe = _describe_probed if is_probed else partial(_describe_held, victims=victims)
+        yield describe_with_template(describe, whole)
 
 
 def _describe_probed(total: Total) -> Finding:

@@ -12,8 +12,9 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 from typing import Any, Final
 
@@ -22,7 +23,7 @@ from spanproof.findings.cases import add_cases
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.harm import unite
 from spanproof.rules.searches import Rule
-from spanproof.rules.tallies import Tally, Total, join_series
+from spanproof.rules.tallies import Tally, Total, describe_with_template, join_series
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.n_plus_one.series import THRESHOLDS, tally_series
 from spanproof.topics.requests.wording import advise, describe_cost, name_place
@@ -43,14 +44,16 @@ _EAGER_LOADING: Final = {
 
 def list_loops(tallies: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
     """Loops of different routes are one finding if their leads are the same code."""
-    findings: dict[Hashable, list[Total]] = defaultdict(list)
+    findings: dict[tuple[str, ...], list[Total]] = defaultdict(list)
     for loop in _join_series(tallies["series"]):
         lead = max(loop, key=_rank)
         # A lookup by one column is made in many places: all else must be equal too.
         is_common = not re.search(r"(?i)\b(?:JOIN|AND|OR)\b", lead.worst.key[1])
-        others = is_common and frozenset(one.worst.key for one in loop)
-        findings[lead.worst.key, lead.worst.facts.get("source") or others] += loop
-    return (_describe_loop(sorted(own, key=_rank, reverse=True)) for own in findings.values())
+        others = sorted({one.worst.key[1] for one in loop}) * is_common
+        source = lead.worst.facts.get("source")
+        findings[*lead.worst.key, *([source] if source else others)] += loop
+    for names, series in findings.items():
+        yield _describe_loop(sorted(series, key=_rank, reverse=True), names)
 
 
 def _join_series(found: Tally) -> Iterable[list[Total]]:
@@ -71,11 +74,11 @@ def _rank(series: Total) -> tuple[Any, ...]:
     return series.worst.facts["calls"], len(key.split(" FROM ", 1)[-1]), key, series.worst.route
 
 
-def _describe_loop(series: list[Total]) -> Finding:
+def _describe_loop(series: list[Total], names: tuple[str, ...]) -> Finding:
     """The lead comes first."""
     lead, *others = series
     if not others:
-        return _describe(lead)
+        return describe_with_template(_describe, lead, names)
     busiest = {one.worst.route: one for one in sorted(series, key=lambda one: one.n_cases)}
     whole = lead._replace(
         n_cases=sum(one.n_cases for one in busiest.values()),
@@ -88,7 +91,8 @@ def _describe_loop(series: list[Total]) -> Finding:
     )
     noun = "statement" if lead.worst.facts["shape"] == "statement" else "call"
     more = ((len({one.worst.key for one in series}) - 1, noun), (len(busiest) - 1, "route"))
-    finding = _describe(whole, " and ".join(plural(n, f"more {word}") for n, word in more if n))
+    also = " and ".join(plural(n, f"more {word}") for n, word in more if n)
+    finding = describe_with_template(partial(_describe, more=also), whole, names)
     if "relation" in lead.worst.facts:
         finding = replace(finding, advice=_advise_eager_loading(series))
     each = map(_describe, sorted(series, key=lambda one: one.rank, reverse=True))

@@ -35,6 +35,7 @@ from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.durations import moment, plural
 from spanproof.findings.harm import RARE_CASES, Impact, unite
 from spanproof.findings.spans import SourceLine
+from spanproof.findings.templates import CASES, Sums, Template
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
 from spanproof.rules.searches import Across, Rule
@@ -226,11 +227,14 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
     who = f"{_some(callers)} · {_some(operations)}".removeprefix(" · ")
     several = several and bool(callee)
     which = f"to {callee}" if several else f"{who} → {callee}" if callee else f"of {who}"
-    message = f"{plural(n, 'call' if callee or unreached else 'span')} {which} fail{'s' * (n == 1)}"
-    if cause[0].is_timed:
-        time = _time(first_ns)
-        message += f" at {time}" if n == 1 else f", the first at {time}"
-    summary = _summarise(cause)
+    noun, summary = "call" if callee or unreached else "span", _summarise(cause)
+
+    def write_message(n: int) -> str:
+        message = f"{plural(n, noun)} {which} fail{'s' * (n == 1)}"
+        if cause[0].is_timed:
+            message += f"{' at' if n == 1 else ', the first at'} {_time(first_ns)}"
+        return f"{message}: {summary}" if summary else message
+
     evidence: dict[str, Any] = {
         "spans": n,
         "callee": callee,
@@ -260,7 +264,7 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
     return Finding.of(
         CODES,
         "status.origin",
-        f"{message}: {summary}" if summary else message,
+        write_message(n),
         worst.worst[2:3],
         evidence,
         details=tuple(details),
@@ -268,6 +272,7 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
         subject=_identify(cause[0].released),
         identity=without_files(_identify(cause[0].failure)),
         source=source,
+        template=Template(write_message(CASES), Sums(n), (-first_ns,)),
         cases=add_cases(one.cases for one in cause),
         impact=impact,
         operations=frozenset(
