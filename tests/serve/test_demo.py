@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from tests.support.server import clean_environment
 
-from spanproof.serve.judge.findings import read_findings
+from spanproof.serve.faults.reading import read_findings
 
 
 def run_shop(store, faults):

@@ -1,16 +1,13 @@
 """The server tells faults apart by their identities, and stores them under their fingerprints."""
 
-import sqlite3
-from contextlib import closing
-
 import pytest
-from tests.support.judged_store import judged_store, make_options
+from tests.support.judged_store import STATUS, judged_store, make_options
 from tests.support.loop_worlds import AUTHOR, COVER, loop, storms
 from tests.support.request_worlds import Script
 
 import spanproof
 from spanproof.report.known import baseline_of, fingerprint
-from spanproof.serve.judge.findings import locate_database
+from spanproof.serve.faults.reading import StoredFaults
 
 WEATHER, PAYMENTS = ("/a", "weather"), ("/a", "payments")
 
@@ -53,6 +50,5 @@ def test_a_later_baseline_hides_only_the_fault_that_it_knows(store, tmp_path):
         store.options = make_options(only="pattern", baseline=baseline)
         store.restart()
         store.wait(1)
-        with closing(sqlite3.connect(locate_database(store.directory))) as database:
-            (card,) = database.execute("SELECT card FROM cards WHERE NOT is_ignored").fetchall()
-        assert place[1].encode() not in card[0]
+        (card,) = StoredFaults(store.directory).describe(STATUS).cards
+        assert place[1] not in card.message

@@ -18,8 +18,10 @@ from spanproof.errors import UsageError
 from spanproof.formats.otlp import wire
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
-from spanproof.serve.judge import database, fetching, inspection, intake, pending, state, window
-from spanproof.serve.judge.findings import locate_database, read_findings
+from spanproof.serve.faults import database, occurrence_table
+from spanproof.serve.faults.reading import read_findings
+from spanproof.serve.faults.tables import locate_database
+from spanproof.serve.judge import fetching, inspection, intake, pending, state, window
 from spanproof.serve.judge.messages import Checking
 
 CONFLICTS = {"skew.contradiction", "skew.impossible"}
@@ -285,7 +287,7 @@ def test_a_trace_that_is_too_large_is_reported(quick, monkeypatch):
 
 @pytest.mark.usefixtures("small_windows")
 def test_the_database_stays_bounded_and_keeps_its_counts(quick, monkeypatch):
-    monkeypatch.setattr(database, "CONTRIBUTIONS_MAX", 1)
+    monkeypatch.setattr(occurrence_table, "ROWS_MAX", 1)
     monkeypatch.setattr(database, "FAULTS_MAX", 1)
     quick.send(*make_chain(1, "xxy")[::2])
     for trace in range(2, 8):
@@ -294,7 +296,7 @@ def test_the_database_stays_bounded_and_keeps_its_counts(quick, monkeypatch):
     quick.settle(8)
     assert [(one.services, one.count) for one in quick.findings] == [(["b"], 6)]
     with closing(sqlite3.connect(locate_database(quick.directory))) as connection:
-        assert connection.execute("SELECT count(*) FROM contributions").fetchone() == (3,)
+        assert connection.execute("SELECT count(*) FROM occurrences").fetchone() == (3,)
 
 
 def test_a_newer_database_is_refused_untouched(quick):

@@ -16,8 +16,8 @@ from tests.support.judged_store import make_chain, make_options
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
+from spanproof.serve.faults.reading import read_findings
 from spanproof.serve.judge import child, process
-from spanproof.serve.judge.findings import read_findings
 
 PATIENCE_S = 120
 OPTIONS = make_options(only="status", quiet=0.01)

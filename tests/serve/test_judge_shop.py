@@ -8,8 +8,8 @@ from tests.support.judged_store import judged_store, make_options, read_shop_req
 from tests.support.shop_runs import RECORDED
 
 import spanproof
+from spanproof.serve.faults.identities import identify_fault
 from spanproof.serve.judge import window
-from spanproof.serve.judge.contributions import identify_fault
 
 RUNS = sorted(path.name.removesuffix(".jsonl.gz") for path in RECORDED.glob("*.jsonl.gz"))
 PAIRS = ["healthy clock", "clock healthy", "healthy stale", "race lost", "healthy deadlock"]

@@ -6,7 +6,7 @@ import re
 import msgspec
 import pytest
 
-from spanproof.serve.judge.findings import Example, StoredFinding
+from spanproof.serve.faults.findings import Example, StoredFinding
 from spanproof.serve.routing import Site
 from spanproof.serve.site import StateRoutes, list_page_routes
 from spanproof.serve.status import Checking, Received, Status, Stored

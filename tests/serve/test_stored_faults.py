@@ -9,24 +9,29 @@ from contextlib import closing
 import pytest
 from msgspec.structs import replace
 from tests.support.faults import describe
-from tests.support.judged_store import MS, SECOND, START, judged_store, make_chain, make_options
+from tests.support.judged_store import (
+    CHECKING,
+    MS,
+    SECOND,
+    START,
+    STATUS,
+    STORED,
+    judged_store,
+    make_chain,
+    make_options,
+)
 from tests.support.paths import ROOT
 from tests.support.shop_runs import RECORDED
 
 from spanproof.errors import UsageError
 from spanproof.formats.otlp import wire
 from spanproof.formats.store.reader import StoreReader
-from spanproof.serve.judge import case_store, cases, database, sightings, window
-from spanproof.serve.judge.findings import locate_database, read_findings
-from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
-from spanproof.serve.views import findings
-from spanproof.serve.views.findings import StoredFaults
+from spanproof.serve.faults import cases, collecting, database, listing, occurrence_table
+from spanproof.serve.faults.reading import StoredFaults, read_findings
+from spanproof.serve.faults.tables import locate_database
+from spanproof.serve.judge import window
+from spanproof.serve.status import Received, Status, Unchecked
 
-CHECKING = Checking(
-    running=True, restarts=0, lag_seconds=0, spans_checked=9, spans_waiting=0, unchecked=[]
-)
-STORED = Stored(100, 100, 0, 0, 0, None, [], None)
-STATUS = Status(Received({}, {}, {}), STORED, CHECKING)
 RUNS = sorted(path.name.removesuffix(".jsonl.gz") for path in RECORDED.glob("*.jsonl.gz"))
 ORIGIN, MISSING, SKEW = "status.origin", "structure.missing_parent", "skew.explained"
 
@@ -158,17 +163,17 @@ def test_a_period_has_only_its_own_cases(store, faults, monkeypatch):
     assert faults.list_locations(time_of(2), time_of(4)) == []
     assert faults.list_traces("'\ud800", -(10**30), None) == ([], "")
     assert faults.find_marks("'\ud800") == []
-    monkeypatch.setattr(findings, "LISTED_MAX", 1)
+    monkeypatch.setattr(listing, "LISTED_MAX", 1)
     traces, note = faults.list_traces(place.finding, None, None)
     assert (traces, "too many cases" in note) == ([name(9)], True)
 
 
-@pytest.mark.parametrize("limit", ["CASES_MAX", "BATCHES_MAX"])
+@pytest.mark.parametrize("limit", ["CASES_MAX", "ROWS_MAX"])
 def test_a_frequent_fault_loses_its_oldest_traces_but_not_their_count(
     store, faults, monkeypatch, limit
 ):
     cut_windows(monkeypatch, 3)
-    monkeypatch.setattr(case_store, limit, 4)
+    monkeypatch.setattr(occurrence_table, limit, 4)
     store.send(*make_chain(1, "xxy")[::2], *(one for k in range(2, 8) for one in make_failing(k)))
     store.settle(8)
     frequent, rare = faults.describe(STATUS).cards
@@ -181,18 +186,18 @@ def test_a_frequent_fault_loses_its_oldest_traces_but_not_their_count(
 
 
 def test_too_many_faults_are_counted(store, faults, monkeypatch):
-    monkeypatch.setattr(findings, "CARDS_MAX", 2)
-    monkeypatch.setattr(sightings, "DRAWN_MAX", 1)
+    monkeypatch.setattr(listing, "CARDS_MAX", 2)
+    monkeypatch.setattr(collecting, "DRAWN_MAX", 1)
     store.send(
         *(r for k, s in enumerate("xyz", 1) for r in make_chain(k, s * 3)[::2]), *make_failing(4)
     )
     store.wait(3600)
     page = faults.describe(STATUS)
     assert [card.code for card in page.cards] == [ORIGIN, MISSING]
-    assert page.cards[1].details == [sightings.NO_EVIDENCE]
+    assert page.cards[1].details == [collecting.NO_EVIDENCE]
     assert page.summary.startswith("4 findings in 9 checked spans")
     assert "2 more findings" in page.left_out
-    monkeypatch.setattr(findings, "CARD_BYTES_MAX", 1)
+    monkeypatch.setattr(listing, "CARD_BYTES_MAX", 1)
     assert "3 more findings" in faults.describe(STATUS).left_out
     monkeypatch.setattr(database, "FAULTS_MAX", 1)
     store.send(*make_chain(5, "aa"))
@@ -307,6 +312,6 @@ def test_a_damaged_file_is_named(tmp_path, faults):
 
 
 def test_reading_loads_no_check():
-    code = "import sys, spanproof.serve.views.findings; print(*sys.modules)"
+    code = "import sys, spanproof.serve.faults.reading; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
     assert not {"pyarrow", "spanproof.topics.requests.judge", "spanproof.recording"} & set(loaded)

@@ -4,8 +4,8 @@ from msgspec.structs import replace
 from tests.support.paths import ROOT
 
 import spanproof
+from spanproof.serve.faults.outcome import Listing, describe_outcome
 from spanproof.serve.status import Checking, Received, Status, Stored
-from spanproof.serve.views.findings_outcome import Listing, describe_outcome
 
 
 def describe(*cards, gaps=()):

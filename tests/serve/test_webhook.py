@@ -8,7 +8,8 @@ from queue import Queue
 import pytest
 
 from spanproof.errors import UsageError
-from spanproof.serve.judge.findings import StoredFinding
+from spanproof.serve.announcing import format_line
+from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.webhook import Webhook
 
 FINDING = StoredFinding("f", "status.origin", "note", "<!channel> & co", "", [], 1, 1, 1, [], False)
@@ -39,7 +40,7 @@ def receiver(monkeypatch):
 def test_a_finding_is_posted_again_until_it_is_accepted(receiver):
     receiver.statuses, warnings = [503, 429, 200], []
     webhook = Webhook(receiver.url, warnings.append, pauses=(0, 0, 0))
-    webhook.send(FINDING)
+    webhook.send(format_line(FINDING), FINDING)
     [(path, body)] = {receiver.posts.get(timeout=60) for _ in range(3)}
     webhook.close()
     assert (path, warnings, receiver.posts.qsize()) == ("/secret", [], 0)
@@ -51,7 +52,7 @@ def test_a_finding_is_posted_again_until_it_is_accepted(receiver):
 def test_a_failure_is_reported_without_the_url(receiver, statuses):
     receiver.statuses, warnings = list(statuses), Queue()
     webhook = Webhook(receiver.url, warnings.put, pauses=(0,))
-    webhook.send(FINDING)
+    webhook.send(format_line(FINDING), FINDING)
     assert warnings.get(timeout=60) == (
         f"the webhook did not get status.origin: it answered with status {statuses[0]}"
     )

@@ -17,14 +17,20 @@ from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
 from spanproof.recording.assumptions import NOTHING_KNOWN
 from spanproof.report.plan import make_plan
+from spanproof.serve.faults.reading import read_findings
 from spanproof.serve.json_requests import convert_json
 from spanproof.serve.judge.core import Judge
-from spanproof.serve.judge.findings import read_findings
-from spanproof.serve.judge.messages import NewFinding, Progress
+from spanproof.serve.judge.messages import NewFinding, NewState, Progress
 from spanproof.serve.judge.options import JudgeOptions
+from spanproof.serve.status import Checking, Received, Status, Stored
 
 START, SECOND, MS = 1_800_000_000 * 10**9, 10**9, 10**6
 KEEP_ALL = Retention()
+CHECKING = Checking(
+    running=True, restarts=0, lag_seconds=0, spans_checked=9, spans_waiting=0, unchecked=[]
+)
+STORED = Stored(100, 100, 0, 0, 0, None, [], None)
+STATUS = Status(Received({}, {}, {}), STORED, CHECKING)
 _SIGNALS = {"resourceSpans": "traces", "resourceMetrics": "metrics", "resourceLogs": "logs"}
 
 
@@ -135,6 +141,10 @@ class JudgedStore:
     @property
     def announced(self):
         return [one.finding.code for one in self.messages if isinstance(one, NewFinding)]
+
+    @property
+    def changes(self):
+        return [one.finding.state for one in self.messages if isinstance(one, NewState)]
 
     @property
     def progress(self):

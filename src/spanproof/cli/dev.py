@@ -17,7 +17,7 @@ from spanproof.cli.terminal import complain
 
 if TYPE_CHECKING:
     from spanproof.serve.dev.spool import Spool
-    from spanproof.serve.judge.findings import StoredFinding
+    from spanproof.serve.faults.findings import StoredFinding
     from spanproof.serve.server import ServerOptions
     from spanproof.serve.status import Status
 
@@ -63,6 +63,7 @@ def run(args: argparse.Namespace) -> int:
 def _receive(
     args: argparse.Namespace, directory: Path, temporary: Path
 ) -> tuple[int, Callable[[], int]]:
+    from spanproof.serve.announcing import format_change
     from spanproof.serve.command import run_command
     from spanproof.serve.dev import environment, node
     from spanproof.serve.dev.spool import Spool
@@ -81,9 +82,13 @@ def _receive(
         if finding.harm != "minor" and not args.quiet:
             say(_describe_finding(finding))
 
+    def announce_change(finding: StoredFinding) -> None:
+        if finding.harm != "minor" and not args.quiet:
+            say(f"{format_change(finding)}\n")
+
     with ExitStack() as stack:
         stack.callback(printer.close)
-        server = stack.enter_context(Server(chosen, announce, warn))
+        server = stack.enter_context(Server(chosen, announce, warn, announce_change))
         spool = stack.enter_context(Spool(temporary / "spool", server.receive_spans, warn))
         pointed, port = stack.enter_context(command_runs.open_endpoint(server))
         ports = port, server.http.port, server.grpc.port

@@ -24,7 +24,7 @@ from spanproof.cli.command_runs import (
 
 if TYPE_CHECKING:
     from spanproof.formats.store.retention import Retention
-    from spanproof.serve.judge.findings import StoredFinding
+    from spanproof.serve.faults.findings import StoredFinding
     from spanproof.serve.server import Server
     from spanproof.serve.status import Status
 
@@ -49,7 +49,7 @@ def parser() -> argparse.ArgumentParser:
         prog="spanproof serve",
         usage="%(prog)s [options] [-- COMMAND…]",
         description="Receive OpenTelemetry traces, metrics and logs over OTLP, store them, and "
-        "print each new finding. Jaeger's API answers queries.\n\n"
+        "print each new finding and each change of its state. Jaeger's API answers queries.\n\n"
         "With -- COMMAND, run the command with its exporter pointed at a temporary server, and "
         "then print the report of `check`.",
         epilog=_EPILOG,
@@ -82,7 +82,8 @@ def _refuse_unused_options(args: argparse.Namespace) -> None:
 
 def _serve(args: argparse.Namespace) -> int:
     """Serve until Ctrl-C or SIGTERM."""
-    from spanproof.serve.announcing import format_line
+    from spanproof.errors import UsageError
+    from spanproof.serve.announcing import format_change, format_line
     from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
     from spanproof.serve.webhook import Webhook
@@ -90,22 +91,33 @@ def _serve(args: argparse.Namespace) -> int:
     options.report_config(args)
     chosen = serve_options.read_server_options(args, Path(args.data or serve_options.DIRECTORY))
     url = args.webhook or os.environ.get(serve_options.WEBHOOK_VARIABLE)
+    if args.webhook_states and not url:
+        raise UsageError("--webhook-states needs a webhook", "add --webhook URL")
     printer = Printer()
     signals: list[int] = []  # no Event: a second signal could interrupt the holder of its lock
 
     def warn(sentence: str) -> None:
         printer.print(sys.stderr, format_warning(sentence))
 
+    def print_line(line: str) -> None:
+        printer.print(sys.stdout, f"{time.strftime('%H:%M:%S')} {line}\n")
+
     minor: set[str] = set()
 
     def announce(finding: StoredFinding) -> None:
         """A fault comes again if it was minor at first, and is no longer."""
         if webhook and finding.fingerprint not in minor:
-            webhook.send(finding)
+            webhook.send(format_line(finding), finding)
         if finding.harm == "minor":
             minor.add(finding.fingerprint)
         else:
-            printer.print(sys.stdout, f"{time.strftime('%H:%M:%S')} {format_line(finding)}\n")
+            print_line(format_line(finding))
+
+    def announce_change(finding: StoredFinding) -> None:
+        if webhook and args.webhook_states:
+            webhook.send(format_change(finding), finding)
+        if finding.harm != "minor":
+            print_line(format_change(finding))
 
     with ExitStack() as stack:
         stack.callback(printer.close)
@@ -114,7 +126,7 @@ def _serve(args: argparse.Namespace) -> int:
         for number in (signal.SIGINT, signal.SIGTERM):
             previous = signal.signal(number, lambda received, _frame: signals.append(received))
             stack.callback(signal.signal, number, previous)
-        with Server(chosen, announce, warn) as server:
+        with Server(chosen, announce, warn, announce_change) as server:
             if not args.quiet:
                 printer.print(sys.stdout, _describe_start(server))
             while not signals:

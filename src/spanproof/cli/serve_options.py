@@ -27,7 +27,7 @@ TOKEN_VARIABLE: Final = "SPANPROOF_TOKEN"  # noqa: S105 - its name
 WEBHOOK_VARIABLE: Final = "SPANPROOF_WEBHOOK"
 WITHOUT_COMMAND: Final = (  # the options that only a lasting server has
     "max_size", "max_age", "quiet_time", "webhook", "no_check", "tls_cert", "tls_key",
-    "tls_client_ca",
+    "tls_client_ca", "webhook_states",
 )  # fmt: skip
 _MAX_BYTES: Final = 4 * 10**9
 _MAX_AGE_S: Final = 7 * 86400
@@ -151,6 +151,11 @@ def _add_live_checks(add: _Add) -> None:
         "--webhook",
         metavar="URL",
         help=f"post each new finding to URL as JSON (default: ${WEBHOOK_VARIABLE})",
+    )
+    add(
+        "--webhook-states",
+        action="store_true",
+        help="also post a finding when its state changes, as to not seen or regressed",
     )
     add("--no-check", action="store_true", help="only store telemetry and answer queries")
 

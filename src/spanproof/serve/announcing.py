@@ -1,4 +1,4 @@
-"""A new finding as one line of text and as JSON."""
+"""A finding, or a change of its state, as one line of text and as JSON."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from spanproof.findings.durations import moment
-from spanproof.findings.printable import printable
+from spanproof.findings.printable import label, printable
 
 if TYPE_CHECKING:
-    from spanproof.serve.judge.findings import StoredFinding
+    from spanproof.serve.faults.findings import StoredFinding
 
 
 def format_line(finding: StoredFinding) -> str:
@@ -18,6 +18,11 @@ def format_line(finding: StoredFinding) -> str:
     line += f" at {printable(finding.location, 400)}" if finding.location else ""
     trace = next((example.trace_id for example in finding.examples if example.trace_id), None)
     return f"{line} (trace {trace})" if trace else line
+
+
+def format_change(finding: StoredFinding) -> str:
+    line = f"{label(finding.state)}: {finding.code}: {printable(finding.message, 400)}"
+    return line if finding.state in ("resolved", "muted") else f"{line}. {finding.state_reason}"
 
 
 def to_json(finding: StoredFinding) -> dict[str, Any]:

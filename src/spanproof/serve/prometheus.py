@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, get_args
 
+from spanproof.page.documents.findings import State
 from spanproof.serve.status import ITEM_NOUNS, Status
 
 if TYPE_CHECKING:
-    from spanproof.serve.judge.findings import StoredFinding
+    from spanproof.serve.faults.findings import StoredFinding
 
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
 _ESCAPES: Final = str.maketrans({"\\": r"\\", '"': r"\"", "\n": r"\n"})
@@ -60,12 +61,15 @@ def _list_lines(status: Status, findings: Iterable[StoredFinding]) -> Iterator[s
 
 def _list_findings(findings: Iterable[StoredFinding]) -> Iterator[str]:
     counts = Counter[tuple[str, str, str]]()
+    states = Counter[tuple[str]]({(state,): 0 for state in get_args(State)})
     for finding in findings:
         if not finding.explained:
+            states[finding.state,] += 1
             for service in finding.services or [""]:
                 counts[finding.code, finding.severity, service] += finding.count
     meaning = "Occurrences of findings; late spans can withdraw them."
     yield from _format("findings", meaning, counts, "code", "severity", "service")
+    yield from _format("faults", "Findings by their state, each counted once.", states, "state")
 
 
 def _format(

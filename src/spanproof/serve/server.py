@@ -7,18 +7,21 @@ from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from ipaddress import ip_address
 from pathlib import Path
-from typing import Literal, Self
+from typing import Final, Literal, Self
 
 from spanproof.formats.store.directory import damage_listeners
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
 from spanproof.formats.store.writer import StoreWriter
 from spanproof.serve.access import Access, Address, join_host_port
+from spanproof.serve.api.listing import remove_catalog
 from spanproof.serve.api.openapi import add_openapi
 from spanproof.serve.api.routes import QueryApi
+from spanproof.serve.faults.findings import StoredFinding
+from spanproof.serve.faults.reading import StoredFaults
+from spanproof.serve.faults.routes import DecisionRoutes
 from spanproof.serve.grpc import GrpcDoor
 from spanproof.serve.http import HttpDoor
-from spanproof.serve.judge.findings import StoredFinding, read_findings
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.process import JudgeProcess
 from spanproof.serve.listening import listen
@@ -32,19 +35,22 @@ from spanproof.serve.routing import Route, Site
 from spanproof.serve.site import StateRoutes, list_page_routes
 from spanproof.serve.status import Received, Status
 from spanproof.serve.views.clearing import list_clearing_routes
-from spanproof.serve.views.findings import StoredFaults
+from spanproof.serve.views.endpoints.route import EndpointRoutes
 from spanproof.serve.views.importing.route import ImportRoute
 from spanproof.serve.views.logs import LogsRoute
 from spanproof.serve.views.metrics.route import MetricRoutes
 from spanproof.serve.views.search import route as search
 from spanproof.serve.views.search.live import LiveRoute
 from spanproof.serve.views.search.traces import list_summary_routes
-from spanproof.serve.views.services import route as services
+from spanproof.serve.views.services.route import ServicesRoute
 from spanproof.serve.views.suggestions import SuggestionsRoute
 from spanproof.serve.views.trace import TraceRoute
 from spanproof.serve.why.route import WhyRoute
 from spanproof.serve.why.task import Task
 from spanproof.serve.workers import Workers
+
+_FINDINGS_SHARE: Final = 8  # they get that fraction of the store's size
+_FINDINGS_BYTES_MIN: Final = 1 << 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,7 +71,8 @@ class ServerOptions:
 class Server:
     """Serves from entering it to leaving it. Entering raises UsageError if it cannot start.
 
-    `on_finding` gets each new finding and `notify` each warning, both from other threads.
+    `on_finding` gets each new finding, `on_change` each whose state has changed, and `notify` each
+    warning, all from other threads.
     """
 
     def __init__(
@@ -73,11 +80,17 @@ class Server:
         options: ServerOptions,
         on_finding: Callable[[StoredFinding], None],
         notify: Callable[[str], None],
+        on_change: Callable[[StoredFinding], None] = lambda _finding: None,
     ) -> None:
-        self.options, self._notify = options, notify
+        self.options, self._notify, self._on_change = options, notify, on_change
         self._judge: JudgeProcess | None = None
+        self._faults = StoredFaults(options.directory)
         if options.judging:
-            self._judge = JudgeProcess(options.directory, options.judging, on_finding, notify)
+            limit = options.retention.max_bytes
+            bytes_max = limit and max(limit // _FINDINGS_SHARE, _FINDINGS_BYTES_MIN)
+            judging = replace(options.judging, bytes_max=bytes_max)
+            self._judge = JudgeProcess(options.directory, judging, on_finding, notify, on_change)
+            self._faults = StoredFaults(options.directory, self._judge.test_findings)
 
     def __enter__(self) -> Self:
         options, directory = self.options, self.options.directory
@@ -90,6 +103,8 @@ class Server:
                 directory, options.retention, notify=self._notify, seal_bytes=options.segment_bytes
             )
             stack.callback(self._writer.close)
+            self._faults.decisions.set_aside_unreadable(self._notify)
+            remove_catalog(directory)
             quiet = options.judging.quiet if options.judging else 0
             self._monitor = Monitor(directory, self._notify, quiet)
             damage_listeners.append(self._monitor.note_damage)
@@ -125,16 +140,18 @@ class Server:
             self._receiver.receive("traces", body, reservation, JSON).result()
 
     def _list_routes(self, workers: Workers) -> list[Route]:
-        directory, judging, reader = self.options.directory, self.options.judging, self._reader
-        task, faults = self._describe_comparisons(), StoredFaults(directory)
+        judging, reader = self.options.judging, self._reader
+        task, faults = self._describe_comparisons(), self._faults
         plan, signals = judging.plan if judging else None, SignalReader(reader)
-        state = StateRoutes(self.read_status, lambda: read_findings(directory), faults.describe)
+        state = StateRoutes(self.read_status, faults.list_findings, faults.describe)
         stored = StoredSpans(reader, self._index)
         return [
-            *QueryApi(directory, reader, self._index).list_routes(),
+            *QueryApi(reader, self._index).list_routes(),
             *state.list_routes(),
+            *DecisionRoutes(faults, reader, self._on_change).list_routes(),
             *WhyRoute(task, workers).list_routes(),
-            *services.ServicesRoute(task, workers, faults.list_locations).list_routes(),
+            *ServicesRoute(task, reader, self._index, workers, faults.list_locations).list_routes(),
+            *EndpointRoutes(task, reader, self._index, faults).list_routes(),
             *search.SearchRoute(stored, faults).list_routes(),
             *LiveRoute(stored, faults).list_routes(),
             *list_summary_routes(reader),

@@ -18,7 +18,7 @@ from spanproof.serve.api.schemas import (
     TEXT,
     object_of,
 )
-from spanproof.serve.judge.findings import StoredFinding
+from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.routing import (
     Answer,
     Route,

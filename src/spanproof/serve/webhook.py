@@ -1,4 +1,4 @@
-"""Posts each new finding to a URL, from a thread of its own.
+"""Posts findings to a URL, from a thread of its own.
 
 The URL is often a secret, so no message contains it.
 """
@@ -18,10 +18,10 @@ from urllib.request import HTTPRedirectHandler, Request, build_opener
 import msgspec
 
 from spanproof.errors import UsageError
-from spanproof.serve.announcing import format_line, to_json
+from spanproof.serve.announcing import to_json
 
 if TYPE_CHECKING:
-    from spanproof.serve.judge.findings import StoredFinding
+    from spanproof.serve.faults.findings import StoredFinding
 
 WAITING_MAX: Final = 1000
 _TIMEOUT_S: Final = 10
@@ -41,14 +41,14 @@ class Webhook:
         if not _is_valid(url):
             raise UsageError("the webhook must be an http or https URL without a user name")
         self._url, self._notify, self._pauses = url, notify, pauses
-        self._waiting: Queue[StoredFinding | None] = Queue()
+        self._waiting: Queue[tuple[str, StoredFinding] | None] = Queue()
         self._closing = threading.Event()
         self._thread = threading.Thread(target=self._deliver_all, name="webhook", daemon=True)
         self._thread.start()
 
-    def send(self, finding: StoredFinding) -> None:
+    def send(self, line: str, finding: StoredFinding) -> None:
         if self._waiting.qsize() < WAITING_MAX:
-            self._waiting.put(finding)
+            self._waiting.put((line, finding))
         else:
             self._notify(f"the webhook did not get {finding.code}: too many findings are waiting")
 
@@ -61,10 +61,10 @@ class Webhook:
             self._notify("the webhook did not get the last findings: it does not answer")
 
     def _deliver_all(self) -> None:
-        for finding in iter(self._waiting.get, None):
+        for line, finding in iter(self._waiting.get, None):
             # Slack reads <…> in `text` as links and mentions:
             # https://api.slack.com/reference/surfaces/formatting#escaping
-            text = html.escape(format_line(finding), quote=False)
+            text = html.escape(line, quote=False)
             body = msgspec.json.encode({"text": text, "finding": to_json(finding)})
             if failure := self._deliver(body):
                 self._notify(f"the webhook did not get {finding.code}: {failure}")

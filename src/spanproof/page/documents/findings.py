@@ -11,6 +11,7 @@ from spanproof.page.documents.pictures import Diagram, Tone
 
 MESSAGE_MAX: Final = 1000
 Level = Literal["error", "warning", "note"]
+State = Literal["open", "not_seen", "regressed", "resolved", "muted"]
 HarmName = Literal["error", "damage", "failure", "broken_trace", "time_lost", "hygiene", "minor"]
 
 
@@ -119,6 +120,8 @@ class Card(Struct, frozen=True):
     location: str = ""  # in the source code, as `file:line`
     harm: HarmName = "hygiene"
     rate: str = ""  # "3 % of 2,400 requests"
+    state: State = "open"
+    state_reason: str = ""  # only a server has one
 
 
 class Caveat(Struct, frozen=True):

@@ -11,7 +11,8 @@ from spanproof.recording import Recording
 from spanproof.report.assembly import assemble
 from spanproof.report.failures import concerns
 from spanproof.report.judging import apply_plan, judge
-from spanproof.serve.judge.contributions import identify_fault
+from spanproof.rules.check import Check
+from spanproof.serve.faults.identities import identify_fault
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.table import Table
 
@@ -27,16 +28,18 @@ class Answer(NamedTuple):
     faults: Sequence[Fault] = ()
 
 
-def choose_checks(options: JudgeOptions, recording: Recording, *, of_histories: bool) -> list[str]:
-    """Those that the plan allows, and for which the recording has data.
+def is_of_histories(name: str, check: Check) -> bool:
+    """Whether a missing trace may look like a fault to it."""
+    return check.scope == "run" or name == "turing"
 
-    The checks of histories are those for which a missing trace may look like a fault.
-    """
+
+def choose_checks(options: JudgeOptions, recording: Recording, *, of_histories: bool) -> list[str]:
+    """Those that the plan allows, and for which the recording has data."""
     plan = options.plan
     return [
         name
         for name, check in plan.registry.checks.items()
-        if (check.scope == "run" or name == "turing") == of_histories
+        if is_of_histories(name, check) == of_histories
         and (not plan.checks or name in plan.checks)
         and (len(recording.spans) or check.signal != "traces")
         and concerns(check, recording)

@@ -78,7 +78,7 @@ def _wait_for_turn(directory: Path) -> sqlite3.Connection:
 
     An open transaction on an empty SQLite file is a lock that every system drops with its process.
     """
-    from spanproof.serve.judge.findings import locate_database
+    from spanproof.serve.faults.tables import locate_database
 
     path = locate_database(directory).with_name("lock")
     path.parent.mkdir(exist_ok=True)

@@ -12,20 +12,20 @@ from typing import Final
 import msgspec
 
 from spanproof.errors import SpanproofError, locate
+from spanproof.formats.store.directory import Listing
 from spanproof.formats.store.reader import StoreReader
 from spanproof.report.failures import MISTAKE
-from spanproof.serve.judge.database import Database
+from spanproof.serve.faults.database import Database, locate_unreadable, remove_database
+from spanproof.serve.faults.tables import is_damage
 from spanproof.serve.judge.fetching import TooLargeError
-from spanproof.serve.judge.inspection import HISTORIES, TRACES, EvictedError, Inspection
+from spanproof.serve.judge.inspection import HISTORIES, EvictedError, Inspection
 from spanproof.serve.judge.intake import Intake
-from spanproof.serve.judge.messages import Checking, Message, NewFinding, Notice, Progress
+from spanproof.serve.judge.messages import Checking, Message, NewFinding, NewState, Notice, Progress
 from spanproof.serve.judge.options import JudgeOptions
+from spanproof.serve.judge.schedule import Schedule, Step
 from spanproof.serve.judge.state import State
-from spanproof.serve.judge.window import WEIGHT_MAX, count_spans
+from spanproof.serve.judge.window import WEIGHT_MAX, Window, count_spans
 
-_BEAT_NS: Final = 10**9
-_PAUSES: Final = {TRACES: 4, HISTORIES: 8}  # as multiples of what the checks last took
-_PAUSE_NS_MAX: Final = 60 * 10**9
 _FATAL: Final = "checking them ended the checking process three times"
 
 
@@ -33,7 +33,8 @@ class Judge:
     """Follows a store. `clock` gives ns since the epoch, and `send` gets all that it has to say.
 
     The window numbered `fatal_window` is skipped. Raises SpanproofError, OSError and sqlite3.Error
-    for what is wrong with the directory, and nothing for what is wrong with the spans.
+    for what is wrong with the directory, and nothing for what is wrong with the spans. Findings
+    that cannot be read are set aside, and the stored spans are checked again.
     """
 
     def __init__(
@@ -44,24 +45,61 @@ class Judge:
         clock: Callable[[], int],
         fatal_window: int | None = None,
     ) -> None:
+        self._directory, self._options = directory, options
         self._send, self._clock, self._fatal_window = send, clock, fatal_window
         self._waits_ns = {True: int(options.quiet * 1e9), False: int(options.rootless * 1e9)}
-        reader = StoreReader(directory)
-        self._database = Database(directory)
-        self._database.hide_known(options.plan.known)
-        saved = self._database.read_state()
-        self._state = State() if saved is None else msgspec.msgpack.decode(saved, type=State)
-        self._intake = Intake(reader, options, self._state)
-        self._inspection = Inspection(reader, self._database, options, self._state)
-        self._pauses = {TRACES: range(0), HISTORIES: range(0)}  # the times at which each rests
+        self._reader = StoreReader(directory)
         self._progress: Progress | None = None
         self._broken_checks: set[str] = set()
+        try:
+            self._open()
+        except (sqlite3.Error, msgspec.DecodeError) as error:
+            self._set_aside(error)
+        self._report_progress()
 
     def close(self) -> None:
         self._database.close()
 
     def step(self) -> bool:
         """Do the next piece of work, of one window at most. Return whether more is waiting."""
+        try:
+            return self._take_step()
+        except (sqlite3.Error, msgspec.DecodeError) as error:
+            self.close()
+            self._set_aside(error)
+            return True
+
+    def _open(self, state: State | None = None) -> None:
+        database = Database(self._directory, self._options.bytes_max)
+        try:
+            saved = database.read_state()
+            self._state = msgspec.msgpack.decode(saved, type=State) if saved else state or State()
+            self._database, self._schedule = database, Schedule()
+            self._intake = Intake(self._reader, self._options, self._state)
+            self._inspection = Inspection(self._reader, database, self._options, self._state)
+            database.hide_known(self._options.plan.known)
+            self._commit()
+        except BaseException:
+            database.close()
+            raise
+
+    def _set_aside(self, error: Exception) -> None:
+        """Raises the error if it does not show damage."""
+        if not is_damage(error):
+            raise error
+        remove_database(self._directory, keeps_copy=True)
+        self._send(
+            Notice(
+                f"the stored findings cannot be read ({error}); they were set aside as "
+                f"{locate_unreadable(self._directory)}, and the stored spans are checked again"
+            )
+        )
+        self._open()
+
+    def _take_step(self) -> bool:
+        if not self._database.is_in_place():
+            raise SpanproofError("the file of the findings was deleted or replaced")
+        self._follow_clearing(self._reader.files.refresh())
         if self._intake.notice_eviction():
             self._leave_evicted()
         is_full = self._intake.fill_window(self._clock())
@@ -78,16 +116,42 @@ class Judge:
         self._report_progress()
         return has_more
 
+    def _follow_clearing(self, listing: Listing) -> None:
+        """Deleted findings go with their file, so that nothing of them stays on the disk."""
+        if (deleted := listing.deletion.before).end > self._state.deleted_end:
+            state = State(
+                position=deleted.end,
+                window=Window(self._state.window.number + 1, has_past=True),
+                spans_read=deleted.spans,
+                spans_checked=self._count_checked(),
+                first_stored=deleted.end,
+                evicted_until=deleted.until,
+                deleted_end=deleted.end,
+            )
+            self.close()
+            remove_database(self._directory, keeps_copy=False)
+            self._open(state)
+        if listing.hidden.end != self._state.hidden_end:
+            self._state.hidden_end = listing.hidden.end
+            self._database.show_from(listing.hidden.end)
+            self._commit()
+
     def _check_window(self, *, is_full: bool) -> None:
-        window = self._state.window
-        if window.n_checked < len(window.entries) or self._is_conflict_due(is_full=is_full):
-            check = partial(self._inspection.check_traces, is_full=is_full)
-            if not (is_full or self._is_due(TRACES)) or not self._run_part(TRACES, check):
+        window, schedule, inspection = self._state.window, self._schedule, self._inspection
+        step = self._choose_step(is_full=is_full)
+        if step == "new":
+            if not self._run_step("new", self._check_new_traces):
+                return
+            self._commit()
+        elif step == "whole":
+            check = partial(inspection.check_window, is_full=is_full, is_urgent=schedule.is_urgent)
+            if not self._run_step("whole", check):
                 return
             if window.has_unchecked_histories or not is_full:
                 self._commit()
-        if window.has_unchecked_histories and (is_full or self._is_due(HISTORIES)):
-            if not self._run_part(HISTORIES, self._inspection.check_histories):
+        is_due = is_full or schedule.is_over("histories", self._clock())
+        if window.has_unchecked_histories and window.n_in_histories < window.n_checked and is_due:
+            if not self._run_step("histories", inspection.check_histories):
                 return
             if not is_full:
                 self._commit()
@@ -95,22 +159,29 @@ class Judge:
             self._close_window()
             self._commit()
 
-    def _is_conflict_due(self, *, is_full: bool) -> bool:
-        return self._state.window.is_withholding and (is_full or not self._state.pending.active)
+    def _choose_step(self, *, is_full: bool) -> Step | None:
+        window, is_waiting = self._state.window, bool(self._state.pending.active)
+        if window.is_withholding and (is_full or not is_waiting):
+            self._schedule.is_urgent = True
+        elif window.n_checked == len(window.entries):
+            return None
+        if is_full:
+            return "whole"
+        return self._schedule.choose(window, self._clock(), is_waiting=is_waiting)
 
-    def _is_due(self, part: str) -> bool:
-        return self._clock() not in self._pauses[part]
+    def _check_new_traces(self) -> None:
+        self._schedule.is_urgent |= self._inspection.check_new_traces()
 
-    def _run_part(self, part: str, check: Callable[[], None]) -> bool:
-        """Run one part of the checks. Return False if the window had to be given up."""
-        number, started = self._state.window.number, self._clock()
-        if number == self._fatal_window:
+    def _run_step(self, step: Step, check: Callable[[], None]) -> bool:
+        """Return False if the window had to be given up."""
+        window, started = self._state.window, self._clock()
+        if window.number == self._fatal_window:
             self._give_up(_FATAL)
             return False
-        self._send(Checking(number))
+        self._send(Checking(window.number))
         try:
             check()
-        except (EvictedError, TooLargeError, OSError, sqlite3.Error):
+        except (EvictedError, TooLargeError, OSError, sqlite3.Error, msgspec.DecodeError):
             self._send(Checking(None))
             raise
         except Exception as error:  # noqa: BLE001 - one window must not stop all later ones
@@ -123,9 +194,7 @@ class Judge:
             )
             return False
         self._send(Checking(None))
-        ended = self._clock()
-        pause = min(max(_BEAT_NS, _PAUSES[part] * (ended - started)), _PAUSE_NS_MAX)
-        self._pauses[part] = range(ended, ended + pause)
+        self._schedule.record(step, window, started, self._clock())
         return True
 
     def _give_up(self, reason: str) -> None:
@@ -165,28 +234,37 @@ class Judge:
         state.spans_checked += n_spans
         state.unchecked, state.open_unchecked = state.list_unchecked(), {}
         state.window = window.open_next()
-        if n_dropped := self._database.compact():
+        if n_dropped := self._database.close_window(window.number):
             self._send(Notice(f"too many findings: dropped the {n_dropped:,} seen longest ago"))
 
     def _commit(self) -> None:
-        for finding in self._database.commit(msgspec.msgpack.encode(self._state)):
+        news = self._database.commit(msgspec.msgpack.encode(self._state), self._state.window.number)
+        for finding in news.new:
             self._send(NewFinding(finding))
+        for finding in news.changed:
+            self._send(NewState(finding))
         for gap in chain(*self._state.open_unchecked.values()):
             if gap.reason.startswith(MISTAKE) and gap.check not in self._broken_checks:
                 self._broken_checks.add(gap.check)  # once, since it may fail in every window
                 self._send(Notice(f"{gap.check}: {gap.reason}"))
 
+    def _count_checked(self) -> int:
+        window = self._state.window
+        return self._state.spans_checked + count_spans(window.entries[: window.n_counted])
+
     def _report_progress(self) -> None:
         state, window = self._state, self._state.window
-        left = [*window.entries[window.n_checked :], *state.ready]
-        due = [entry.arrival + self._waits_ns[entry.has_root] for entry in left[:1]]
+        left = [*window.entries[window.n_counted :], *state.ready]
+        unseen = left[window.n_seen - window.n_counted :]
+        due = [entry.arrival + self._waits_ns[entry.has_root] for entry in unseen[:1]]
         due += [state.pending.clock] * self._intake.is_behind
         progress = Progress(
             due_since=min(due, default=None),
-            spans_checked=state.spans_checked + count_spans(window.entries[: window.n_checked]),
+            spans_checked=self._count_checked(),
             spans_waiting=state.pending.spans + count_spans(left),
             unchecked=state.list_unchecked(),
             position=state.position,
+            has_set_aside=locate_unreadable(self._directory).exists(),
         )
         if progress != self._progress:
             self._progress = progress

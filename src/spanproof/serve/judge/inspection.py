@@ -2,30 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from typing import Final
+
+import msgspec
 
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.harm import RARE_REQUESTS
 from spanproof.findings.histogram import find_extent
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording import Recording
-from spanproof.serve.judge.cases import CASE, are_among, parse_ids
-from spanproof.serve.judge.checking import (
-    Answer,
-    choose_checks,
-    run_checks,
-)
-from spanproof.serve.judge.contributions import identify_fault, list_contributions
-from spanproof.serve.judge.database import Database
+from spanproof.serve.faults.cases import parse_ids
+from spanproof.serve.faults.collecting import Collected, Scope, collect_occurrences
+from spanproof.serve.faults.database import Database
+from spanproof.serve.faults.exposure import WindowRequests
+from spanproof.serve.faults.identities import identify_fault
+from spanproof.serve.faults.states import Watch
+from spanproof.serve.faults.summaries import Arrival
+from spanproof.serve.judge.checking import choose_checks, is_of_histories, run_checks
 from spanproof.serve.judge.fetching import fetch_tables
 from spanproof.serve.judge.messages import Unchecked
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.pending import Entry
-from spanproof.serve.judge.sightings import Sighting, list_sightings
 from spanproof.serve.judge.state import State
 from spanproof.serve.judge.window import WEIGHT_MAX, count_spans
-from spanproof.table.hashes import id_words
 from spanproof.vocabulary.windows import Missing
 
 TRACES: Final = "traces"
@@ -45,70 +46,86 @@ _MISSING: Final[dict[tuple[bool, bool], Missing | None]] = {  # by (has a past, 
 }
 
 
-_History = tuple[Answer, dict[str, Sighting]]
-
-
 class EvictedError(Exception):
     """Records of the window were evicted while they were fetched."""
 
 
-def _count_requests(recording: Recording, trace_ids: Iterable[str]) -> int:
-    """Those of these traces, and not of their context."""
-    if not len(recording.spans):
-        return 0
-    traces = id_words(recording.spans, "spans", "trace_id").view(CASE["trace"]).reshape(-1)
-    return int(are_among(traces[recording.requests.list_entries()], parse_ids(trace_ids)).sum())
+class _History(msgspec.Struct):
+    """What the checks of histories found. `requests` is None if they did not run."""
+
+    checks: list[str] = []
+    unknown: list[tuple[str, str]] = []
+    collected: Collected = Collected({}, {})
+    requests: WindowRequests | None = None
 
 
 class Inspection:
     """Commits nothing. Raises EvictedError, TooLargeError, and TraceError for unreadable spans."""
 
     def __init__(
-        self,
-        reader: StoreReader,
-        database: Database,
-        options: JudgeOptions,
-        state: State,
+        self, reader: StoreReader, database: Database, options: JudgeOptions, state: State
     ) -> None:
         self._reader, self._database = reader, database
         self._options, self._state = options, state
         self._final: tuple[tuple[int, int], _History] | None = None  # by window and size
+        self._watches: dict[str, Watch] = {}  # with the requests since the last whole check
+        self._hints: set[tuple[object, ...]] = set()  # that have made a whole check urgent
 
-    def check_traces(self, *, is_full: bool) -> None:
+    def check_window(self, *, is_full: bool, is_urgent: bool) -> None:
         """Run the checks for which whole traces suffice."""
-        state, window = self._state, self._state.window
+        state, window, database = self._state, self._state.window, self._database
         entries = [*window.select_context(), *window.entries]
-        recording = self._open(entries)
+        recording, scope = self._open(entries), self._describe_scope(TRACES, window.entries)
         checks = choose_checks(self._options, recording, of_histories=False)
-        assign = self._database.identities.assign_fault
-        answer = run_checks(self._options, recording, checks, assign)
-        has_histories = bool(choose_checks(self._options, recording, of_histories=True))
-        arrivals = self._list_arrivals()
-        early = {entry.key.hex(): entry.is_early for entry in entries}
-        findings, n_doubted = [], 0
-        for finding in self._withhold_conflicts(answer.findings, is_full=is_full):
-            if finding.about.absence and (
-                early.get(finding.trace_id) or self._may_be_evicted(finding, arrivals)
-            ):
-                n_doubted += len(finding.spans) * (finding.trace_id in arrivals)
-            else:
-                findings.append(finding)
-        sightings = list_sightings(answer.faults, findings, recording, arrivals[""])
-        self._database.cards.replace(window.number, TRACES, sightings, arrivals)
-        n_many = self._options.plan.thresholds[RARE_REQUESTS]
-        n_requests = _count_requests(recording, arrivals)
-        self._database.cards.standings.count_requests(window.number, n_requests, n_many)
-        self._database.withdraw(filter(None, arrivals), window.number)
-        contributions = list_contributions(findings, arrivals, assign)
-        self._database.replace(window.number, TRACES, contributions, arrivals[""])
-        starts = recording.spans.numbers("spans", "start_time_unix_nano")
-        self._database.cards.extend_period(find_extent(starts))
+        answer = run_checks(self._options, recording, checks, database.identities.assign_fault)
+        findings = self._withhold_conflicts(answer.findings, is_full=is_full)
+        findings, n_doubted = self._drop_doubted(findings, entries, scope)
+        collected = collect_occurrences(
+            scope, recording, findings, answer.faults, database.identities.assign_fault
+        )
+        own = parse_ids(scope.arrivals)
+        database.occurrences.replace(window.number, TRACES, collected.occurrences, own)
         self._note_unknown(TRACES, answer.unknown)
         if window.lacks_points and "metric" in checks:
             state.open_unchecked[TRACES].append(Unchecked("metric", _TOO_MANY_SERIES, 0))
         if n_doubted:
             state.open_unchecked[TRACES].append(Unchecked("structure", _DOUBTED, n_doubted))
-        window.n_checked, window.has_histories = len(window.entries), has_histories
+        if requests := _list_requests(recording, window.entries):
+            unknown = {gap.check for gap in state.open_unchecked[TRACES]}
+            unknown |= {"skew"} if window.is_withholding else set()
+            database.watch(requests, collected, self._test_checked(None, unknown), window.number)
+            self._extend_overview(recording, requests.n_requests)
+        window.has_histories = bool(choose_checks(self._options, recording, of_histories=True))
+        window.n_checked = window.n_seen = window.n_counted = len(window.entries)
+        self._watches = database.list_open_watches()
+        if not is_urgent:
+            self._hints.clear()
+
+    def check_new_traces(self) -> bool:
+        """Add their cases to the faults that the window has. Return whether they show more.
+
+        So few traces can show what the whole window explains, and miss what it shows. Hence only a
+        check of the whole finds a fault, withdraws one, or takes one for not seen.
+        """
+        window, database = self._state.window, self._database
+        entries = [entry for entry in window.entries[window.n_seen :] if entry.is_trace]
+        window.n_counted, window.n_seen = window.n_seen, len(window.entries)
+        if not entries:
+            return False
+        scope = self._describe_scope(TRACES, entries)
+        if database.occurrences.has_traces(TRACES, parse_ids(scope.arrivals)):
+            return True  # late spans
+        recording, identify = self._open(entries), database.identities.find_fault
+        checks = choose_checks(self._options, recording, of_histories=False)
+        answer = run_checks(self._options, recording, checks, identify)
+        findings, _n_doubted = self._drop_doubted(answer.findings, entries, scope)
+        collected = collect_occurrences(
+            scope, recording, findings, answer.faults, identify, draws=False
+        )
+        hints = {*self._add_cases(collected), *self._list_clean(recording, entries, collected)}
+        is_news = not hints <= self._hints
+        self._hints |= hints
+        return is_news
 
     def check_histories(self) -> None:
         """Run the checks that need all operations, so that a cut accuses nobody.
@@ -120,29 +137,101 @@ class Inspection:
         entries, n_final = window.entries[: window.n_checked], window.count_final()
         if self._state.count_history_credit(window.arrival) < WEIGHT_MAX:
             checks = choose_checks(self._options, self._open(entries), of_histories=True)
-            answer = Answer([], [(check, _TOO_FAST) for check in checks])
-            sightings: dict[str, Sighting] = {}
+            history = _History(unknown=[(check, _TOO_FAST) for check in checks])
+            occurrences = {}
         else:
             if self._final is None or self._final[0] != (window.number, n_final):
                 final = self._check_history(entries[:n_final], has_future=False)
                 self._final = (window.number, n_final), final
-            answer, sightings = self._final[1]
+            history = self._final[1]
+            occurrences = history.collected.occurrences
             if any(entry.is_trace for entry in entries[n_final:]):
-                cut, newer = self._check_history(entries, has_future=True)
-                known = set(map(identify_fault, cut.findings))
-                earlier = [one for one in answer.findings if identify_fault(one) not in known]
-                answer = Answer(cut.findings + earlier, cut.unknown)
-                sightings = {key: one for key, one in sightings.items() if key not in known} | newer
-        arrivals = self._list_arrivals()
-        contributions = list_contributions(
-            answer.findings, arrivals, identify_fault, of_histories=True
-        )
-        self._database.replace(window.number, HISTORIES, contributions, arrivals[""])
-        self._database.cards.replace(
-            window.number, HISTORIES, sightings, arrivals, of_histories=True
-        )
-        self._note_unknown(HISTORIES, answer.unknown)
+                history = self._check_history(entries, has_future=True)
+                occurrences = occurrences | history.collected.occurrences
+        own = parse_ids(self._describe_scope(HISTORIES, entries).arrivals)
+        self._database.occurrences.replace(window.number, HISTORIES, occurrences, own)
+        if history.requests:
+            was_checked = self._test_checked(history.checks, {name for name, _ in history.unknown})
+            collected = history.collected._replace(occurrences=occurrences)
+            self._database.watch(history.requests, collected, was_checked, window.number)
+        self._note_unknown(HISTORIES, history.unknown)
         window.n_in_histories = len(entries)
+
+    def _add_cases(self, collected: Collected) -> Iterable[tuple[object, ...]]:
+        """Store those that agree with the last whole check. Yields a hint for each other one."""
+        occurrences = self._database.occurrences
+        stored = occurrences.read_window(self._state.window.number, TRACES)
+        for name, one in collected.occurrences.items():
+            new, whole = one.summary, stored.get(name)
+            if whole is None or bool(new.n_unexplained) != bool(whole.n_unexplained):
+                yield name, bool(new.n_unexplained)
+                continue
+            if new.harm < whole.harm:
+                yield name, "harm", new.harm
+            for entry in {each[:-1] for each in new.entries} - {
+                each[:-1] for each in whole.entries
+            }:
+                yield name, entry
+            kept: tuple[str, ...] = ("description", "severity", "harm", "rare_below", "entries")
+            if new.is_group and not new.template:
+                kept += ("message", "stated")
+            new = msgspec.structs.replace(new, **{field: getattr(whole, field) for field in kept})
+            occurrences.add(replace(one, summary=new))
+
+    def _list_clean(
+        self, recording: Recording, entries: list[Entry], collected: Collected
+    ) -> Iterable[tuple[object, ...]]:
+        """A hint for each fault that has had enough clean requests, as far as these traces show."""
+        if self._watches and (requests := _list_requests(recording, entries)):
+            for name, watch in self._watches.items():
+                exposures = requests.extend(watch.exposures, collected.affected.get(name))
+                self._watches[name] = Watch(exposures)
+                if self._watches[name].is_clean:
+                    yield name, "clean"
+
+    def _test_checked(
+        self, histories: list[str] | None, unknown: set[str]
+    ) -> Callable[[str], bool]:
+        """Whether a code was looked for: by these checks of histories, or else by those of traces.
+
+        A check of traces that the data does not concern has found nothing.
+        """
+        plan = self._options.plan
+
+        def was_checked(code: str) -> bool:
+            name = code.partition(".")[0]
+            if (check := plan.registry.checks.get(name)) is None or unknown & {name, code}:
+                return False
+            if (plan.checks and name not in plan.checks) or (plan.codes and code not in plan.codes):
+                return False
+            if histories is not None:
+                return name in histories
+            return check.signal == "traces" and not is_of_histories(name, check)
+
+        return was_checked
+
+    def _extend_overview(self, recording: Recording, n_requests: int) -> None:
+        overview = self._database.overview
+        overview.n_open_requests = n_requests
+        overview.n_many = self._options.plan.thresholds[RARE_REQUESTS]
+        if extent := find_extent(recording.spans.numbers("spans", "start_time_unix_nano")):
+            times = *extent, *(overview.period or ())
+            overview.period = min(times), max(times)
+
+    def _drop_doubted(
+        self, findings: list[NamedFinding], entries: list[Entry], scope: Scope
+    ) -> tuple[list[NamedFinding], int]:
+        """(without those that miss a span which may exist, the number of their own spans)."""
+        early = {entry.key.hex(): entry.is_early for entry in entries}
+        kept, n_doubted = [], 0
+        for finding in findings:
+            if finding.about.absence and (
+                early.get(finding.trace_id) or self._may_be_evicted(finding, scope)
+            ):
+                n_doubted += len(finding.spans) * (finding.trace_id in scope.arrivals)
+            else:
+                kept.append(finding)
+        return kept, n_doubted
 
     def _withhold_conflicts(
         self, findings: list[NamedFinding], *, is_full: bool
@@ -165,31 +254,43 @@ class Inspection:
 
     def _check_history(self, entries: list[Entry], *, has_future: bool) -> _History:
         if not (traces := [entry for entry in entries if entry.is_trace]):
-            return Answer([], []), {}
+            return _History()
         recording = self._open(traces, _MISSING[self._state.window.has_past, has_future])
         checks = choose_checks(self._options, recording, of_histories=True)
-        answer, arrival = run_checks(self._options, recording, checks), self._state.window.arrival
-        return answer, list_sightings(answer.faults, answer.findings, recording, arrival)
+        answer = run_checks(self._options, recording, checks)
+        scope = self._describe_scope(HISTORIES, traces)
+        collected = collect_occurrences(
+            scope, recording, answer.findings, answer.faults, identify_fault
+        )
+        return _History(checks, answer.unknown, collected, _list_requests(recording, traces))
 
     def _open(self, entries: Sequence[Entry], missing: Missing | None = None) -> Recording:
         tables = fetch_tables(self._reader, entries)
-        usage = self._reader.usage()
-        if usage.evicted_until is not None and min(e.first for e in entries) < usage.first:
+        if min(entry.first for entry in entries) < self._reader.files.refresh().evicted.end:
             raise EvictedError
         return Recording(tables, names=self._options.names, missing=missing)
 
-    def _list_arrivals(self) -> dict[str, int]:
-        window = self._state.window
-        own = {entry.key.hex(): entry.arrival for entry in window.entries if entry.is_trace}
-        return own | {"": window.arrival}
+    def _describe_scope(self, part: str, entries: Sequence[Entry]) -> Scope:
+        own = {one.key.hex(): Arrival(one.last, one.arrival) for one in entries if one.is_trace}
+        last = max(Arrival(entry.last, entry.arrival) for entry in entries)
+        return Scope(self._state.window.number, part, own, last, of_histories=part == HISTORIES)
 
-    def _may_be_evicted(self, finding: NamedFinding, arrivals: dict[str, int]) -> bool:
+    def _may_be_evicted(self, finding: NamedFinding, scope: Scope) -> bool:
         """Whether the span is so old that its parent may have come in an evicted record."""
         if not self._state.evicted_until:
             return False
-        since = min(arrivals.get(finding.trace_id, 0), finding.spans[0].start_ns or 0)
+        arrival = scope.arrivals.get(finding.trace_id, Arrival(0, 0)).time_ns
+        since = min(arrival, finding.spans[0].start_ns or 0)
         return since <= self._state.evicted_until + self._options.quiet * 1e9
 
     def _note_unknown(self, part: str, unknown: list[tuple[str, str]]) -> None:
         n_spans = count_spans(self._state.window.entries)
         self._state.open_unchecked[part] = [Unchecked(*one, n_spans) for one in unknown]
+
+
+def _list_requests(recording: Recording, entries: Sequence[Entry]) -> WindowRequests | None:
+    """A late log record brings no new request, and a trace that goes on has them all again."""
+    if not len(recording.spans):
+        return None
+    new = (entry for entry in entries if entry.spans and not entry.is_early)
+    return WindowRequests(recording, {entry.key.hex(): entry.last for entry in new})

@@ -58,8 +58,11 @@ class Intake:
 
     def notice_eviction(self) -> bool:
         """Return whether the store has evicted records since the last call."""
-        state, usage = self._state, self._reader.usage()
-        if usage.evicted_until is None or usage.first <= state.first_stored:
+        state = self._state
+        if self._reader.files.refresh().evicted.end <= state.first_stored:
+            return False
+        usage = self._reader.usage()
+        if usage.evicted_until is None:
             return False
         state.first_stored, state.evicted_until = usage.first, usage.evicted_until
         self._skip_evicted()
@@ -109,8 +112,8 @@ class Intake:
                 reason = EVICTED if entry.first < state.first_stored else _TOO_LARGE
                 state.add_unchecked("all", reason, entry.spans)
                 state.window.has_past = True
-            elif state.window.accepts(entry):
-                state.window.add(entry)
+            elif state.window.accepts(entry, state.hidden_end):
+                state.window.add(entry, state.hidden_end)
             else:
                 break
             n_taken += 1

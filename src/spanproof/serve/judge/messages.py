@@ -6,7 +6,7 @@ from typing import NamedTuple, TypeAlias
 
 import msgspec
 
-from spanproof.serve.judge.findings import StoredFinding
+from spanproof.serve.faults.findings import StoredFinding
 
 
 class Unchecked(NamedTuple):
@@ -25,6 +25,7 @@ class Progress(msgspec.Struct, frozen=True, tag=True):
     spans_waiting: int = 0
     unchecked: list[Unchecked] = []
     position: int = 0  # the next that it reads
+    has_set_aside: bool = False  # findings that could not be read
 
 
 class Checking(msgspec.Struct, frozen=True, tag=True):
@@ -34,6 +35,10 @@ class Checking(msgspec.Struct, frozen=True, tag=True):
 
 
 class NewFinding(msgspec.Struct, frozen=True, tag=True):
+    finding: StoredFinding
+
+
+class NewState(msgspec.Struct, frozen=True, tag=True):
     finding: StoredFinding
 
 
@@ -49,4 +54,4 @@ class Damage(msgspec.Struct, frozen=True, tag=True):
     line: str
 
 
-Message: TypeAlias = Damage | Progress | Checking | NewFinding | Notice
+Message: TypeAlias = Damage | Progress | Checking | NewFinding | NewState | Notice

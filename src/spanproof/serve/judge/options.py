@@ -17,6 +17,7 @@ class JudgeOptions:
     - `quiet`: how long nothing must arrive of a trace with a root. SDKs export every 5 s.
     - `rootless`: the same for a trace without a root.
     - `budget`: how long one check may take on one window.
+    - `bytes_max`: for the stored findings.
     """
 
     plan: Plan
@@ -24,3 +25,4 @@ class JudgeOptions:
     quiet: float = 7
     rootless: float = 60
     budget: float = 10
+    bytes_max: int | None = None

@@ -17,12 +17,14 @@ import msgspec
 
 from spanproof.formats.store.directory import announce_damage
 from spanproof.serve.children import start_child
-from spanproof.serve.judge.findings import StoredFinding, read_findings
+from spanproof.serve.faults.findings import StoredFinding
+from spanproof.serve.faults.tables import require_known_version
 from spanproof.serve.judge.messages import (
     Checking,
     Damage,
     Message,
     NewFinding,
+    NewState,
     Notice,
     Progress,
     Unchecked,
@@ -34,6 +36,10 @@ _DEATHS_MAX: Final = 3  # in a row in one window, which is then skipped
 _PAUSE_S_MIN: Final = 0.25
 _PAUSE_S_MAX: Final = 30.0
 _STEADY_S: Final = 60  # a child that lived this long is restarted after the shortest pause
+_SET_ASIDE: Final = (
+    "findings that could not be read were set aside, so those of evicted spans are lost; "
+    "help: delete findings/unreadable.sqlite* to accept that"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +60,7 @@ class JudgeStatus:
 
 
 class JudgeProcess:
-    """Keeps a judge running on a store. Both callbacks are called in a thread of its own."""
+    """Keeps a judge running on a store. The callbacks are called in a thread of its own."""
 
     def __init__(
         self,
@@ -62,22 +68,32 @@ class JudgeProcess:
         options: JudgeOptions,
         on_finding: Callable[[StoredFinding], None],
         notify: Callable[[str], None],
+        on_change: Callable[[StoredFinding], None] = lambda _finding: None,
     ) -> None:
         self._directory, self._options = directory.absolute(), options
-        self._on_finding, self._notify = on_finding, notify
+        self._on_finding, self._notify, self._on_change = on_finding, notify, on_change
         self._lock = threading.Lock()
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._supervise, name="judge", daemon=True)
         self._child: subprocess.Popen[bytes] | None = None
         self._progress = Progress()
+        self._is_ready = False  # the child has opened the findings
+        self._next_test = 0.0
         self._restarts = 0
         self._window: int | None = None  # that is being checked
         self._fatal_windows: list[int] = []
 
     def start(self) -> None:
-        """Return at once. Raises UsageError if the stored findings are newer or unreadable."""
-        read_findings(self._directory)
+        """Return at once. Raises UsageError if the stored findings are of a newer version."""
+        require_known_version(self._directory)
         self._thread.start()
+
+    def test_findings(self) -> None:
+        """A reader has met damage. A new child tests the file, and sets it aside if it must."""
+        with self._lock:
+            if self._child is not None and self._is_ready and time.monotonic() >= self._next_test:
+                self._next_test = time.monotonic() + _STEADY_S
+                self._child.kill()
 
     def stop(self) -> None:
         """End the child at once. The next one repeats what it had not committed."""
@@ -105,6 +121,7 @@ class JudgeProcess:
             spans_waiting=progress.spans_waiting,
             unchecked=progress.unchecked,
             position=progress.position,
+            problem=_SET_ASIDE if progress.has_set_aside else None,
         )
 
     def _supervise(self) -> None:
@@ -133,6 +150,7 @@ class JudgeProcess:
             if self._stopping.is_set():
                 return "was stopped"
             child = self._child = start_child(_COMMAND)
+            self._is_ready = False
         requests, answers = cast("IO[bytes]", child.stdin), cast("IO[bytes]", child.stdout)
         try:
             with suppress(OSError):  # it has died already
@@ -159,7 +177,7 @@ class JudgeProcess:
     def _receive(self, message: Message) -> None:
         match message:
             case Progress():
-                self._progress = message
+                self._progress, self._is_ready = message, True
             case Checking(window):
                 self._window = window
                 if window is None:
@@ -168,8 +186,9 @@ class JudgeProcess:
                 announce_damage(self._directory, line)
             case Notice(text):
                 self._notify(text)
-            case NewFinding(finding):
+            case NewFinding(finding) | NewState(finding):
+                report = self._on_finding if isinstance(message, NewFinding) else self._on_change
                 try:
-                    self._on_finding(finding)
+                    report(finding)
                 except Exception as error:  # noqa: BLE001 - the checks must go on
                     self._notify(f"cannot report the finding {finding.code}: {error}")

@@ -32,6 +32,7 @@ class State(msgspec.Struct):
     open_unchecked   in the open window, by the part of its checks
     large_traces     the ids of the last traces that grew too large to be checked
     history_credit   how many spans the checks of histories may still be given, and since when
+    hidden_end       the position before which a user has hidden all; `deleted_end` likewise
     """
 
     position: int = 0
@@ -46,6 +47,8 @@ class State(msgspec.Struct):
     open_unchecked: dict[str, list[Unchecked]] = {}
     large_traces: dict[bytes, None] = {}
     history_credit: tuple[int, int] = (_HISTORY_SPANS_MAX, 0)
+    hidden_end: int = 0
+    deleted_end: int = 0
 
     def add_unchecked(self, check: str, reason: str, spans: int) -> None:
         if spans > 0:

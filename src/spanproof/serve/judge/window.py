@@ -1,7 +1,7 @@
 """A window: complete traces that are checked together.
 
 A second of traffic is too little for checks that compare requests or clocks. So the open window
-grows, and is checked again as a whole, until it is full or old. What it holds in the end depends
+grows until it is full or old, and is checked again (schedule.py). What it holds in the end depends
 only on the log, and not on how often it was checked.
 """
 
@@ -31,8 +31,11 @@ class Window(msgspec.Struct):
     context         the last entries before it
     has_past        whether the store had spans before it
     lacks_points    whether the context is too small for the last point of each series
-    n_checked       how many entries the checks of traces have seen
-    n_in_histories  the same for the checks of whole histories
+    n_checked       how many entries it had when its traces were last checked together
+    n_seen          the same, with those that were checked alone since
+    n_counted       how many count as checked: not the last of those, so that a wait for all spans
+                    ends with the findings of the whole
+    n_in_histories  how many the checks of whole histories have seen
     has_histories   whether those have anything to check
     conflict_since  its arrival when clocks first contradicted each other, if they still do
     is_withholding  whether that contradiction has not been stored yet
@@ -49,17 +52,31 @@ class Window(msgspec.Struct):
     has_histories: bool = False
     conflict_since: int | None = None
     is_withholding: bool = False
+    n_seen: int = 0
+    n_counted: int = 0
 
-    def accepts(self, entry: Entry) -> bool:
+    def __post_init__(self) -> None:
+        self.n_seen = max(self.n_seen, self.n_checked)  # a release did not store these two
+        self.n_counted = max(self.n_counted, self.n_checked)
+
+    def accepts(self, entry: Entry, hidden_end: int) -> bool:
+        """What a user has hidden, before that position, shares no window with what came later."""
         if not self.entries:
             return True
+        if (entry.last < hidden_end) != (self.entries[0].last < hidden_end):
+            return False
         age_ns = abs(entry.arrival - self.entries[0].arrival)
         weight_max = _BURST_WEIGHT_MAX if age_ns <= _BURST_NS else WEIGHT_MAX
         return age_ns <= _AGE_NS_MAX and self.weight + entry.weight <= weight_max
 
-    def add(self, entry: Entry) -> None:
+    def add(self, entry: Entry, hidden_end: int) -> None:
         if not self.entries:
-            self.context = [e for e in self.context if entry.arrival - e.arrival <= _AGE_NS_MAX]
+            self.context = [
+                e
+                for e in self.context
+                if entry.arrival - e.arrival <= _AGE_NS_MAX
+                and not e.last < hidden_end <= entry.last
+            ]
         self.entries.append(entry)
         self.weight += entry.weight
 
@@ -78,13 +95,15 @@ class Window(msgspec.Struct):
         self.entries = [entry for entry in self.entries if entry.key not in keys]
         self.context = [entry for entry in self.context if entry.key not in keys]
         self.weight -= sum(entry.weight for entry in removed)
-        self.n_checked, self.n_in_histories, self.has_past = 0, 0, True
+        self.n_checked = self.n_seen = self.n_counted = self.n_in_histories = 0
+        self.has_past = True
         self.is_withholding &= bool(self.entries)
         return removed
 
     def count_final(self) -> int:
-        """How many entries it had when, for the last time, no span was waiting."""
-        return max((k + 1 for k, entry in enumerate(self.entries) if entry.is_final), default=0)
+        """How many of its checked entries it had when, for the last time, no span was waiting."""
+        checked = enumerate(self.entries[: self.n_checked], 1)
+        return max((n for n, entry in checked if entry.is_final), default=0)
 
     def select_context(self) -> list[Entry]:
         """Earlier points of its series, and earlier traces while it has too few of its own."""

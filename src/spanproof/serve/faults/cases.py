@@ -1,7 +1,7 @@
 """Stored cases, and how those of a trace are found.
 
-The cases of one fault in one window are one array in one row, a *batch*. A row for each case, with
-an index by trace, would write a page for nearly every case.
+The cases of one fault in one window are one array in one row of `occurrences`. A row for each case,
+with an index by trace, would write a page for nearly every case.
 """
 
 from __future__ import annotations
@@ -50,22 +50,22 @@ def are_among(trace_ids: Numbers, wanted: Numbers) -> Mask:
     return fits
 
 
-def list_keys(cases: Numbers) -> bytes:
-    """The hashes of a batch's traces, which are stored with it."""
-    return distinct(_hash_ids(np.append(cases["trace"], cases["other_trace"]))).tobytes()
+def list_keys(*trace_ids: Numbers) -> bytes:
+    """The hashes by which a row with these traces is found."""
+    return distinct(_hash_ids(np.concatenate(trace_ids))).tobytes()
 
 
 class CaseIndex:
-    """The keys of all batches, in memory. Batches never change, and no id is used twice.
+    """The keys of all occurrences, in memory. A row's keys never change, and no id is used twice.
 
-    The keys of deleted batches stay until the index has grown by half. Not thread-safe.
+    The keys of deleted rows stay until the index has grown by half. Not thread-safe.
     """
 
     def __init__(self) -> None:
         self._keys, self._n_keys_max = np.zeros(0, "<u8"), 0
-        self._ids, self._ends = [0], np.zeros(1, np.int64)  # by batch, after an empty one
+        self._ids, self._ends = [0], np.zeros(1, np.int64)  # by row, after an empty one
 
-    def find_batches(self, database: sqlite3.Connection, trace_ids: Numbers) -> list[int]:
+    def find_rows(self, database: sqlite3.Connection, trace_ids: Numbers) -> list[int]:
         """The ids of those that may have these traces. Some may have been deleted. O(keys)."""
         self._catch_up(database)
         wanted = _hash_ids(trace_ids)
@@ -76,7 +76,7 @@ class CaseIndex:
     def _catch_up(self, database: sqlite3.Connection) -> None:
         if starts_over := self._keys.size + len(self._ids) > self._n_keys_max:
             self._keys, self._ids, self._ends = self._keys[:0], [0], self._ends[:1]
-        query = "SELECT id, keys FROM batches WHERE id > ? ORDER BY id"
+        query = "SELECT id, keys FROM occurrences WHERE id > ? ORDER BY id"
         if rows := database.execute(query, self._ids[-1:]).fetchall():
             ids, keys = zip(*rows, strict=True)
             self._ids += ids

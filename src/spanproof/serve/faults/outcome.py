@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from types import MappingProxyType
 from typing import Final, NamedTuple
 
 from spanproof.findings.durations import plural, roughly
@@ -12,6 +13,7 @@ from spanproof.page.documents.findings import MESSAGE_MAX, Card, Caveat, Finding
 from spanproof.page.documents.pictures import Tone
 from spanproof.serve.status import LEFT_OUT, Status
 
+ACTIVE: Final = ("open", "regressed")
 _LAG_S_MAX: Final = 10
 _RECENT_US: Final = 15 * 60 * 10**6
 _DAMAGE_MAX: Final = 20
@@ -19,7 +21,10 @@ _Row = tuple[Tone, str, str]
 
 
 class Listing(NamedTuple):
-    """The worst of `n_faults` cards. The other counts are of faults that are not among those."""
+    """The worst cards. `n_faults` are to be fixed, and `settled` counts the others by state.
+
+    The other counts are of faults that have no card here.
+    """
 
     cards: list[Card]
     n_faults: int = 0
@@ -28,6 +33,7 @@ class Listing(NamedTuple):
     problem: str = ""  # why they cannot be read
     n_minor: int = 0  # of `n_faults`
     hides_minor: bool = False
+    settled: Mapping[str, int] = MappingProxyType({})
 
 
 def describe_outcome(listing: Listing, status: Status) -> Findings:
@@ -38,7 +44,7 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
     )
     n_spans = checking.spans_checked if checking else 0
     tone: Tone = "passed"
-    serious = [card for card in listing.cards if card.harm != "minor"]
+    serious = [card for card in listing.cards if card.harm != "minor" and card.state in ACTIVE]
     if serious:
         tone = "error" if serious[0].severity == "error" else "warning"
     elif not has_data:
@@ -72,7 +78,8 @@ def _choose_lead(cards: list[Card]) -> Card | None:
 
 def _write_title(listing: Listing, status: Status) -> str:
     checking = status.checking
-    amount = "Only minor findings" if listing.n_minor else "No findings"
+    amount = "No open findings" if listing.settled else "No findings"
+    amount = "Only minor findings" if listing.n_minor else amount
     if n := listing.n_faults - listing.n_minor:
         amount = plural(n, "finding")
     if listing.problem:
@@ -101,7 +108,7 @@ def _write_summary(status: Status) -> str:
 
 def _describe_left_out(listing: Listing) -> str:
     parts = []
-    if n := listing.n_faults - len(listing.cards):
+    if n := listing.n_faults + sum(listing.settled.values()) - len(listing.cards):
         parts.append(plural(n, "more finding"))
     if listing.n_explained and not any(card.explains for card in listing.cards):
         parts.append(f"{plural(listing.n_explained, 'finding')} that others explain")
@@ -111,9 +118,11 @@ def _describe_left_out(listing: Listing) -> str:
 def _list_unlisted(listing: Listing) -> Iterator[_Row]:
     if listing.problem:
         yield "error", "unreadable", listing.problem
+    for state, n in sorted(listing.settled.items()):
+        yield "plain", label(state), f"{plural(n, 'finding')}, listed last"
     if listing.n_ignored:
         yield "plain", "ignored", f"the settings hide {plural(listing.n_ignored, 'stored finding')}"
-    elif listing.n_explained and not listing.n_faults:
+    elif listing.n_explained and not (listing.n_faults or listing.settled):
         yield (
             "unknown",
             "unknown",

@@ -1,0 +1,1 @@
+"""What the server remembers of faults: their occurrences, their states, and users' decisions."""

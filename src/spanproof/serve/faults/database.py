@@ -1,0 +1,286 @@
+"""The writing side of the findings: the occurrences, their sums, and the judge's state.
+
+One transaction changes them all, so after a kill the judge goes on from a state that it was in.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from spanproof.errors import UsageError
+from spanproof.findings import Harm
+from spanproof.report.known import Known
+from spanproof.serve.faults import tables
+from spanproof.serve.faults.collecting import Collected
+from spanproof.serve.faults.decisions import Decisions
+from spanproof.serve.faults.exposure import WindowRequests
+from spanproof.serve.faults.findings import StoredFinding
+from spanproof.serve.faults.identities import Identities
+from spanproof.serve.faults.migration import upgrade
+from spanproof.serve.faults.occurrence_table import OccurrenceTable
+from spanproof.serve.faults.states import Decision, Watch
+from spanproof.serve.faults.tables import StoredFault, encode
+
+FAULTS_MAX: Final = 10_000
+_SUFFIXES: Final = ("", "-wal", "-shm")
+_PAGE_BYTES: Final = 4096
+_LOG_BYTES_MAX: Final = 4 << 20
+_NEW, _MINOR = "", "minor"  # of what was announced of a fault; otherwise its state
+
+
+class News(NamedTuple):
+    """Worst first. A fault that was minor when it was new is new again once it is no longer."""
+
+    new: list[StoredFinding]
+    changed: list[StoredFinding]
+
+
+class _Row(NamedTuple):
+    """`closed_watch` is its watch without the open window."""
+
+    fault: StoredFault
+    closed_watch: Watch
+    announced: str
+
+
+class Database:
+    """For one process at a time. The file stays near `bytes_max`, as far as closed windows fill it.
+
+    Raises UsageError if the file has a newer schema; for other errors, see `tables.is_damage`.
+    """
+
+    def __init__(self, directory: Path, bytes_max: int | None = None) -> None:
+        self._path, self._bytes_max = tables.locate_database(directory), bytes_max
+        self._path.parent.mkdir(exist_ok=True)
+        self._connection = sqlite3.connect(self._path)
+        self._execute = self._connection.execute
+        try:
+            self._prepare()
+            self.overview = tables.read_overview(self._connection)
+            self._rows = self._read_rows()
+        except BaseException:
+            self.close()
+            raise
+        self._inode = self._path.stat().st_ino
+        self._decisions, self._known = Decisions(directory), Known(frozenset(), {}, {})
+        self._unwritten: set[str] = set()
+        self.identities = Identities(self._connection)
+        self.occurrences = OccurrenceTable(self._connection)
+
+    def close(self) -> None:
+        self._connection.close()
+
+    def is_in_place(self) -> bool:
+        """False if somebody has deleted or replaced the file."""
+        try:
+            return self._path.stat().st_ino == self._inode
+        except OSError:
+            return False
+
+    def read_state(self) -> bytes | None:
+        state: bytes | None = self._execute("SELECT max(state) FROM progress").fetchone()[0]
+        return state
+
+    def hide_known(self, known: Known) -> None:
+        """Mark the stored faults that these settings leave out, from the next commit on."""
+        self._known = known
+        for row in list(self._rows.values()):
+            if self._is_ignored(row.fault) != row.fault.is_ignored:
+                self._change(row, row.fault._replace(is_ignored=not row.fault.is_ignored))
+
+    def show_from(self, position: int) -> None:
+        """Add up only the occurrences from there on. A fault that recurs is then new again."""
+        self.overview.shown_from = position
+        self.occurrences.forget_sums()
+        self.occurrences.changed.update(self._rows)
+
+    def watch(
+        self,
+        requests: WindowRequests,
+        collected: Collected,
+        was_checked: Callable[[str], bool],
+        window: int,
+    ) -> None:
+        """Count the open window's requests for the faults whose codes were checked in it."""
+        self._add_up(window)
+        for name, row in list(self._rows.items()):
+            is_checked = (
+                was_checked(row.fault.summary.description.code) and not row.fault.is_ignored
+            )
+            affected = collected.affected.get(name)
+            if affected or (is_checked and name not in collected.occurrences):
+                exposures = requests.extend(row.closed_watch.exposures, affected)
+                watch = replace(row.fault.watch, exposures=exposures)
+                if watch.is_clean:
+                    watch = replace(watch, clean_at=row.fault.summary.last.position)
+                if watch != row.fault.watch:
+                    self._change(row, row.fault._replace(watch=watch))
+
+    def list_open_watches(self) -> dict[str, Watch]:
+        """Those of the faults that clean requests could turn to not seen."""
+        watches = ((name, row.fault.watch) for name, row in self._rows.items())
+        return {name: watch for name, watch in watches if watch.exposures and not watch.is_clean}
+
+    def close_window(self, window: int) -> int:
+        """Keep the file bounded. Return how many faults it drops."""
+        self._add_up(window)
+        self.occurrences.close_window(window, self.overview.shown_from)
+        self.overview.n_requests += self.overview.n_open_requests
+        self.overview.n_open_requests = 0
+        for name, row in self._rows.items():
+            if row.closed_watch != row.fault.watch:
+                self._rows[name] = row._replace(closed_watch=row.fault.watch)
+                self._unwritten.add(name)
+        self.occurrences.compact(window + 1)
+        n_before = len(self._rows)
+        self._drop_oldest(n_before - FAULTS_MAX, window + 1)
+        while self._is_too_large() and len(self._rows) > 1:
+            if not self.occurrences.compact(window + 1, share=0.5):
+                self._drop_oldest(max(len(self._rows) // 8, 1), window + 1)
+        self._write_rows()
+        self.identities.compact()
+        self._execute(
+            "DELETE FROM withdrawn WHERE rowid <= (SELECT max(rowid) FROM withdrawn) - ?",
+            (FAULTS_MAX,),
+        )
+        return n_before - len(self._rows)
+
+    def commit(self, state: bytes, window: int) -> News:
+        """Commit the changes with this state. `window` is the open one."""
+        self._add_up(window)
+        decisions: Mapping[str, Decision] = {}
+        with suppress(UsageError, OSError):  # the server reports that
+            decisions = self._decisions.read()
+        news = News([], [])
+        changed = (self._rows[name].fault for name in self._unwritten if name in self._rows)
+        for fault in sorted(changed, key=lambda fault: fault.rank(self.overview)):
+            self._announce(fault, decisions.get(fault.id), news)
+        self._write_rows()
+        self._unwritten.clear()
+        self._execute("UPDATE progress SET overview = ?, state = ?", (encode(self.overview), state))
+        self._connection.commit()
+        return news
+
+    def _prepare(self) -> None:
+        version = tables.read_version(self._connection, self._path)
+        self._execute("PRAGMA auto_vacuum = FULL")  # a new file shrinks when rows are deleted
+        self._execute("PRAGMA journal_mode = WAL")
+        self._execute("PRAGMA synchronous = NORMAL")  # what a power cut loses is done again
+        log_bytes = min((self._bytes_max or 4 * _LOG_BYTES_MAX) // 4, _LOG_BYTES_MAX)
+        self._execute(f"PRAGMA wal_autocheckpoint = {log_bytes // _PAGE_BYTES + 1}")
+        self._execute(f"PRAGMA journal_size_limit = {log_bytes}")
+        if (verdict := self._execute("PRAGMA quick_check(1)").fetchone()[0]) != "ok":
+            raise sqlite3.DatabaseError(verdict.splitlines()[-1])
+        if version < tables.VERSION:
+            upgrade(self._connection, version)
+            self._execute("VACUUM")  # which also applies auto_vacuum
+
+    def _read_rows(self) -> dict[str, _Row]:
+        rest = {
+            name: (tables.decode_watch(watch), announced)
+            for name, watch, announced in self._execute(
+                "SELECT id, closed_watch, announced FROM faults"
+            )
+        }
+        return {one.id: _Row(one, *rest[one.id]) for one in tables.read_faults(self._connection)}
+
+    def _write_rows(self) -> None:
+        for name in sorted(self._unwritten & self._rows.keys()):
+            fault, closed_watch, announced = self._rows[name]
+            values = (
+                name, fault.summary.last.position, fault.is_ignored, announced, encode(fault.watch),
+                encode(closed_watch), encode(fault.summary),
+            )  # fmt: skip
+            self._execute("REPLACE INTO faults VALUES (?, ?, ?, ?, ?, ?, ?)", values)
+
+    def _change(self, row: _Row, fault: StoredFault) -> None:
+        self._rows[fault.id] = row._replace(fault=fault)
+        self._unwritten.add(row.fault.id)
+
+    def _add_up(self, window: int) -> None:
+        """Bring the faults whose occurrences have changed up to date."""
+        shown_from = self.overview.shown_from
+        for name in sorted(self.occurrences.changed):
+            summary, row = self.occurrences.add_up(name, window, shown_from), self._rows.get(name)
+            if summary is None:
+                if row is not None:
+                    del self._rows[name]
+                    self._execute("DELETE FROM faults WHERE id = ?", (name,))
+                    self._execute("REPLACE INTO withdrawn VALUES (?, ?)", (name, row.announced))
+                continue
+            if row is None:
+                query = "SELECT coalesce(max(announced), ?) FROM withdrawn WHERE fault = ?"
+                (announced,) = self._execute(query, (_NEW, name)).fetchone()
+                row = _Row(
+                    StoredFault(name, summary, Watch(), is_ignored=False), Watch(), announced
+                )
+            elif row.fault.summary.last.position < shown_from <= summary.last.position:
+                row = row._replace(announced=_NEW)
+            fault = row.fault._replace(summary=summary)
+            self._change(row, fault._replace(is_ignored=self._is_ignored(fault)))
+        self.occurrences.changed.clear()
+
+    def _announce(self, fault: StoredFault, decision: Decision | None, news: News) -> None:
+        """A user's own decision is announced by the server, which records it."""
+        row, finding = self._rows[fault.id], fault.describe(self.overview, decision)
+        is_hidden = fault.summary.last.position < self.overview.shown_from
+        if finding.explained or fault.is_ignored or is_hidden:
+            return
+        state = announced = str(finding.state)
+        if state == "regressed" and decision:
+            announced += f" after {decision.position}"
+        if finding.harm == Harm.MINOR.label and row.announced in (_NEW, _MINOR):
+            announced = _MINOR
+        if announced != row.announced and state not in ("muted", "resolved"):
+            if row.announced in (_NEW, _MINOR):
+                news.new.append(finding)
+            elif state != "open" or (decision and row.announced == "muted"):
+                news.changed.append(finding)
+        self._rows[fault.id] = row._replace(announced=announced)
+
+    def _is_ignored(self, fault: StoredFault) -> bool:
+        known, description = self._known, fault.summary.description
+        services = description.ignored_in
+        is_named = bool(services) and known.of.get(description.code, set()).issuperset(services)
+        is_known = self.identities.is_known(fault.id, known)
+        return is_named or is_known or description.code in known.codes
+
+    def _drop_oldest(self, n: int, window: int) -> None:
+        by_age = sorted(self._rows, key=lambda name: (self._rows[name].fault.summary.last, name))
+        for name in by_age[: max(n, 0)]:
+            self.occurrences.forget(name)
+        self._add_up(window)
+
+    def _is_too_large(self) -> bool:
+        """The judge's own state does not count, since dropping findings cannot shrink it."""
+        if self._bytes_max is None:
+            return False
+        self._write_rows()
+        (n_bytes,) = self._execute(
+            "SELECT (page_count - freelist_count) * page_size - "
+            "(SELECT total(length(state)) FROM progress) "
+            "FROM pragma_page_count, pragma_freelist_count, pragma_page_size"
+        ).fetchone()
+        return bool(n_bytes > self._bytes_max)
+
+
+def remove_database(directory: Path, *, keeps_copy: bool) -> None:
+    """The copy replaces an earlier one. Raises OSError."""
+    path = tables.locate_database(directory)
+    for suffix in reversed(_SUFFIXES):
+        file, aside = Path(f"{path}{suffix}"), Path(f"{locate_unreadable(directory)}{suffix}")
+        aside.unlink(missing_ok=True)
+        with suppress(FileNotFoundError):
+            file.replace(aside)
+        if not keeps_copy:
+            aside.unlink(missing_ok=True)
+
+
+def locate_unreadable(directory: Path) -> Path:
+    return tables.locate_database(directory).with_name("unreadable.sqlite")

@@ -1,0 +1,93 @@
+"""Which stored fault a finding belongs to, in whichever window it is found.
+
+A fault is stored under the fingerprint of its first finding. If a fault with another identity has
+that fingerprint already, it is stored under its identity. A loop stays one fault when another of
+its series takes the lead, and so does a call that `check` joins over several routes.
+"""
+
+from __future__ import annotations
+
+import re
+import sqlite3
+from dataclasses import replace
+from typing import Final
+
+from spanproof.findings.faults import NamedFinding, hash_names, identify
+from spanproof.report.fingerprints import fingerprint
+from spanproof.report.known import Known
+
+_IDENTITIES_MAX: Final = 100_000
+_OF_PROCESS: Final = ("location", "lock", "locks", "channel")
+_PROCESS: Final = re.compile(r"#\d+(?: of .*)?\Z", re.DOTALL)  # as in "revenue#4 of checkout"
+
+
+class Identities:
+    """Commits nothing."""
+
+    def __init__(self, connection: sqlite3.Connection) -> None:
+        self._connection, self._execute = connection, connection.execute
+
+    def find_fault(self, finding: NamedFinding) -> str:
+        """The id that its fault has, or would get."""
+        if not finding.identity:
+            return identify_fault(finding)
+        query = "SELECT fault FROM identities WHERE identity = ?"
+        stored = (
+            row[0]
+            for one in _list_hashes(finding)
+            for row in self._execute(query, (one,)).fetchall()
+        )
+        if fault := next(stored, ""):
+            return fault
+        return identify(finding) if self._list(fingerprint(finding)) else fingerprint(finding)
+
+    def assign_fault(self, finding: NamedFinding) -> str:
+        """The same, which is remembered for each of its series."""
+        fault = self.find_fault(finding)
+        if finding.identity:
+            self._connection.executemany(
+                "INSERT OR IGNORE INTO identities VALUES (?, ?, ?)",
+                [(*hashes, fault) for hashes in _list_hashes(finding).items()],
+            )
+        return fault
+
+    def is_known(self, fault: str, known: Known) -> bool:
+        """Whether the baseline has all that was seen of a fault."""
+        if not known.baseline:
+            return False
+        series = self._list(fault)
+        return all(known.has(*hashes) for hashes in series) if series else fault in known.baseline
+
+    def compact(self) -> None:
+        self._execute(
+            "DELETE FROM identities WHERE fault NOT IN (SELECT id FROM faults) "
+            "OR rowid <= (SELECT max(rowid) FROM identities) - ?",
+            (_IDENTITIES_MAX,),
+        )
+
+    def _list(self, fault: str) -> list[tuple[str, str]]:
+        query = "SELECT identity, fingerprint FROM identities WHERE fault = ? AND fingerprint != ''"
+        return self._execute(query, (fault,)).fetchall()
+
+
+def identify_fault(finding: NamedFinding) -> str:
+    """Its fingerprint, as if no other lock or variable in its window had the same name.
+
+    Those get their number and process only to distinguish them, as after a restart.
+    """
+    named = {key: _drop_process(finding.clues[key]) for key in _OF_PROCESS if key in finding.clues}
+    return fingerprint(replace(finding, evidence=finding.evidence | named) if named else finding)
+
+
+def _drop_process(value: object) -> object:
+    if isinstance(value, list):
+        return [_drop_process(one) for one in value]
+    return _PROCESS.sub("", value) if isinstance(value, str) else value
+
+
+def _list_hashes(finding: NamedFinding) -> dict[str, str]:
+    """The fingerprint of each of its identities. That which its routes share has none."""
+    hashes = {identify(one): fingerprint(one) for one in (finding, *finding.series)}
+    if finding.common_identity:
+        hashes[hash_names(finding.code, f"in any route\0{finding.common_identity}")] = ""
+    return hashes

@@ -1,0 +1,120 @@
+"""The state of a fault, from the requests that could have shown it and from a user's decision.
+
+If one request in g had the fault, a run of g · (4 + ln k) clean ones after its kth case comes by
+chance with a probability of about 2 % / k. So it is seldom taken for fixed while it goes on.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import Final, Literal, NamedTuple
+
+import msgspec
+
+from spanproof.findings.durations import plural
+from spanproof.findings.printable import printable
+from spanproof.page.documents.findings import State
+from spanproof.report.known import BaselineEntry
+from spanproof.serve.faults.summaries import Summary
+
+Choice = Literal["resolved", "muted"]
+CLEAN_REQUESTS_MIN: Final = 10
+_NAMED_MAX: Final = 3
+_NO_REQUESTS: Final = "No request is known that could show whether it is fixed."
+
+
+def count_needed(n_affected: int, n_requests: int) -> int:
+    """The clean requests after which a fault is not seen, if it had so many of so many."""
+    spacing = n_requests / n_affected
+    return max(math.ceil(spacing * (4 + math.log(n_affected))), CLEAN_REQUESTS_MIN)
+
+
+class Exposure(msgspec.Struct, frozen=True):
+    """The requests that could show a fault.
+
+    endpoints   such a request is to the last of one of these, in a trace that has all of them
+    may_fail    whether failed ones count too
+    n_affected  of the `n_requests` up to its last case; `n_clean` have come since
+    """
+
+    endpoints: list[tuple[str, ...]]
+    may_fail: bool = False
+    n_affected: int = 0
+    n_requests: int = 0
+    n_clean: int = 0
+
+    @property
+    def n_needed(self) -> int:
+        return count_needed(max(self.n_affected, 1), self.n_requests)
+
+    def name_requests(self) -> str:
+        names = [*dict.fromkeys(printable(each[-1]) for each in self.endpoints)]
+        more = plural(len(names) - _NAMED_MAX, "more endpoint")
+        return ", ".join(names[:_NAMED_MAX]) + f" and {more}" * (len(names) > _NAMED_MAX)
+
+
+class Watch(msgspec.Struct, frozen=True):
+    """A fault that is known by its routes has an exposure for each, since each needs its own fix.
+
+    `clean_at` is the position of its last case when it was last taken for not seen, or −1.
+    """
+
+    exposures: list[Exposure] = []
+    clean_at: int = -1
+
+    @property
+    def is_clean(self) -> bool:
+        return bool(self.exposures) and all(one.n_clean >= one.n_needed for one in self.exposures)
+
+
+class Decision(msgspec.Struct, frozen=True):
+    """`position` is the end of the store when it was made. `entries` are what it covers."""
+
+    state: Choice
+    position: int
+    entries: list[BaselineEntry]
+
+    def covers(self, summary: Summary) -> bool:
+        """As with a baseline, a fault is new if any of its series is."""
+        known = {one.identity or one.fingerprint for one in self.entries}
+        own = (one for one in summary.entries if one.code == summary.description.code)
+        return all(one.identity in known or one.fingerprint in known for one in own)
+
+
+class FaultState(NamedTuple):
+    """The fields of `StoredFinding` that its state consists of."""
+
+    state: State
+    state_reason: str
+    clean_requests: int
+    clean_requests_needed: int
+
+
+def find_state(summary: Summary, watch: Watch, decision: Decision | None) -> FaultState:
+    last, exposures = summary.last.position, watch.exposures
+    behind = min(exposures, key=lambda one: one.n_clean / one.n_needed, default=None)
+    n_clean, n_needed = (behind.n_clean, behind.n_needed) if behind else (0, 0)
+    is_clean = watch.is_clean and last <= watch.clean_at
+    reason = _NO_REQUESTS
+    if behind and is_clean:
+        others = f", nor at {plural(len(exposures) - 1, 'other endpoint')}" * (len(exposures) > 1)
+        reason = f"Not seen in the last {n_clean:,} requests to {behind.name_requests()}{others}."
+    elif behind:
+        n_clean *= n_clean < n_needed  # it has a case that these figures do not know yet
+        reason = (
+            f"It takes {n_needed:,} clean requests to {behind.name_requests()} to count as not "
+            f"seen; so far: {n_clean:,}."
+        )
+    state: State = "not_seen" if is_clean else "open"
+    if decision and decision.state == "muted":
+        if decision.covers(summary):
+            state = "muted"
+        else:
+            reason = f"It was muted, but now occurs in another place too. {reason}"
+    elif decision and last < decision.position:
+        state = "resolved"
+    if state == "open" and decision and decision.state == "resolved":
+        state, reason = "regressed", f"It came back after it was resolved. {reason}"
+    elif state == "open" and 0 <= watch.clean_at < last:
+        state, reason = "regressed", f"It came back after it was not seen. {reason}"
+    return FaultState(state, reason, n_clean, n_needed)

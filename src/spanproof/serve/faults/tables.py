@@ -1,0 +1,217 @@
+"""The SQLite file of the findings: its tables, and their rows as values.
+
+`occurrences` is what the windows have shown. `faults` is their sum for each fault, and is all that
+the API, the webhook and the page's cards are made of.
+"""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Iterable, Iterator
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Final, NamedTuple
+
+import msgspec
+import numpy as np
+
+from spanproof.errors import UsageError
+from spanproof.findings import Harm, Severity
+from spanproof.findings.harm import Impact, Standing
+from spanproof.findings.verdicts import find_harm
+from spanproof.page.documents.findings import Card
+from spanproof.serve.faults.cases import CASE
+from spanproof.serve.faults.findings import StoredFinding
+from spanproof.serve.faults.occurrences import Occurrence, Place
+from spanproof.serve.faults.states import Decision, Watch, find_state
+from spanproof.serve.faults.summaries import Summary
+from spanproof.topics.registry import BUILT_IN
+
+VERSION: Final = 3
+SCHEMA: Final = """
+CREATE TABLE occurrences (
+    id INTEGER PRIMARY KEY AUTOINCREMENT, fault TEXT, window INTEGER, part TEXT,
+    is_of_trace INTEGER, is_refuted INTEGER, position INTEGER, first_time INTEGER,
+    last_time INTEGER, n_cases INTEGER, on_graph BLOB, summary BLOB, keys BLOB, places BLOB,
+    cases BLOB, card BLOB
+);
+CREATE INDEX occurrences_by_window ON occurrences (window, part);
+CREATE INDEX occurrences_by_fault ON occurrences (fault, window, n_cases);
+CREATE INDEX occurrences_with_card ON occurrences (fault, is_refuted, window) WHERE card NOT NULL;
+CREATE TABLE faults (
+    id TEXT PRIMARY KEY, position INTEGER, is_ignored INTEGER, announced TEXT, watch BLOB,
+    closed_watch BLOB, summary BLOB
+);
+CREATE TABLE IF NOT EXISTS identities (identity TEXT PRIMARY KEY, fingerprint TEXT, fault TEXT);
+CREATE INDEX IF NOT EXISTS identities_by_fault ON identities (fault);
+CREATE TABLE withdrawn (fault TEXT PRIMARY KEY, announced TEXT);
+CREATE TABLE progress (overview BLOB, state BLOB);
+INSERT INTO progress VALUES (NULL, NULL);
+"""
+"""`withdrawn` has faults that are gone, so that none is announced as new a second time."""
+
+encode: Final = msgspec.msgpack.encode
+decode_summary: Final = msgspec.msgpack.Decoder(Summary).decode
+decode_watch: Final = msgspec.msgpack.Decoder(Watch).decode
+decode_places: Final = msgspec.msgpack.Decoder(list[Place]).decode
+decode_card: Final = msgspec.msgpack.Decoder(Card).decode
+_COST_MAX: Final = 2**62
+
+
+class Overview(msgspec.Struct):
+    """Of all windows.
+
+    period       the first and the last start of a checked span
+    n_requests   in closed windows, and `n_open_requests` in the open one
+    n_many       from so many requests on, an event can be rare
+    shown_from   the position from which the occurrences in `faults` are added up
+    file_id      tells this file from one that it has replaced
+    """
+
+    period: tuple[int, int] | None = None
+    n_requests: int = 0
+    n_open_requests: int = 0
+    n_many: int | None = None
+    shown_from: int = 0
+    file_id: bytes = b""
+
+    @property
+    def has_many_requests(self) -> bool:
+        return self.n_many is not None and self.n_requests + self.n_open_requests >= self.n_many
+
+
+class StoredFault(NamedTuple):
+    """A row of `faults`. It `is_ignored` if the settings leave it out."""
+
+    id: str
+    summary: Summary
+    watch: Watch
+    is_ignored: bool
+
+    def rank(self, overview: Overview) -> tuple[Standing, tuple[int, int], int, str]:
+        """Its place in one report of all windows; the least comes first."""
+        summary, severity = self.summary, Severity(self.summary.severity)
+        description = summary.description
+        if summary.n_cases < summary.rare_below and overview.has_many_requests:
+            harm = Harm.MINOR
+        elif summary.harm:
+            harm = Harm(summary.harm)
+        else:
+            harm = find_harm(severity, BUILT_IN.about(description.code), Impact())
+        cost_ns = min(round(summary.cost_ns), _COST_MAX)
+        standing = Standing.of(harm, cost_ns, severity, is_cause=description.is_cause)
+        return standing, description.order, summary.first.time_ns, self.id
+
+    def describe(self, overview: Overview, decision: Decision | None) -> StoredFinding:
+        summary, description = self.summary, self.summary.description
+        return StoredFinding(
+            fingerprint=self.id,
+            code=description.code,
+            severity=Severity(summary.severity).label,
+            message=summary.write_message(),
+            advice=description.advice,
+            services=summary.services,
+            count=summary.count,
+            first_seen=summary.first.time_ns,
+            last_seen=summary.last.time_ns,
+            examples=summary.examples,
+            explained=not summary.n_unexplained,
+            identity=description.identity,
+            location=description.location,
+            harm=self.rank(overview)[0].harm.label,
+            cases=summary.n_cases,
+            cost_ns=min(round(summary.cost_ns), _COST_MAX),
+            **find_state(summary, self.watch, decision)._asdict(),
+        )
+
+
+def locate_database(directory: Path) -> Path:
+    return directory / "findings" / "findings.sqlite"
+
+
+def read_version(connection: sqlite3.Connection, path: Path) -> int:
+    """The version of the schema, or 0 if there is none yet. Raises UsageError for a newer one."""
+    version: int = connection.execute("PRAGMA user_version").fetchone()[0]
+    if version > VERSION:
+        raise UsageError(
+            f"{path} was written by a newer spanproof",
+            f"upgrade spanproof, or delete {path.parent} to check the stored spans again",
+        )
+    return version
+
+
+def open_for_reading(path: Path) -> sqlite3.Connection:
+    return sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True)
+
+
+def require_known_version(directory: Path) -> None:
+    """Raises UsageError only if the file is of a newer version."""
+    path = locate_database(directory)
+    with suppress(sqlite3.Error), closing(open_for_reading(path)) as connection:
+        read_version(connection, path)
+
+
+def is_damage(error: BaseException) -> bool:
+    """Whether it shows that the file is unreadable, rather than busy or on a full disk."""
+    if isinstance(error, sqlite3.OperationalError):
+        return error.sqlite_errorcode == sqlite3.SQLITE_ERROR  # as for a missing table
+    return type(error) is sqlite3.DatabaseError or isinstance(error, msgspec.DecodeError)
+
+
+def read_overview(connection: sqlite3.Connection) -> Overview:
+    (data,) = connection.execute("SELECT max(overview) FROM progress").fetchone()
+    return msgspec.msgpack.decode(data, type=Overview) if data else Overview()
+
+
+def read_faults(
+    connection: sqlite3.Connection, since: int = 0, ids: Iterable[str] | None = None
+) -> list[StoredFault]:
+    """All or these, if they were last seen at that position or later."""
+    query = "SELECT id, summary, watch, is_ignored FROM faults WHERE position >= ?"
+    if ids is None:
+        rows = connection.execute(query, (since,))
+    else:
+        query += " AND id IN (SELECT value FROM json_each(?))"
+        rows = connection.execute(query, (since, msgspec.json.encode(list(ids)).decode()))
+    return [
+        StoredFault(name, decode_summary(summary), decode_watch(watch), bool(is_ignored))
+        for name, summary, watch, is_ignored in rows
+    ]
+
+
+def insert_occurrence(connection: sqlite3.Connection, one: Occurrence) -> None:
+    summary = one.summary
+    values = (
+        one.fault, one.window, one.part, one.is_of_trace, one.is_refuted, summary.last.position,
+        *(summary.times.extent or (None, None)), one.cases.size,
+        encode(summary.description.on_graph), encode(summary), one.list_keys(), encode(one.places),
+        one.cases.tobytes(), one.card and encode(one.card),
+    )  # fmt: skip
+    connection.execute(f"INSERT INTO occurrences VALUES (NULL{', ?' * len(values)})", values)  # noqa: S608 - only question marks
+
+
+def read_occurrences(
+    connection: sqlite3.Connection, numbers: Iterable[int]
+) -> Iterator[tuple[int, Occurrence]]:
+    """Those of the rows with these ids that still exist."""
+    query = (
+        "SELECT fault, window, part, is_of_trace, is_refuted, summary, places, cases, card "
+        "FROM occurrences WHERE id = ?"
+    )
+    for number in numbers:
+        for row in connection.execute(query, (number,)).fetchall():
+            fault, window, part, is_of_trace, is_refuted, summary, places, cases, card = row
+            yield (
+                number,
+                Occurrence(
+                    fault=fault,
+                    window=window,
+                    part=part,
+                    is_of_trace=bool(is_of_trace),
+                    summary=decode_summary(summary),
+                    places=decode_places(places),
+                    cases=np.frombuffer(cases, CASE),
+                    card=card and decode_card(card),
+                    is_refuted=bool(is_refuted),
+                ),
+            )
