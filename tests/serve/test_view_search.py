@@ -110,7 +110,7 @@ def world(tmp_path_factory):
     requests = [join(*sent[k::8]) for k in range(8)]
     with open_store(directory) as store:
         store.send(*requests[:4])
-    with open_store(directory) as store:
+    with open_store(directory) as store, store.index.kept_current(print):
         store.send(*requests[4:])
         yield store, spans
 
@@ -144,6 +144,10 @@ BY_SPAN = {
     "attribute=user=": lambda s: s.user == "",
     "attribute=user=a=b&attribute=user": lambda s: s.user == "a=b",
     r"attribute=user=a\t": lambda s: s.user == "a\t",
+    "q=EB2 duration>=50ns": lambda s: s.service == "web2" and s.lasts >= 50,
+    "q=name!=get user!=a*&status=error": lambda s: s.name != "get" and s.user == "" and s.failed,
+    "q=service=unknown* status=ok": lambda s: s.service is None and not s.failed,
+    'q="a=b"&service=web': lambda s: s.user == "a=b" and s.service == "web",
 }
 
 
@@ -224,6 +228,53 @@ def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch)
     assert found == expected
 
 
+def test_further_words_may_be_in_other_spans_of_the_trace(world):
+    store, spans = world
+    others = {span.trace for span in spans if span.user == "a=b"}
+    own = [span for span in spans if span.service == "web2"]
+    expected = keep_longest(span.as_hit() for span in own if span.trace in others)
+    assert keep_longest(take_steps(store, 'q="a=b" web2')[0]["hits"]) == expected
+    assert len({s.trace for s in own if s.user == "a=b"}) < len(expected) < len({s[0] for s in own})
+
+
+def test_the_beginning_of_an_id_is_found_without_decoding(store, monkeypatch):
+    trace, span, commit = 0x8AE7690AEC << 80, 0xC4DAB6A9CF8AAD, text_attribute("sha", "8ae7690aed")
+    store.send(make_span("web", trace, 1), make_span("web", 2, span))
+    store.send(make_span("web", 3, 1, attributes=[commit]))
+
+    def find(words):
+        return [int(hit["trace_id"], 16) >> 8 for hit in take_steps(store, f"q={words}")[0]["hits"]]
+
+    assert (find("8ae7690aed"), sorted(find("8ae769"))) == ([3], [3, trace])
+    monkeypatch.delattr(selection, "decode_requests")
+    assert find("8AE7690AEC") == find("trace=8a") == [trace]
+    assert find("c4dab6a9c") == find("span=c4") == [2]
+
+
+def test_one_trace_is_decoded_for_the_labels_of_equal_calls(tmp_path, monkeypatch):
+    """All calls look alike. Their answers are in a later file, and one lies behind a proxy."""
+
+    def make(service, n, span, kind, values, **fields):
+        pairs = [text_attribute(*pair) for pair in ({"http.method": "GET"} | values).items()]
+        fields |= {"name": "GET", "kind": kind, "attributes": pairs}
+        return make_span(service, n, span, span - 1, **fields)
+
+    labels = ["GET 10.0.0.1/a/{id}", "GET cart /a/:sku", "GET proxy /a/{id}", "GET proxy /a/:key"]
+    url, path = {"url.full": "http://10.0.0.1/a/12"}, {"url.path": "/a/12"}
+    with open_store(tmp_path) as store:
+        store.send(join(*(make("web", n, 1, 3, url, status={"code": 2}) for n in range(4, 44))))
+    answers = [make("cart", n, 2, 2, {"http.route": "/a/:sku"}) for n in range(5, 44, 4)]
+    answers += [make("proxy", n, 2, 2, path) for n in range(4, 44) if n % 4 > 1]
+    answers += [make("api", n, 3, 2, path | {"http.route": "/a/:key"}) for n in range(7, 44, 4)]
+    fetched, fetch = [], search_traces.fetch_traces
+    monkeypatch.setattr(search_traces, "fetch_traces", lambda *a: fetched.extend(a[1]) or fetch(*a))
+    with open_store(tmp_path) as store:
+        store.send(join(*answers))
+        hits = take_steps(store, "service=web&status=error")[0]["hits"]
+    expected = {id_of(n).hex(): labels[n % 4] for n in range(4, 44)}
+    assert ({hit["trace_id"]: hit["name"] for hit in hits}, len(fetched)) == (expected, 4)
+
+
 def test_summaries_count_each_span_once_and_admit_a_limit(world, monkeypatch):
     def summarize(*numbers):
         query = {"trace": [id_of(n).hex() for n in numbers]}
@@ -278,6 +329,18 @@ def test_damage_is_named(store):
     assert (step["n_matches"], step["notes"]) == (1, ["not searched: 1 damaged part of the store"])
 
 
+def test_damage_that_only_the_index_has_met_is_named(tmp_path):
+    with open_store(tmp_path) as store:
+        store.send(make_span("broken", 1, 1), make_span("web", 2, 1))
+    (path,) = tmp_path.glob("*.segment")
+    path.write_bytes(path.read_bytes().replace(b"broken", b"BROKEN"))
+    with open_store(tmp_path) as store, store.index.kept_current(print):
+        store.send(make_span("web", 3, 1))
+        take_steps(store)
+    with open_store(tmp_path) as store:
+        assert take_steps(store)[0]["notes"] == ["not searched: 1 span in damaged records"]
+
+
 def test_a_sample_is_even_and_keeps_the_outliers(store):
     def make(n):
         status = {"code": 2 if n % 500 == 7 else 0}
@@ -327,6 +390,7 @@ def test_durations_are_read_as_people_type_them(text, ms):
         ("start=2&end=1", "ends before"),
         ("match=name", "label"),
         ("cursor=-1", "cursor"),
+        ("q=duration>fast", "expected a duration"),
     ],
 )
 def test_a_bad_parameter_is_named(world, query, cause):

@@ -37,7 +37,7 @@ from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS
 
 T = TypeVar("T")
-_DURATION_MAX_NS: Final = 2**55  # over a year: a wrong time, which products must not overflow on
+DURATION_MAX_NS: Final = 2**55  # over a year: a wrong time, which products must not overflow on
 _LAYERS_MAX: Final = 4  # passes that look for second layers
 _WRAPPER_NS: Final = 2 * MS  # by which a wrapper may outlast its call; or by a tenth
 
@@ -75,7 +75,7 @@ class Requests(Timeline):
             id_words(table, "spans", "span_id")[:, 0],
         )
         self.kind = table.numbers("spans", "kind")
-        self.timed = has_end(table) & (self.duration >= 0) & (self.duration < _DURATION_MAX_NS)
+        self.timed = has_end(table) & (self.duration >= 0) & (self.duration < DURATION_MAX_NS)
         parent = identity.parent
         usable = self.timed & (parent >= 0) & (parent_cycles(parent)[0] < 0)
         if not self.timed.all():

@@ -38,6 +38,7 @@ COLUMNS: Final = {
 }
 _ID_PREFIX: Final = re.compile(r"([0-9a-f]{6,32})[*…]?")
 _ASCII_RUN: Final = re.compile(r"[\x00-\x29\x2b-\x7f]+")  # without the wildcard
+_CASE_BIT: Final = 0x20
 _FOLDED_TO_ASCII: Final = (("\u017f".encode(), b"s"), ("\u212a".encode(), b"k"))
 
 
@@ -126,14 +127,16 @@ def _list_required_texts(term: Term) -> list[Sequence[str]]:
 
 
 def _list_runs(pattern: str) -> list[bytes]:
-    return [run.lower().encode() for run in _ASCII_RUN.findall(pattern)]
+    return [bytes(c | _CASE_BIT for c in run.encode()) for run in _ASCII_RUN.findall(pattern)]
 
 
 def _fold_case(data: bytes) -> bytes:
-    lower = data.lower()
+    """It also makes some other bytes equal, but is several times as fast as `bytes.lower`."""
     for letter, folded in _FOLDED_TO_ASCII:
-        lower = lower.replace(letter, folded)
-    return lower
+        raw = np.frombuffer(data, np.uint8)
+        if ((raw[:-1] == letter[0]) & (raw[1:] == letter[1])).any():
+            data = data.replace(letter, folded)
+    return (np.frombuffer(data, np.uint8) | np.uint8(_CASE_BIT)).tobytes()
 
 
 def _list_id_bytes(digits: str) -> set[bytes]:

@@ -14,12 +14,11 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
-from spanproof.formats.store.frames import hash_trace_ids
+from spanproof.formats.store.frames import MIXER, hash_trace_ids
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.query.columns import ELSEWHERE, NO_PARENT, SpanColumns
 from spanproof.serve.query.index import SpanIndex
 from spanproof.table.facts import MODERN_NS
-from spanproof.table.hashes import hash_columns
 from spanproof.table.schema import TIME_MAX
 
 UNKNOWN: Final = -1  # a start or a duration
@@ -200,8 +199,10 @@ class StoredSpans:
 
 
 def hash_traces(trace_ids: np.ndarray) -> Int64:
-    words = np.ascontiguousarray(trace_ids).view(np.int64)
-    return hash_columns(words[::2], words[1::2])
+    """Cheaper than `hash_columns`, since a lookup hashes the ids of all files."""
+    words = np.ascontiguousarray(trace_ids).reshape(-1).view(np.uint64)
+    mixed = (words[::2] * MIXER ^ words[1::2]) * MIXER
+    return np.asarray(mixed ^ mixed >> np.uint64(32)).view(np.int64)
 
 
 def measure_spans(raw_starts: Integers, raw_ends: Integers) -> tuple[Int64, Int64]:

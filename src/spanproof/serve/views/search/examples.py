@@ -12,6 +12,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
+from spanproof.calls.requests import DURATION_MAX_NS
 from spanproof.recording import Recording
 from spanproof.serve.query.columns import SpanColumns
 from spanproof.serve.query.spans import UNKNOWN, FileSpans, KeySet, StoredSpans, hash_traces
@@ -55,7 +56,7 @@ def classify_spans(
     for number in np.unique(spans["file"]).tolist():
         rows, file = np.flatnonzero(spans["file"] == number), FileSpans(files[number])
         own = spans["operation"][rows]
-        classes[rows] = _hash_operations(file, own) ^ (spans["duration_ns"][rows] == UNKNOWN)
+        classes[rows] = _hash_operations(file, own) ^ _are_untimed(spans["duration_ns"][rows])
         may_serve[rows] = file.operations["kind"][own] != SpanKind.CLIENT
     if (at := np.flatnonzero(spans["needs_trace"])).size:
         classes[at] += _hash_relatives(stored, spans[at], may_serve[at])
@@ -72,7 +73,7 @@ def read_examples(
         table = recording.spans
         traces, ids = (id_words(table, "spans", name) for name in ("trace_id", "span_id"))
         wanted = hash_columns(hash_traces(own["trace_id"]), own["span_id"])
-        at, rows = match_keys(wanted, hash_columns(hash_columns(*traces.T), ids[:, 0]))
+        at, rows = match_keys(wanted, hash_columns(hash_traces(traces), ids[:, 0]))
         yield recording, first + at, rows, is_whole
 
 
@@ -82,7 +83,7 @@ def _hash_relatives(stored: StoredSpans, spans: np.ndarray, may_serve: Mask) -> 
     keys, values, identities = ([np.zeros(0, np.int64)] for _ in range(3))
     is_open = np.zeros(len(wanted), np.bool_)  # other spans of the trace may matter
     for file, places, trace in parts:
-        ids, is_untimed = file.span_id[places], file.measure(places)[1] == UNKNOWN
+        ids, is_untimed = file.span_id[places], _are_untimed(file.measure(places)[1])
         needs_trace = file.read_field("needs_trace", places)
         key = wanted.find(_make_keys(trace, file.read_parent_ids(places), ids)).reshape(3, -1)
         key[_SAME_TRACE, (file.read_field("kind", places) == SpanKind.CLIENT) & ~needs_trace] = -1
@@ -102,6 +103,11 @@ def _hash_relatives(stored: StoredSpans, spans: np.ndarray, may_serve: Mask) -> 
     hashes = sums[asked]
     hashes[_SAME_TRACE] *= may_serve | is_open[asked].any(axis=0)
     return hash_columns(*hashes)
+
+
+def _are_untimed(durations: Int64) -> Mask:
+    """Such spans take no part in a request."""
+    return np.asarray((durations == UNKNOWN) | (durations >= DURATION_MAX_NS))
 
 
 def _make_keys(trace: Int64, of_child: Int64, of_parent: Int64) -> Int64:

@@ -20,11 +20,12 @@ from spanproof.serve.api.budget import Deadline
 from spanproof.serve.api.parameters import STATUSES, Search, read_view_search
 from spanproof.serve.api.schemas import DIGITS, PERIOD, TEXT, list_of, one_of
 from spanproof.serve.query import conditions
-from spanproof.serve.query.spans import StoredSpans, hash_traces
+from spanproof.serve.query.spans import StoredSpans
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.views.search.hits import Faults, describe_hits
 from spanproof.serve.views.search.matches import take_step
 from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.table.hashes import hash_columns
 from spanproof.table.schema import TIME_MAX
 
 FIRST_STEP_SECONDS: Final = 0.1
@@ -118,7 +119,8 @@ class SearchRoute:
 
 def _sample(matches: np.ndarray) -> np.ndarray:
     """Newest first. The sample is by a hash of the id, since every nth would follow a rhythm."""
-    lots, failed = hash_traces(matches["trace_id"]), np.flatnonzero(matches["failed"])
+    words = np.ascontiguousarray(matches["trace_id"]).view(np.int64).reshape(-1, 2).T
+    lots, failed = hash_columns(*words), np.flatnonzero(matches["failed"])
     chosen = np.zeros(matches.size, np.bool_)
     for name in ("start_ns", "duration_ns"):
         chosen[_find_least(-matches[name], OUTLIERS_MAX)] = True
