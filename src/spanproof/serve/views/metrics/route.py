@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from itertools import compress
 from typing import Final
 
@@ -39,6 +39,9 @@ STEPS_DEFAULT: Final = 60
 STEPS_MAX: Final = 120
 KEYS_MAX: Final = 10
 _MARGIN_NS: Final = 5 * 60 * 10**9  # for late requests, and for the point before a period's first
+_LATER_NOT_READ: Final = (
+    "not read, to answer in time: points that were imported, or arrived over 5 minutes late"
+)
 _SERVICE: Final = Parameter("service", TEXT, "The service's whole name.")
 
 
@@ -107,41 +110,29 @@ class MetricRoutes:
         self, period: tuple[int, int], lead_ns: int, name: str, service: str, seconds: float
     ) -> tuple[Metrics, list[str]]:
         """The points from `lead_ns` before a period to its end, and notes on what is missing."""
-        deadline, tables, n_points = Deadline(seconds, self._clock), [], 0
+        deadline, tables, n_points = Deadline(seconds, self._clock), list[Metrics](), 0
+        since, until, late = period[0] - lead_ns, period[1], period[1] + _MARGIN_NS
         notes = self._signals.describe_losses(period[0])
-        for table, unread in self._decode(period[0] - lead_ns, period[1], name):
-            if table is not None:
-                tables.append(_select(table, period[0] - lead_ns, period[1], name, service))
-                n_points += tables[-1].n_points
-            if unread and (n_points >= POINTS_MAX or deadline.has_passed()):
-                notes.append(f"not read, to answer in time: {unread}; choose a shorter period")
-                break
-        return Metrics.concat([table for table in tables[::-1] if len(table)]), notes
-
-    def _decode(self, since: int, until: int, name: str) -> Iterator[tuple[Metrics | None, str]]:
-        """Each batch that may have the name, and words for what is still unread."""
-        late = until + _MARGIN_NS
         required = re.split(rf"[\\…]|{HIDDEN}", name)[0].encode()  # what `printable` keeps
-        later = "points that arrived long after the period"
         has_later = self._signals.has_arrivals(late)
-        for arrivals in ((0, late), (late, ALL_TIME[1])) if has_later else ((0, late),):
-            arrival = 0
+        for arrivals in ((0, late), (late, ALL_TIME[1]))[: 1 + has_later]:
+            arrival = ALL_TIME[1]
             for records, rest in self._signals.read_newest("metrics", arrivals=arrivals):
-                named = [record for record in records if required in record.data]
-                table = read_metrics(named) if named else None
-                arrival = records[0].arrival if records else arrival
+                n_before, arrival = n_points, records[0].arrival if records else arrival
+                if named := [record for record in records if required in record.data]:
+                    tables.append(_select(read_metrics(named), since, until, name, service))
+                    n_points += tables[-1].n_points
                 # Go on while there are points of the period: a sender's clock may be ahead.
-                is_past = 0 < arrival < since - _MARGIN_NS and not _has_points(table, since, until)
-                if is_past or rest is None:
-                    yield table, later if has_later and not arrivals[0] else ""
+                if rest is None or (arrival < since - _MARGIN_NS and n_points == n_before):
                     break
-                before = f"before {moment(arrival)}" if arrival else "earlier"
-                yield table, later if arrivals[0] else f"points that arrived {before}"
-
-
-def _has_points(metrics: Metrics | None, since: int, until: int) -> bool:
-    times = (metrics.numbers(batch, "time_unix_nano") for batch in POINTS) if metrics else ()
-    return any(((own >= since) & (own < until)).any() for own in times)
+                if n_points >= POINTS_MAX or deadline.has_passed():
+                    if arrivals[0]:
+                        notes.append(_LATER_NOT_READ)
+                    elif arrival >= period[0]:
+                        before = f"before {moment(arrival)}" if records else "earlier"
+                        notes.append(f"not read, to answer in time: points that arrived {before}")
+                    break
+        return Metrics.concat([table for table in tables[::-1] if len(table)]), notes
 
 
 def _select(metrics: Metrics, since: int, until: int, name: str, service: str) -> Metrics:
