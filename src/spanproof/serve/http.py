@@ -132,7 +132,8 @@ class HttpDoor:
             try:
                 await connection.closed.wait()
             finally:
-                transport.abort()
+                if not connection.closed.is_set():  # asyncio cannot abort it after its last write
+                    transport.abort()
                 await connection.closed.wait()
 
 
