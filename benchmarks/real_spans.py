@@ -27,6 +27,7 @@ FOLDERS = [SHARED / "field" / name for name in ("real-python", "real-systems", "
 SPANS_PER_SECOND = 200
 SDK_PERIOD_NS = 5 * 10**9  # the default of OTEL_BSP_SCHEDULE_DELAY
 OFTEN_FAILING, RARELY_FAILING = "shop", "bakery"  # 2,236 and 5 failed spans in a round
+_TRACE_NS = 120 * 10**9  # a longer pause within a trace is not noticed where traces are cut
 _ID_STEP = np.uint64(0x9E3779B97F4A7C15)  # odd, so that an id never repeats
 _VARINT, _FIXED64, _BYTES = 0, 1, 2  # protobuf's wire types; the only other one is fixed32
 # Field numbers of trace.proto that lead to ids and times: a dictionary stands for a message.
@@ -64,41 +65,60 @@ def are_missing() -> bool:
     return any(map(missing, FOLDERS))
 
 
-def play_batches(start_ns: int, period_ns: int = SDK_PERIOD_NS) -> Iterator[Batch]:
-    """All batches in the order in which they are due, from that time since the epoch on."""
+def _schedule(period_ns: int) -> Iterator[tuple[int, _Template, int]]:
+    """When each batch is due, its template, and the round in which its recording began."""
     templates, round_ns = _make_round(period_ns)
     for number in count():
         for template in templates:
             if (begun := number - template.batch.due_ns // round_ns) >= 0:
-                playing = begun * len(_read_recordings()) + template.recording + 1
-                yield template.play(playing, start_ns + begun * round_ns)
+                yield begun * round_ns + template.batch.due_ns, template, begun
+
+
+def play_batches(
+    start_ns: int, period_ns: int = SDK_PERIOD_NS, skip_ns: int = 0
+) -> Iterator[Batch]:
+    """The batches in the order in which they are due. Those of the first `skip_ns` are left out."""
+    for due_ns, template, begun in _schedule(period_ns):
+        if due_ns >= skip_ns:
+            playing = begun * len(_read_recordings()) + template.recording + 1
+            yield template.play(playing, start_ns + due_ns - template.batch.due_ns)
 
 
 def play_until_now(n_spans: int) -> Iterator[Batch]:
     """Without end; the first `n_spans` end at about this moment, and none of them later."""
-    templates, round_ns = _make_round(SDK_PERIOD_NS)
-    n_played, due_ns = 0, 0
-    for number, batch in ((n, template.batch) for n in count() for template in templates):
-        if n_played >= n_spans:
-            break
-        if batch.due_ns // round_ns <= number:
-            n_played, due_ns = n_played + batch.n_spans, number * round_ns + batch.due_ns % round_ns
+    schedule, n_played, due_ns = _schedule(SDK_PERIOD_NS), 0, 0
+    while n_played < n_spans:
+        due_ns, template, _begun = next(schedule)
+        n_played += template.batch.n_spans
     return play_batches(time.time_ns() - due_ns)
 
 
 def prepare(period_ns: int) -> None:
-    """Do the work of some seconds that would delay the first batch."""
+    """Do the work of some seconds that would delay the first batch of `play_whole_traces`."""
     _make_round(period_ns)
+    _make_round(SDK_PERIOD_NS)
 
 
-def play_whole_traces(start_ns: int, seconds: float, period_ns: int) -> list[Batch]:
-    """The batches that are due within that time, without the traces that go on for a while."""
-    end_ns, later_ns = (start_ns + int(s * 1e9) for s in (seconds, seconds + 120))
-    batches = list(takewhile(lambda b: b.due_ns <= later_ns, play_batches(start_ns, period_ns)))
+def _find_typical_stretch(seconds: int) -> int:
+    """The start of the stretch within the first hour whose rate is nearest to the average."""
+    counts = np.zeros(3600 + seconds, np.int64)
+    for due_ns, template, _begun in _schedule(SDK_PERIOD_NS):
+        if due_ns // 10**9 >= counts.size:
+            break
+        counts[due_ns // 10**9] += template.batch.n_spans
+    totals = np.convolve(counts, np.ones(seconds, np.int64), "valid")
+    return int(np.abs(totals - SPANS_PER_SECOND * seconds).argmin()) * 10**9
+
+
+def play_whole_traces(start_ns: int, seconds: int, period_ns: int) -> list[Batch]:
+    """The batches of that long a stretch, without the traces that reach beyond it."""
+    skip_ns, end_ns = _find_typical_stretch(seconds), start_ns + seconds * 10**9
+    played = play_batches(start_ns - skip_ns, period_ns, skip_ns - _TRACE_NS)
+    batches = list(takewhile(lambda batch: batch.due_ns <= end_ns + _TRACE_NS, played))
     outlines = [read_outline("traces", batch.data) for batch in batches]
-    last_end_ns = end_ns - SDK_PERIOD_NS  # so that the traces are the same for every period
-    unfinished = np.unique(np.concatenate([o.trace_ids[o.ends > last_end_ns] for o in outlines]))
-    marks = (~np.isin(outline.trace_ids, unfinished) for outline in outlines)
+    beyond = (o.trace_ids[(o.ends < start_ns) | (o.ends > end_ns)].tolist() for o in outlines)
+    cut = set().union(*beyond)
+    marks = (np.array([each not in cut for each in o.trace_ids.tolist()]) for o in outlines)
     return [
         Batch(batch.due_ns, select_items(batch.data, outline, keep), int(keep.sum()))
         for batch, outline, keep in zip(batches, outlines, marks, strict=True)

@@ -74,7 +74,9 @@ class Server(NamedTuple):
             checking = status["checking"]
             assert status["received"]["accepted"].get("traces", 0) == n_spans, status
             assert not checking or not checking["restarts"], status
-            assert not checking or allow_unchecked or not checking["unchecked"], status
+            for gap in checking["unchecked"] if checking else ():
+                assert allow_unchecked, status
+                assert "a bug in spanproof" not in gap["reason"], status
             if not checking or checking["spans_checked"] >= n_spans:
                 break
             time.sleep(_POLL_S)

@@ -26,13 +26,13 @@ from starting import SPANPROOF
 from serve import Server
 
 _SHORT_PERIOD_NS = 250 * 10**6
-_LEAD_NS = 3 * 10**9  # for making the batches, whose times must be known first
+_LEAD_NS = 10 * 10**9  # for making the batches, whose times must be known first
 
 
 def serve_checks(n_spans: int, _repeats: int) -> None:
     if real_spans.are_missing():
         return
-    seconds = max(220 * n_spans / 200_000, 15)
+    seconds = max(220 * n_spans // 200_000, 15)
     for how, period_ns in (
         ("each process sends every 5 s", SDK_PERIOD_NS),
         ("one request every 0.25 s", _SHORT_PERIOD_NS),
@@ -44,10 +44,11 @@ def serve_checks(n_spans: int, _repeats: int) -> None:
             batches = real_spans.play_whole_traces(time.time_ns() + _LEAD_NS, seconds, period_ns)
             if period_ns == _SHORT_PERIOD_NS:
                 batches = real_spans.join_batches(batches, period_ns)
+            assert time.time_ns() < batches[0].due_ns, "the machine is too busy to start in time"
             _send_when_due(pair, batches)
             pair.finish(n_sent := sum(batch.n_spans for batch in batches))
             after = [_read_seconds(server) for server in pair]
-            work = f"`serve`, {n_sent:,} real spans in {seconds:.0f} s, {how}"
+            work = f"`serve`, {n_sent:,} real spans in {seconds} s, {how}"
             for part, goal in (("the checks", "≤ 0.33"), ("the whole server", "")):
                 ours, theirs = (b[part] - a[part] for a, b in zip(before, after, strict=True))
                 row(
@@ -78,7 +79,7 @@ def _read_seconds(server: Server) -> dict[str, float]:
 def _compare_findings(pair: Pair, work: str) -> None:
     """Rules have changed since the release, so `check` on the store is the closer comparison."""
     ours, theirs = map(_count_findings, pair)
-    command = [SPANPROOF, "check", str(pair.ours.store), "--format", "json"]
+    command = [SPANPROOF, "check", str(pair.ours.store), "--json", "--quiet"]
     report = subprocess.run(command, stdout=subprocess.PIPE, check=False).stdout
     stored = Counter(json.loads(report)["counts"])
     assert ours, "the recordings have faults, but the server found none"
