@@ -7,21 +7,18 @@ from typing import NamedTuple
 from urllib.parse import parse_qs, urlencode
 
 import pytest
+from tests.support import services
 from tests.support.queries import NOW, id_of, join, make_span, open_store
 
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
-from spanproof.page.services import describe_services
 from spanproof.serve.api.parameters import read_view_search
 from spanproof.serve.query import selection
 from spanproof.serve.query.spans import StoredSpans
 from spanproof.serve.routing import Site
 from spanproof.serve.views.search import route as search
 from spanproof.serve.views.search import traces as search_traces
-from spanproof.serve.views.services.route import Question
-from spanproof.serve.views.services.summary import summarize_period
 from spanproof.serve.web import Request
-from spanproof.serve.why.task import Task
 
 SERVICES = ("web", "web2", None, "line\nbreak")
 NAMES = ("get", "", "long\u202e" * 60, "back\\slash")
@@ -184,7 +181,8 @@ def test_a_duration_or_status_alone_is_about_the_trace(world, monkeypatch, query
     assert keep_longest(hit for step in steps for hit in step["hits"]) == expected
 
 
-def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch):
+@pytest.mark.parametrize("items_max", [0, 1000], ids=["counted in the index", "analysed whole"])
+def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch, items_max):
     """No batch has enough spans to infer their labels, and all start after their roots ended."""
     requests, expected, numbers = [[], [], [], []], {}, count(1)
 
@@ -218,9 +216,9 @@ def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch)
     store.send(*(join(*spans) for spans in requests))
 
     monkeypatch.setattr(selection, "WORK_MAX", 1)
-    overview = summarize_period(Task(directory=store.directory), Question()).overview
+    route = services.open_route(store.directory, items_max=items_max)
     found = {}
-    for row in describe_services(overview).operations:
+    for row in services.ask(route, "lookback=all").operations:
         if row.service == "web":
             link = urlencode({"operation": row.operation, "start": row.start_us, "end": row.end_us})
             (step,) = take_steps(store, f"service=web&match=label&{link}")

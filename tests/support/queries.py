@@ -34,7 +34,7 @@ class Store:
         self.reopen(budget=600)
 
     def reopen(self, **options):
-        self.api = QueryApi(self.directory, self.reader, self.index, **options)
+        self.api = QueryApi(self.reader, self.index, **options)
         self.site = Site(self.api.list_routes())
 
     def send(self, *requests, signal="traces"):

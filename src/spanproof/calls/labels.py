@@ -25,7 +25,7 @@ from spanproof.table.hashes import hash_texts
 from spanproof.table.texts import MASK, Style, Texts, combine_texts, list_distinct
 from spanproof.vocabulary.otlp import SpanKind
 
-_NAMES_MIN: Final = 5  # that differ in a number only, before it counts as an id
+NAMES_MIN: Final = 5  # that differ in a number only, before it counts as an id
 _WITH_RARE_WORDS: Final = (
     *("statement", "url", "name", "masked_name", "route", "peer", "subject"),
     *("callee_route", "callee_name"),
@@ -79,7 +79,7 @@ class CallColumns(NamedTuple):
         used = np.flatnonzero(of_name >= 0)
         used = used[np.argsort(of_name[used], kind="stable")]
         nth = np.arange(used.size) - np.searchsorted(of_name[used], of_name[used])
-        used = used[nth < _NAMES_MIN]
+        used = used[nth < NAMES_MIN]
         return {"template": _hash_codes(masked, of_name[used]), "name": _hash_codes(name, used)}
 
     def choose_names(self, numbered: frozenset[int]) -> dict[str, Texts]:
@@ -97,7 +97,7 @@ def find_numbered(rows: Mapping[str, Int64]) -> frozenset[int]:
     """Given all rows of `hash_names` for some templates: those that several names have."""
     first = np.unique(rows["name"], return_index=True)[1]
     templates, n_names = np.unique(rows["template"][first], return_counts=True)
-    return frozenset(templates[n_names >= _NAMES_MIN].tolist())
+    return frozenset(templates[n_names >= NAMES_MIN].tolist())
 
 
 def may_be_crowded(field: str, texts: frozenset[int]) -> bool:

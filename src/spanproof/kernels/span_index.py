@@ -108,7 +108,7 @@ def copy(data, start, stop, target, at):
 
 @inline
 def read_span(data, pos, end, keys, firsts, rows, row, excerpts, written, links, linked):
-    """Fill in the row that begins at `row`; append the excerpt and the links. Returns their ends."""
+    """Fill in the row that begins at `row`; append the excerpt and links. Returns their ends."""
     for k in range(ROW_BYTES):
         rows[uint64(row + k)] = 0
     while pos < end:

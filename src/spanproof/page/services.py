@@ -38,13 +38,13 @@ def describe_services(
     overview: Overview | None,
     locations: Sequence[Location] = (),
     *,
-    scale: float = 1,
+    n_traces: int | None = None,
     notes: Sequence[str] = (),
 ) -> Services:
-    """Counts and rates of a sample are multiplied by `scale`, which `notes` must then explain."""
+    """`n_traces` is the number of all traces, if the critical paths are those of a sample."""
     if overview is None:
         return Services(None, None, None, [], [], [], None, list(notes))
-    figures, period = _Figures(overview, locations, scale), overview.period_ns
+    figures, period = _Figures(overview, locations, n_traces), overview.period_ns
     flows = overview.flows or Flows((), (), 0, 0, 0)
     return Services(
         start_us=period[0] // 1000 if period else None,
@@ -61,7 +61,7 @@ def describe_services(
         operations=[
             OperationRow(
                 service_name(row.operation[0]),
-                printable(row.operation[1], _LABEL_MAX) or span_name(""),
+                write_label(row.operation[1]),
                 min(row.starts_ns + period) // 1000,
                 max(row.starts_ns + period) // 1000 + 1,
                 figures.measure(row.calls, row.errors, row.quantiles_ns),
@@ -71,17 +71,34 @@ def describe_services(
         ],
         flame=_draw_flame(overview),
         notes=[*notes, *_list_omissions(overview)],
-        is_estimate=scale != 1,
     )
+
+
+def write_label(label: str) -> str:
+    """As a row shows it, and as a search takes it."""
+    return printable(label, _LABEL_MAX) or span_name("")
+
+
+def measure_seconds(period_ns: tuple[int, ...], n_traces: int) -> float:
+    """The time by which calls are divided; 0 if a rate would mean nothing."""
+    start, end = period_ns or (0, 0)
+    return (end - start) / _SECOND_NS if n_traces > 1 and end - start >= _SECOND_NS else 0
+
+
+def measure_traffic(
+    calls: int, errors: int, quantiles_ns: tuple[int, ...], seconds: float
+) -> Traffic:
+    p50_ns, p99_ns = quantiles_ns or (None, None)
+    return Traffic(calls, errors, calls / seconds if seconds else None, p50_ns, p99_ns)
 
 
 class _Figures:
     """The traffic and the findings of each service and pair."""
 
-    def __init__(self, overview: Overview, locations: Sequence[Location], scale: float) -> None:
-        start, end = overview.period_ns or (0, 0)
-        has_rates = overview.n_traces > 1 and end - start >= _SECOND_NS
-        self._seconds, self._scale = (end - start) / _SECOND_NS if has_rates else 0, scale
+    def __init__(
+        self, overview: Overview, locations: Sequence[Location], n_traces: int | None
+    ) -> None:
+        self._seconds = measure_seconds(overview.period_ns, n_traces or overview.n_traces)
         self._findings: dict[tuple[str, ...], dict[str, Tone]] = {}
         for location in sorted(locations, key=lambda each: _TONES.index(each.severity)):
             for ends in (*((service,) for service in location.services), *location.calls):
@@ -89,10 +106,7 @@ class _Figures:
                 findings.setdefault(location.finding, location.severity)
 
     def measure(self, calls: int, errors: int, quantiles_ns: tuple[int, ...]) -> Traffic:
-        calls, errors = round(calls * self._scale), round(errors * self._scale)
-        p50_ns, p99_ns = quantiles_ns or (None, None)
-        rate = calls / self._seconds if self._seconds else None
-        return Traffic(calls, errors, rate, p50_ns, p99_ns)
+        return measure_traffic(calls, errors, quantiles_ns, self._seconds)
 
     def describe(self, flow: Flow) -> tuple[Traffic, list[str]]:
         return self.measure(flow.calls, flow.errors, flow.quantiles_ns), [*self._look_up(flow)]
@@ -134,9 +148,8 @@ class _Figures:
         lines += [] if traffic.p99_ns is None else [f"p99 {roughly(traffic.p99_ns)}"]
         lines += [f"{percent(flow.errors / flow.calls)} failed"] if flow.errors else []
         marks = [plural(len(findings), "finding")] if findings else []
-        about = "about " if self._scale != 1 and flow.calls else ""
         figures = describe_traffic(traffic.calls, traffic.errors, traffic.p50_ns, traffic.p99_ns)
-        title = [" → ".join(map(service_name, flow.ends)), about + figures, *marks, remark]
+        title = [" → ".join(map(service_name, flow.ends)), figures, *marks, remark]
         return lines + marks, "\n".join(filter(None, title)), self._find_tone(flow), findings
 
 

@@ -60,4 +60,4 @@ class Services(Struct, frozen=True):
     operations: list[OperationRow]
     flame: Flame | None
     notes: list[str]
-    is_estimate: bool = False  # counts and rates are scaled up from a sample
+    is_estimate: bool = False  # always: counts and rates are never those of a sample

@@ -12,7 +12,6 @@ import time
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 from threading import Semaphore
 from typing import Any, Final, TypeVar
 
@@ -24,7 +23,7 @@ from spanproof.formats.otlp.json_parts import join_documents
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.api import parameters
 from spanproof.serve.api.budget import Deadline, Found
-from spanproof.serve.api.listing import Listing
+from spanproof.serve.api.listing import Listing, Operation
 from spanproof.serve.api.matching import Query
 from spanproof.serve.api.parameters import Parameters
 from spanproof.serve.api.schemas import (
@@ -40,7 +39,6 @@ from spanproof.serve.api.schemas import (
     wrap_older,
 )
 from spanproof.serve.api.search import search_traces
-from spanproof.serve.api.summary import Operation
 from spanproof.serve.api.trace_summaries import summarize_trace
 from spanproof.serve.api.traces import render_traces
 from spanproof.serve.query import conditions
@@ -109,14 +107,13 @@ class QueryApi:
 
     def __init__(
         self,
-        directory: Path,
         reader: StoreReader,
         index: SpanIndex,
         *,
         budget: float = BUDGET_SECONDS,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._reader, self._listing = reader, Listing(directory, reader)
+        self._reader, self._listing = reader, Listing(index)
         self._stored = StoredSpans(reader, index)
         self._start_deadline = partial(Deadline, budget, clock)
         self._scans = Semaphore(SCANS_AT_ONCE)

@@ -9,10 +9,11 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers
 from spanproof.formats.store.records import Record
-from spanproof.serve.query.columns import ELSEWHERE, LINK, OPERATION, RECORD, encode_texts
+from spanproof.serve.query.columns import ELSEWHERE, LINK, OPERATION, RECORD, TEXTS, encode_texts
 from spanproof.serve.query.operations import SPAN, Operation, SpanScanner
 from spanproof.serve.query.relations import find_copies, find_parents, number_rows
 from spanproof.table.grouping import number_keys
+from spanproof.table.hashes import hash_columns, hash_texts
 
 _BATCH_BYTES: Final = 4 << 20
 _ERROR_KEY: Final = b"\x0a\x05error"
@@ -103,13 +104,17 @@ class ColumnsBuilder:
         operations, members = np.zeros(len(self._numbers), OPERATION), {}
         rows = ((service, *operation) for service, operation in self._numbers)
         columns = [*zip(*rows, strict=True)] or [()] * (1 + len(Operation._fields))
+        hashed = []
         for field, values in zip(("service", *Operation._fields), columns, strict=True):
-            if field in ("service", "name", "label", "peer"):
+            if field in TEXTS:
                 places: dict[str, int] = {}
                 operations[field] = [places.setdefault(text, len(places)) for text in values]
                 members[f"{field}_texts"] = encode_texts(list(places))
+                hashed.append(hash_texts(places)[operations[field]])
             else:
                 operations[field] = values
+                hashed.append(operations[field])
+        operations["hash"] = hash_columns(*hashed)
         return members | {"operations": operations}
 
 

@@ -22,14 +22,19 @@ VERSION: Final = 1  # raise it if the columns change, or the label that a span g
 MAGIC: Final = b"\x89SPANIDX"
 NO_PARENT: Final = -1
 ELSEWHERE: Final = -2  # the parent is in another file, or missing
+TEXTS: Final = ("service", "name", "label", "peer", "host")
 OPERATION: Final = np.dtype(
     [
-        *((text, "<i4") for text in ("service", "name", "label", "peer")),
+        *((text, "<i4") for text in TEXTS),
         *(("kind", "u1"), ("status", "u1")),
         *((flag, "?") for flag in ("failed", "is_pending", "needs_trace")),
+        ("hash", "<i8"),
     ]
 )
-"""The fields of `Operation`, and the service. Each text is a place in the list of its kind."""
+"""The fields of `Operation`, and the service. Each text is a place in the list of its kind.
+
+Equal operations have the same `hash` in all files.
+"""
 RECORD: Final = np.dtype([("position", "<i8"), ("arrival", "<i8"), ("end", "<i8")])
 """A record with spans. `end` is the row after its last."""
 LINK: Final = np.dtype([("row", "<i8"), ("trace_id", "S16"), ("span_id", "<i8")])
@@ -75,6 +80,10 @@ class SpanColumns:
     def n_unread(self) -> int:
         """The spans of damaged records."""
         return int(self._read("n_unread")[0])
+
+    @cached_property
+    def n_traces(self) -> int:
+        return self.read_trace_ids().size
 
     def read_operation(self) -> Integers:
         """By row: its place in `operations`."""
@@ -136,7 +145,7 @@ class SpanColumns:
         return self._read("operations")
 
     def read_texts(self, field: str) -> list[str]:
-        """The distinct texts of "service", "name", "label" or "peer". No service is ""."""
+        """The distinct texts of one of the fields in TEXTS. No service is ""."""
         return msgspec.msgpack.decode(self._read(f"{field}_texts").data, type=list[str])
 
     def find_records(self, rows: Integers) -> np.ndarray:
@@ -187,7 +196,9 @@ class ColumnsFile:
                 self.header = msgspec.msgpack.decode(file.read(n_bytes), type=Header)
             except msgspec.DecodeError:
                 raise DamagedColumnsError("it is of another version") from None
-        if self.header.version != VERSION:
+        types = {name: member[0] for name, member in self.header.members.items()}
+        fits = all(types.get(name) == dtype.str for name, dtype in _RECORD_TYPES.items())
+        if self.header.version != VERSION or not fits:
             raise DamagedColumnsError("it is of another version")
         self._start = _PREFIX.size + n_bytes
 

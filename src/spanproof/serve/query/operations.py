@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Bytes, Int32
-from spanproof.calls.attributes import CallAttributes, name_callees
+from spanproof.calls.attributes import CallAttributes, drop_users, name_callees
 from spanproof.calls.label_words import is_bare_method
 from spanproof.calls.labels import label_alone
 from spanproof.calls.requests import Requests
@@ -54,6 +54,7 @@ class Operation(NamedTuple):
 
     label        as the span alone gives it, with the numbers of its name
     peer         the database or host that a client's attributes name, or ""
+    host         the one that a client called, or ""
     kind         of `SpanKind`; INTERNAL if it has none
     status       of `StatusCode`, or 3 for any other
     failed       by its status, or by an HTTP status of 500 or more
@@ -64,6 +65,7 @@ class Operation(NamedTuple):
     name: str
     label: str
     peer: str
+    host: str
     kind: int
     status: int
     failed: bool
@@ -186,6 +188,7 @@ def _read_operations(excerpts: list[bytes]) -> list[Operation]:
         calls.name.to_list(),
         label_alone(Requests(identify(table), calls), np.arange(len(table)), keep_names=True),
         name_callees(calls, np.arange(len(table))).only(kind == SpanKind.CLIENT).to_list(),
+        drop_users(calls.peer.only(kind == SpanKind.CLIENT)).to_list(),
         np.where(is_known_kind, kind, SpanKind.INTERNAL).tolist(),
         np.where(np.isin(status, list(StatusCode)), status, len(StatusCode)).tolist(),
         calls.failed.tolist(),

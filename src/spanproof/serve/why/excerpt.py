@@ -1,16 +1,12 @@
 """The part of a store that two periods need, within the limits of a task.
 
-Three passes decode nothing: the index of times gives the traces that touch the periods; the index
-of ids gives their sizes, roots and arrivals; then the chosen ones are cut out of their records.
+Three passes decode nothing: the span index gives the traces that touch the periods; their records
+give their sizes, roots and arrivals; then the chosen ones are cut out of those records.
 Logs and metrics have no index of times, so they are looked for among what arrived with the spans.
 """
 
 from __future__ import annotations
 
-import heapq
-from collections.abc import Iterator
-from itertools import groupby
-from operator import attrgetter
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -21,8 +17,8 @@ from spanproof.errors import LimitError
 from spanproof.findings.durations import moment, plural
 from spanproof.formats.otlp.outline import Outline, read_outline, select_items
 from spanproof.formats.store.reader import StoreReader
-from spanproof.formats.store.records import Record
-from spanproof.serve.judge.pending import split_ids
+from spanproof.serve.query.index import SpanIndex
+from spanproof.serve.query.traces import Piece, fetch_traces
 from spanproof.serve.why.samples import Ids, RecordSample, TraceSample, hash_ids, look_up_ids
 from spanproof.serve.why.task import Periods, Task
 
@@ -47,8 +43,8 @@ class _Traces:
         self.first_arrival, self.last_arrival = np.full(n, _NEVER), np.zeros(n, np.int64)
         self.has_spans, self.has_root, self.starts_within = np.zeros((3, n), np.bool_)
 
-    def add(self, record: Record, outline: Outline, within: Mask) -> None:
-        rows, is_own = look_up_ids(self.ids, outline.trace_ids)
+    def add(self, piece: Piece, within: Mask) -> None:
+        record, outline, rows, is_own = piece.record, piece.outline, piece.traces, piece.is_wanted
         own = rows[is_own]
         np.add.at(self.items, own, 1)
         np.add.at(self.bytes, own, len(record.data) // max(outline.count, 1))
@@ -69,7 +65,7 @@ class Excerpt:
 
     def __init__(self, reader: StoreReader, task: Task, periods: Periods, now: int) -> None:
         self._reader, self._task, self._periods, self._now = reader, task, periods, now
-        self._end = reader.usage().end
+        self._index, self._end = SpanIndex(task.directory, reader), reader.usage().end
         self._arrivals: list[tuple[int, int]] = []
         self._sample = TraceSample(task.items_max)
         self._untraced = {s: RecordSample(task.untraced_bytes_max) for s in ("logs", "metrics")}
@@ -79,29 +75,28 @@ class Excerpt:
 
     def read_messages(self) -> list[tuple[str, bytes]]:
         """The signal and the protobuf of each, oldest first. Raises TraceError, LimitError."""
-        self._survey_spans()
+        self._index.retry(self._survey_spans)
         self._survey_logs_and_metrics()
         traces = _Traces(self._sample.settle())
-        for record in self._reader.find(split_ids(traces.ids)):
-            if record.position < self._end:
-                outline = read_outline(record.signal, record.data)
-                traces.add(record, outline, self._is_within(outline.starts))
+        for piece in fetch_traces(self._reader, traces.ids, with_logs=True, stop=self._end):
+            traces.add(piece, self._is_within(piece.outline.starts))
         chosen = self._choose(traces)
         messages = self._drop_evicted(self._fetch(traces.ids[chosen]), traces, chosen)
-        self.is_partial |= not chosen[traces.has_spans].all() or self._has_other_spans()
+        self.is_partial |= not chosen[traces.has_spans].all() or self._index.retry(self._has_others)
         return messages
 
     def _survey_spans(self) -> None:
         for start, end in self._periods:
             first, last = _NEVER, 0
-            for record in self._reader.newest_spans(start, end - 1):
-                outline = read_outline(record.signal, record.data)
-                if (
-                    record.position < self._end
-                    and (within := self._is_within(outline.starts)).any()
-                ):
-                    self._sample.add(outline.trace_ids[within])
-                    first, last = min(first, record.arrival), max(last, record.arrival)
+            for file in self._index.read_newest_first(start, end, self._end):
+                starts = file.read_start()
+                rows = np.flatnonzero((starts >= start) & (starts < end))
+                records = file.find_records(rows)
+                if (is_known := records["position"] < self._end).any():
+                    traces = np.unique(file.read_trace()[rows[is_known]])
+                    self._sample.add(file.read_trace_ids()[traces])
+                    arrival = records["arrival"][is_known]
+                    first, last = min(first, int(arrival.min())), max(last, int(arrival.max()))
             # A replayed recording arrives long after its times, and an outage has no spans.
             for low, high in [(start, end), (first, last)] if last else [(start, end)]:
                 self._arrivals.append((low - _EXPORT_DELAY_NS, high + _EXPORT_DELAY_NS))
@@ -157,25 +152,16 @@ class Excerpt:
         # The sizes of traces are estimates, from the mean size of each record's items.
         room = 2 * (self._task.bytes_max + 2 * self._task.untraced_bytes_max)
         messages = []
-        for record in self._find_records(ids):
-            outline = read_outline(record.signal, record.data)
-            keep = look_up_ids(ids, outline.trace_ids)[1]
+        others = self._reader.logs_and_metrics(self._arrivals)
+        for piece in fetch_traces(self._reader, ids, with_logs=True, stop=self._end, also=others):
+            record, keep = piece.record, piece.is_wanted
             if record.position in self._untraced.get(record.signal, ()):
-                keep |= self._mark_untraced(record.signal, outline)
-            if keep.any():
-                data = record.data if keep.all() else select_items(record.data, outline, keep)
+                keep = keep | self._mark_untraced(record.signal, piece.outline)
+            if data := piece.cut(keep):
                 if (room := room - len(data)) < 0:
                     raise LimitError("the spans of these periods are too large to compare")
                 messages.append((record.signal, data))
         return messages
-
-    def _find_records(self, ids: Ids) -> Iterator[Record]:
-        by_position = attrgetter("position")
-        both = self._reader.find(split_ids(ids)), self._reader.logs_and_metrics(self._arrivals)
-        for position, same in groupby(heapq.merge(*both, key=by_position), by_position):
-            if position >= self._end:
-                return
-            yield next(same)
 
     def _drop_evicted(
         self, messages: list[tuple[str, bytes]], traces: _Traces, chosen: Mask
@@ -197,10 +183,10 @@ class Excerpt:
                 messages[at] = signal, select_items(data, outline, ~is_own)
         return [(signal, data) for signal, data in messages if data]
 
-    def _has_other_spans(self) -> bool:
-        before, during = self._periods
-        outside = (0, before[0]), (before[1], during[0]), (during[1], _NEVER)
-        return any(next(self._reader.newest_spans(low, high - 1), None) for low, high in outside)
+    def _has_others(self) -> bool:
+        """Whether a span starts outside the periods."""
+        files = self._index.read_newest_first()
+        return not all(self._is_within(file.read_start()).all() for file in files)
 
     def _mark_untraced(self, signal: str, outline: Outline) -> Mask:
         """An outline has no times of metrics; the comparison passes over other points."""

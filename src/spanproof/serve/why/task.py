@@ -26,7 +26,6 @@ class Task:
 
     - `items_max`, `bytes_max`: for the spans and log records of traces.
     - `untraced_bytes_max`: for the metrics, and again for the log records without a trace.
-    - `read_bytes_max`: of the records that are searched for a summary of services.
     """
 
     directory: Path
@@ -37,4 +36,3 @@ class Task:
     items_max: int = ITEMS_MAX
     bytes_max: int = 128 * 2**20
     untraced_bytes_max: int = 32 * 2**20
-    read_bytes_max: int = 512 * 2**20

@@ -1,1 +1,1 @@
-"""`/api/view/services`: the traffic of a period, from a sample if it is large."""
+"""The services and the endpoints of a period, counted in the span index."""

@@ -1,80 +1,71 @@
-"""`/api/view/services`: reads the parameters, and marks the findings on a worker's summary."""
+"""`/api/view/services`: a small period is analysed whole, a large one counted in the index."""
 
 from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from spanproof.errors import TraceError, UsageError
-from spanproof.findings.printable import printable
+import numpy as np
+
+from spanproof.errors import LimitError, UsageError
 from spanproof.formats.store.reader import StoreReader
-from spanproof.formats.timestamps import go_duration_ns
 from spanproof.page.documents.findings import Location
 from spanproof.page.documents.services import Services
-from spanproof.serve.api.matching import TIME_END
-from spanproof.serve.api.parameters import Parameters, read_text, read_view_search
-from spanproof.serve.api.schemas import (
-    DURATION,
-    PERIOD,
-)
-from spanproof.serve.routing import (
-    Answer,
-    Parameter,
-    Route,
-    describe_errors,
-)
+from spanproof.serve.decoding import explain_failure
+from spanproof.serve.query.index import SpanIndex
+from spanproof.serve.routing import Answer, Route, describe_errors
+from spanproof.serve.views.services.period import PARAMETERS, Question, read_question
+from spanproof.serve.views.services.survey import COUNTING, TOO_MANY, Survey
 from spanproof.serve.web import Request, Response, error_response, json_response
-from spanproof.serve.why.task import Task
+from spanproof.serve.why.task import ITEMS_MAX, Task
 from spanproof.serve.workers import WorkerError, Workers
 
 if TYPE_CHECKING:
     from spanproof.topics.speed.critical.overview import Overview
 
-LOOKBACK: Final = "15m"
-_SUMMARIZE: Final = "spanproof.serve.views.services.summary:answer_question"
+_ANALYSE: Final = "spanproof.serve.views.services.summary:analyse_traces"
 _CACHED_MAX: Final = 8
-
-
-class Question(NamedTuple):
-    """From `since` up to `until`; or with a lookback, that long up to the newest request."""
-
-    since_ns: int = 0
-    until_ns: int = TIME_END
-    lookback_ns: int = 0
+_DESCRIPTION: Final = (
+    f"A period has the traces that began in it. Up to {ITEMS_MAX:,} spans, they are analysed whole."
+    " Beyond that, calls, errors and rates still count every span, and quantiles are within 1 %."
+    " The flame graph and `share` then come from a sample, labels from example traces, and a span"
+    " counts below the parent that it names, even if its times point to another caller."
+)
 
 
 class Summary(NamedTuple):
     overview: Overview | None
-    scale: float
     notes: list[str]
-    period_ns: tuple[int, int]
+    period_ns: tuple[int, int] = 0, 0
+    n_traces: int | None = None  # if the critical paths are those of a sample
 
 
 class ServicesRoute:
     """Thread-safe. `list_locations(since_ns, until_ns)` gives the faults of a period."""
 
     def __init__(
-        self, task: Task, workers: Workers, list_locations: Callable[[int, int], Sequence[Location]]
+        self,
+        task: Task,
+        reader: StoreReader,
+        index: SpanIndex,
+        workers: Workers,
+        list_locations: Callable[[int, int], Sequence[Location]],
     ) -> None:
-        self._task, self._workers, self._list_locations = task, workers, list_locations
-        self._reader = StoreReader(task.directory, skips_hidden=True)
+        self._task, self._reader, self._index = task, reader, index
+        self._workers, self._list_locations = workers, list_locations
         self._lock = threading.Lock()
         self._cached: dict[tuple[Question, int, int], Summary] = {}
 
     def list_routes(self) -> list[Route]:
-        lookback = {"type": "string", "anyOf": [DURATION, {"const": "all"}]}
         route = Route(
             "/api/view/services",
             self._answer,
             "The call graph, the operations and the critical paths of a period",
             Answer("The summary.", Services),
-            parameters=(
-                *PERIOD,
-                Parameter("lookback", lookback, "Instead: this long, up to the newest request."),
-            ),
-            errors=describe_errors(400, 500, 503) | {413: "The spans are too large."},
+            description=_DESCRIPTION,
+            parameters=PARAMETERS,
+            errors=describe_errors(400, 500, 503),
             pool="child",
         )
         return [route]
@@ -82,48 +73,52 @@ class ServicesRoute:
     def _answer(self, request: Request) -> Response:
         from spanproof.page.services import describe_services  # slow to import
 
+        question = read_question(request.query)
         try:
-            summary = self._summarize(read_question(request.query))
+            summary = self._look_up(question)
         except WorkerError as error:
             return error.to_response("summary", "choose a shorter period")
+        except UsageError as error:
+            return explain_failure(error)
         if isinstance(summary, Response):
             return summary
-        overview, scale, notes, period = summary
+        overview, notes, period, n_traces = summary
         try:
             locations = self._list_locations(*period) if overview else ()
         except UsageError as error:
             return error_response(500, str(error))
-        return json_response(describe_services(overview, locations, scale=scale, notes=notes))
+        return json_response(describe_services(overview, locations, n_traces=n_traces, notes=notes))
 
-    def _summarize(self, question: Question) -> Summary | Response:
-        task, usage = self._task, self._reader.usage()
+    def _look_up(self, question: Question) -> Summary | Response:
+        usage = self._reader.usage()
         key = question, usage.first, usage.end
         if cached := self._cached.get(key):
             return cached
-        summary: Summary | Response
-        summary = self._workers.run(_SUMMARIZE, task, question, seconds=task.seconds_max)
+        summary = self._index.retry(lambda: self._summarize(question))
         if isinstance(summary, Summary):
             with self._lock:
                 self._cached = dict([*self._cached.items(), (key, summary)][-_CACHED_MAX:])
         return summary
 
+    def _summarize(self, question: Question) -> Summary | Response:
+        from spanproof.serve.views.services.overview import count_overview  # slow to import
 
-def read_question(given: Parameters) -> Question:
-    """Raises UsageError."""
-    lookback = read_text(given, "lookback")
-    if bounds := {name: given[name] for name in ("start", "end") if read_text(given, name)}:
-        if lookback:
-            raise UsageError("lookback cannot be combined with start or end")
-        times = read_view_search(bounds).times
-        if times.since == times.until:
-            raise UsageError("the period is empty")
-        return Question(times.since, times.until)
-    if lookback == "all":
-        return Question()
-    with suppress(TraceError):
-        if not lookback.startswith("-") and (ns := go_duration_ns(lookback or LOOKBACK, "")):
-            return Question(lookback_ns=min(ns, TIME_END))
-    raise UsageError(
-        f'malformed parameter lookback "{printable(lookback, 80)}": '
-        "expected a duration such as 15m or 24h, or all"
-    )
+        task, reader = self._task, self._reader
+        try:
+            with COUNTING:
+                survey = Survey(self._index, question, task.items_max)
+        except LimitError:
+            return Summary(None, [TOO_MANY])
+        if not survey.n_spans:
+            return Summary(None, survey.list_notes(reader))
+        if survey.trace_ids is not None:
+            arguments = task, np.concatenate(survey.trace_ids), reader.usage().end
+            analysis = self._workers.run(_ANALYSE, *arguments, seconds=task.seconds_max)
+            if isinstance(analysis, Response):
+                return analysis
+            if overview := analysis[0]:
+                return Summary(overview, survey.list_notes(reader, analysis[1]), survey.asked_ns)
+        with COUNTING:
+            overview, notes = count_overview(survey, reader, task)
+        notes += survey.list_notes(reader)
+        return Summary(overview, notes, survey.asked_ns, survey.n_traces)

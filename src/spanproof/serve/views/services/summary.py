@@ -1,50 +1,29 @@
-"""A period of a store → its overview. This runs in a worker."""
+"""All traces of a small period → their overview. This runs in a worker."""
 
 from __future__ import annotations
 
+import numpy as np
+
 from spanproof.errors import LimitError, TraceError, UsageError
-from spanproof.findings.durations import moment, unread
 from spanproof.formats.store.reader import StoreReader
-from spanproof.serve.api.matching import TIME_END
 from spanproof.serve.decoding import decode_messages, explain_failure
-from spanproof.serve.views.services.index import SpanIndex, find_newest
-from spanproof.serve.views.services.route import Question, Summary
-from spanproof.serve.views.services.sample import PeriodSample
-from spanproof.serve.web import Response, error_response
+from spanproof.serve.query.traces import fetch_traces
+from spanproof.serve.web import Response
 from spanproof.serve.why.task import Task
-from spanproof.topics.speed.critical.overview import analyse_overview
+from spanproof.topics.speed.critical.overview import Overview, analyse_overview
 
 
-def answer_question(task: Task, question: Question) -> Summary | Response:
+def analyse_traces(
+    task: Task, trace_ids: np.ndarray, stop: int
+) -> tuple[Overview | None, int] | Response:
+    """Of the records before `stop`: (None if they are too large, the unreadable parts)."""
     try:
-        return summarize_period(task, question)
-    except LimitError as error:
-        return error_response(413, f"{error.found}; choose a shorter period")
+        reader = StoreReader(task.directory, skips_hidden=True)
+        pieces = fetch_traces(reader, trace_ids, stop=stop, bytes_max=task.bytes_max)
+        messages = [("traces", piece.data) for piece in pieces]
+        recording, n_unread = decode_messages(messages, task, is_partial=True)
+        return recording.run(analyse_overview()) if len(recording.spans) else None, n_unread
+    except LimitError:
+        return None, 0
     except (UsageError, TraceError, OSError) as error:
         return explain_failure(error)
-
-
-def summarize_period(task: Task, question: Question) -> Summary:
-    reader, index = StoreReader(task.directory, skips_hidden=True), SpanIndex(task.directory)
-    since, until, lookback = question
-    notes = []
-    if lookback and (newest := find_newest(reader, index, lookback // 2)) is not None:
-        since, until = max(newest + 1 - lookback, 0), newest + 1
-        if index.select(min(until + max(lookback // 2, 60 * 10**9), TIME_END), TIME_END).size:
-            notes.append(
-                "Some spans are dated well after this period, perhaps by a wrong clock. They "
-                "count only if their trace began in the period."
-            )
-    sample = PeriodSample(reader, task, (since, until), index.select(since, until))
-    recording, n_unread = decode_messages(sample.read_messages(), task, is_partial=True)
-    overview = recording.run(analyse_overview()) if len(recording.spans) else None
-    if overview is None and len(recording.spans):
-        notes.append("The period has too many different operations to count.")
-    usage = reader.usage()
-    if n_unread := n_unread + len(usage.damage):
-        notes.append(f"{unread(n_unread)}.")
-    if usage.evicted_spans and usage.evicted_until and since <= usage.evicted_until:
-        notes.append(f"What arrived until {moment(usage.evicted_until)[:19]}Z was evicted.")
-    if lookback and overview:
-        until = max((until, *overview.period_ns))
-    return Summary(overview, sample.scale, [*sample.notes, *notes], (since, min(until, 2**63 - 1)))

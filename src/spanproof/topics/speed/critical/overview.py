@@ -104,13 +104,15 @@ def _analyse_paths(labels: Derived[Labels], calls: Derived[Calls]) -> Steps[Over
     rows, counts, digest = yield from digest_paths(partial(_digest_part, labels, calls), _merge)
     if digest is None or not counts.n_spans:
         return None
-    chosen = _choose_rows(digest)
+    sums = digest.operations
+    chosen = choose_rows(
+        sorted(sums, key=lambda each: (-sums[each].exclusive_ns, -sums[each].n_calls, each)),
+        digest.n_errors,
+    )
     keys = dict(zip(chosen, hash_operations(chosen).tolist(), strict=True))
     sizes = {key: digest.n_timed[operation] for operation, key in keys.items()}
     quantiles = yield from find_quantiles(rows, sizes, counts.longest_ns, QUANTILES)
-    frames, n_left_out = lay_out(
-        Frames.of(digest.contexts), counts.total_ns, _NARROWEST, _FRAMES_MAX, _DEPTH_MAX
-    )
+    frames, n_left_out = lay_out_flame(digest.contexts, counts.total_ns)
     return Overview(
         total_ns=counts.total_ns,
         n_traces=counts.n_paths,
@@ -185,10 +187,13 @@ def _merge(one: _Digest | None, other: _Digest | None) -> _Digest | None:
     )
 
 
-def _choose_rows(digest: _Digest) -> list[Operation]:
-    """Operations by their share: those with most errors, and as many others as there is room."""
-    sums, errors = digest.operations, digest.n_errors
-    ranked = sorted(sums, key=lambda each: (-sums[each].exclusive_ns, -sums[each].n_calls, each))
+def lay_out_flame(contexts: Contexts | None, total_ns: int) -> tuple[list[Frame], int]:
+    """(the widest frames, the number of the others)."""
+    return lay_out(Frames.of(contexts), total_ns, _NARROWEST, _FRAMES_MAX, _DEPTH_MAX)
+
+
+def choose_rows(ranked: list[Operation], errors: Counter[Operation]) -> list[Operation]:
+    """In the same order: those with most errors, and as many of the first as there is room."""
     failing = sorted(filter(errors.get, ranked), key=lambda each: -errors[each])[:_FAILING_MAX]
     chosen = set([*dict.fromkeys([*failing, *ranked[:ROWS_MAX]])][:ROWS_MAX])
     return [each for each in ranked if each in chosen]

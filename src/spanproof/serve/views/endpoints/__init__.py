@@ -1,0 +1,1 @@
+"""The entry points of a period, and one of them over time."""

@@ -1,0 +1,103 @@
+"""The document of one endpoint."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, Protocol
+
+import numpy as np
+
+from spanproof.calls.trees import calls_of
+from spanproof.findings.durations import plural
+from spanproof.formats.store.reader import StoreReader
+from spanproof.page.documents.endpoints import Endpoint
+from spanproof.page.documents.findings import Location
+from spanproof.serve.query.spans import KeySet, hash_traces
+from spanproof.serve.views.endpoints.breakdown import count_calls, share_time
+from spanproof.serve.views.endpoints.listing import EndpointList, Name
+from spanproof.serve.views.endpoints.series import Series
+from spanproof.serve.views.services.sample import find_rows, read_sample, take_traces
+from spanproof.serve.views.services.survey import Survey
+from spanproof.serve.why.task import Task
+
+_ROWS_MAX: Final = 100
+_CASES_MAX: Final = 500_000  # traces of all findings together
+
+
+class Faults(Protocol):
+    def list_locations(self, since_ns: int, until_ns: int, /) -> Sequence[Location]:
+        """Of the findings with a case in that period, worst first."""
+
+    def list_traces(
+        self, finding_id: str, since_ns: int, until_ns: int, /
+    ) -> tuple[list[str], str]:
+        """The traces of a finding, and a note if some are missing."""
+
+
+def describe_endpoint(
+    survey: Survey, name: Name, reader: StoreReader, task: Task, faults: Faults
+) -> Endpoint | None:
+    """None if the period has no such request. Raises UsageError if findings cannot be read."""
+    endpoints = EndpointList(survey, reader, task)
+    if name not in endpoints.groups:
+        return None
+    (row,) = endpoints.describe_rows([name])
+    cases = _Cases(faults, survey.asked_ns)
+    series = Series(survey, endpoints.groups[name], cases.traces)
+    ids = take_traces((one.trace_id, one.n_spans) for one in series.sample)
+    recording = read_sample(reader, task, ids)
+    requests = find_rows(recording, series.sample)
+    requests, calls = (
+        np.unique(requests[requests >= 0]).astype(np.int32),
+        calls_of(recording.identity),
+    )
+    time, outgoing = share_time(recording, calls, requests), count_calls(recording, calls, requests)
+    findings, is_complete = cases.list_findings(series.is_reached)
+
+    notes = []
+    if requests.size < row.traffic.calls:
+        notes.append(
+            f"Where the time goes and the calls per request come from {requests.size:,} of the "
+            f"{plural(row.traffic.calls, 'request')}. The figures over time cover them all."
+        )
+    for rows, noun in ((time, "operation"), (outgoing, "call")):
+        if len(rows) > _ROWS_MAX:
+            notes.append(f"Not listed: {plural(len(rows) - _ROWS_MAX, noun)} with less time.")
+    if not is_complete:
+        notes.append("A finding may be missing, since not all of its cases are kept or were read.")
+    return Endpoint(
+        row,
+        series.list_steps(),
+        requests.size,
+        time[:_ROWS_MAX],
+        outgoing[:_ROWS_MAX],
+        findings,
+        notes + endpoints.notes,
+    )
+
+
+class _Cases:
+    """The traces of the findings of a period."""
+
+    def __init__(self, faults: Faults, period_ns: tuple[int, int]) -> None:
+        self._findings: list[tuple[str, slice, bool]] = []  # and whether it has further traces
+        hashes, n = [np.zeros(0, np.int64)], 0
+        for location in faults.list_locations(*period_ns):
+            has_room = n < _CASES_MAX
+            ids, note = faults.list_traces(location.finding, *period_ns) if has_room else ([], "")
+            hashes.append(hash_traces(np.frombuffer(bytes.fromhex("".join(ids)), "S16")))
+            self._findings.append(
+                (location.finding, slice(n, n + len(ids)), bool(note) or not has_room)
+            )
+            n += len(ids)
+        self.traces = KeySet(np.concatenate(hashes))
+
+    def list_findings(self, is_reached: np.ndarray) -> tuple[list[str], bool]:
+        """Those with one of these `traces`, and whether no other can have one."""
+        findings, is_complete = [], True
+        for finding, places, has_more in self._findings:
+            if is_reached[self.traces.number[places]].any():
+                findings.append(finding)
+            else:
+                is_complete &= not has_more
+        return findings, is_complete

@@ -1,0 +1,93 @@
+"""The requests of a survey, by their service and label."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from typing import Final, get_args
+
+from spanproof.calls.trees import calls_of
+from spanproof.calls.waits import STREAM_NS_MIN, waits_of
+from spanproof.drawing.names import service_name
+from spanproof.findings.durations import plural
+from spanproof.formats.store.reader import StoreReader
+from spanproof.kernels import span_groups as k
+from spanproof.page.documents.endpoints import EndpointRow, Endpoints, Kind
+from spanproof.page.services import measure_seconds, measure_traffic, write_label
+from spanproof.serve.views.services.groups import Group
+from spanproof.serve.views.services.labels import Labeller
+from spanproof.serve.views.services.sample import read_sample
+from spanproof.serve.views.services.survey import Survey, describe_mapping
+from spanproof.serve.views.services.traffic import Tally
+from spanproof.serve.why.task import Task
+
+ROWS_MAX: Final = 1000
+_FAILING_MAX: Final = 100  # rows that are kept for their errors, whatever their place
+_KINDS: Final[tuple[Kind, ...]] = get_args(Kind)  # in the order of `SpanKind`, from 1
+Name = tuple[str, str]
+"""A service and a label, as they are shown."""
+
+
+class EndpointList:
+    """`groups` has those of each endpoint."""
+
+    def __init__(self, survey: Survey, reader: StoreReader, task: Task) -> None:
+        self._survey, self._operations = survey, survey.table.operations
+        self.notes = describe_mapping(task)
+        labeller = Labeller(self._operations)
+        requests = {n: one for n, one in enumerate(survey.groups) if one.flags & k.IS_REQUEST}
+        examples = labeller.choose_examples([*requests.values()], of_all=True)
+        labeller.learn(recording := read_sample(reader, task, examples))
+        is_waiting = waits_of(calls_of(recording.identity)).idle
+        self.groups: dict[Name, list[Group]] = defaultdict(list)
+        self._tally, self._n_waiting, n_unnamed = Tally[Name](), Counter[Name](), 0
+        for number, group in requests.items():
+            own = self._operations[group.operation]
+            if (label := labeller.label(group.operation, group.callee)) is None:
+                n_unnamed += group.n_spans
+                continue
+            name = service_name(own.service), write_label(label)
+            self.groups[name].append(group)
+            self._tally.add(name, number, group.n_spans, failed=own.failed)
+            if (row := labeller.find_row(group)) is not None and is_waiting[row]:
+                self._n_waiting[name] += group.n_spans
+        if n_unnamed:
+            self.notes.append(
+                f"Not listed: {plural(n_unnamed, 'request')} with too many different names."
+            )
+        self.notes += survey.list_notes(reader)
+
+    def describe(self) -> Endpoints:
+        rows = sorted(self.describe_rows(list(self.groups)), key=_rank)
+        failing = sorted(range(len(rows)), key=lambda at: -rows[at].traffic.errors)[:_FAILING_MAX]
+        wanted = [*(at for at in failing if rows[at].traffic.errors), *range(len(rows))]
+        listed = [rows[at] for at in sorted([*dict.fromkeys(wanted)][:ROWS_MAX])]
+        notes = list(self.notes)
+        if n := len(rows) - len(listed):
+            notes.append(f"Not listed: {plural(n, 'endpoint')}, the last in this order.")
+        period = self._survey.period_ns
+        start_us, end_us = (period[0] // 1000, -(-period[1] // 1000)) if period else (None, None)
+        return Endpoints(start_us, end_us, listed, notes)
+
+    def describe_rows(self, names: list[Name]) -> list[EndpointRow]:
+        quantiles = self._tally.find_quantiles(self._survey.histograms, names)
+        return [*map(self._describe_row, names, quantiles)]
+
+    def _describe_row(self, name: Name, quantiles_ns: tuple[int, ...]) -> EndpointRow:
+        calls, kinds = self._tally.calls[name], Counter[Kind]()
+        for group in self.groups[name]:
+            kinds[_KINDS[self._operations[group.operation].kind - 1]] += group.n_spans
+        seconds = measure_seconds(self._survey.period_ns, self._survey.n_traces)
+        traffic = measure_traffic(calls, self._tally.errors[name], quantiles_ns, seconds)
+        kind = max(sorted(kinds), key=kinds.__getitem__)
+        # A request that is always held open is a poll, unless it ends by failing.
+        is_held = kind == "server" and (traffic.p50_ns or 0) >= STREAM_NS_MIN
+        is_held &= 2 * traffic.errors < calls
+        roots = sum(one.n_spans for one in self.groups[name] if not one.flags & k.IS_ANSWER)
+        return EndpointRow(
+            *name, kind, traffic, roots, is_held or 2 * self._n_waiting[name] > calls
+        )
+
+
+def _rank(row: EndpointRow) -> tuple[object, ...]:
+    sends = row.kind in ("client", "producer")
+    return row.is_waiting, sends, not row.roots, -row.traffic.calls, row.service, row.operation

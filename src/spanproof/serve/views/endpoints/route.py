@@ -1,0 +1,91 @@
+"""`/api/view/endpoints` and `/api/view/endpoint`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final
+
+from spanproof.errors import LimitError, UsageError
+from spanproof.formats.store.reader import StoreReader
+from spanproof.page.documents.endpoints import Endpoint, Endpoints
+from spanproof.serve.api.parameters import read_text
+from spanproof.serve.api.schemas import TEXT
+from spanproof.serve.query.index import SpanIndex
+from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
+from spanproof.serve.views.services.period import PARAMETERS, read_question
+from spanproof.serve.views.services.survey import COUNTING, Survey
+from spanproof.serve.web import Request, Response, error_response, json_response
+from spanproof.serve.why.task import Task
+
+if TYPE_CHECKING:
+    from spanproof.serve.views.endpoints.details import Faults
+
+_NAME: Final = tuple(
+    Parameter(name, TEXT | {"minLength": 1}, "As in a row of the list.", is_required=True)
+    for name in ("service", "operation")
+)
+_DESCRIPTION: Final = (
+    "A request is a span that another service called, a server or consumer below a client or"
+    " producer, or a root. A period has the traces that began in it. Calls, errors and rates count"
+    " every request, and quantiles are within 1 %."
+)
+_UNKNOWN: Final = "the period has no request of this service and operation"
+
+
+class EndpointRoutes:
+    """Thread-safe."""
+
+    def __init__(self, task: Task, reader: StoreReader, index: SpanIndex, faults: Faults) -> None:
+        self._task, self._reader, self._index, self._faults = task, reader, index, faults
+
+    def list_routes(self) -> list[Route]:
+        errors = describe_errors(400, 500) | {413: "The period has too many different operations."}
+        listing = Route(
+            "/api/view/endpoints",
+            self._list,
+            "The requests of a period, by service and operation",
+            Answer("The endpoints.", Endpoints),
+            description=_DESCRIPTION,
+            parameters=PARAMETERS,
+            errors=errors,
+            pool="child",
+        )
+        details = Route(
+            "/api/view/endpoint",
+            self._describe,
+            "One endpoint over time, where its time goes, its calls and its findings",
+            Answer("The endpoint.", Endpoint),
+            description=_DESCRIPTION,
+            parameters=(*_NAME, *PARAMETERS),
+            errors=errors | describe_errors(404),
+            pool="child",
+        )
+        return [listing, details]
+
+    def _list(self, request: Request) -> Response:
+        from spanproof.serve.views.endpoints.listing import EndpointList  # slow to import
+
+        reader, task = self._reader, self._task
+        return self._answer(request, lambda survey: EndpointList(survey, reader, task).describe())
+
+    def _describe(self, request: Request) -> Response:
+        from spanproof.serve.views.endpoints.details import describe_endpoint  # slow to import
+
+        service, operation = (read_text(request.query, each.name) for each in _NAME)
+        if not service or not operation:
+            raise UsageError(f"the parameter {'operation' if service else 'service'} is required")
+        arguments = (service, operation), self._reader, self._task, self._faults
+        return self._answer(request, lambda survey: describe_endpoint(survey, *arguments))
+
+    def _answer(
+        self, request: Request, describe: Callable[[Survey], Endpoints | Endpoint | None]
+    ) -> Response:
+        question = read_question(request.query)
+        try:
+            with COUNTING:
+                document = self._index.retry(lambda: describe(Survey(self._index, question)))
+        except LimitError as error:
+            return error_response(413, f"{error.found}; choose a shorter period")
+        except UsageError as error:  # of the settings or the findings, not of the request
+            return error_response(500, str(error))
+        return json_response(document) if document else error_response(404, _UNKNOWN)
