@@ -80,7 +80,7 @@ def select_spans(stored: StoredSpans, selection: Selection, stop: int = END) -> 
         places = np.arange(n_spans) if wanted is None else file.find_traces(wanted)[0]
         places, doubts = _sift(file, places[: np.searchsorted(places, n_spans)], selection)
         bounds = np.searchsorted(places, file.bounds)  # of each record's share of `places`
-        work, high = _sum_work(file, bounds, doubts.any(axis=0)), file.positions.size
+        work, high = _sum_work(file, bounds, doubts), file.positions.size
         position = END
         while position > (first := file.columns.source.number * POSITIONS_PER_FILE):
             low = max(int(np.searchsorted(work, work[high] - goal, "right")) - 1, 0)
@@ -146,11 +146,11 @@ def _sift(file: FileSpans, places: Int64, selection: Selection) -> tuple[Int64, 
     return places, doubts
 
 
-def _sum_work(file: FileSpans, bounds: Int64, is_in_doubt: Mask) -> np.ndarray:
+def _sum_work(file: FileSpans, bounds: Int64, doubts: Mask) -> np.ndarray:
     """For each record and for the end: the work on the records before it."""
     work = bounds * _INDEXED_WORK
-    if is_in_doubt.any():
-        is_read = np.diff(np.searchsorted(np.flatnonzero(is_in_doubt), bounds)) > 0
+    if doubts.any():
+        is_read = np.diff(np.searchsorted(np.flatnonzero(doubts.any(axis=0)), bounds)) > 0
         work[1:] += np.cumsum(is_read * (np.diff(file.bounds) + _RECORD_WORK))
     return work
 
@@ -159,7 +159,7 @@ def _decide(
     stored: StoredSpans, file: FileSpans, places: Int64, doubts: Mask, tests: list[Test]
 ) -> Int64:
     """Those that pass the tests that they need."""
-    holds = ~doubts.any(axis=0)
+    holds = np.asarray(~doubts.any(axis=0))
     if holds.all():
         return places
     at = np.flatnonzero(~holds)

@@ -190,7 +190,8 @@ def _keep_due(stored: StoredSpans, cursor: _Cursor, ids: np.ndarray) -> np.ndarr
     is_due = np.zeros(len(traces), np.bool_)
     for file, places, trace in parts:
         is_entry = np.isin(file.read_field("kind", places), (SpanKind.SERVER, SpanKind.CONSUMER))
-        for counts, stop in zip((file.is_root[places], is_entry, True), cursor, strict=True):
+        kinds = file.is_root[places], is_entry, np.ones_like(is_entry)
+        for counts, stop in zip(kinds, cursor, strict=True):
             is_due[trace[counts & (places < file.count_before(stop))]] = True
         if is_due.all():
             break

@@ -24,7 +24,7 @@ BYTES_MAX: Final = 64 << 20
 
 def read_recording(reader: StoreReader, trace_ids: np.ndarray) -> tuple[Recording, bool]:
     """The traces' spans without copies, and whether those are all. Raises TraceError, OSError."""
-    requests, size = [], 0
+    requests, size = list[bytes](), 0
     for piece in fetch_traces(reader, trace_ids):
         if size > BYTES_MAX:
             return Recording(decode_requests(requests), names=False), False
