@@ -148,6 +148,11 @@ class SpanColumns:
         """The distinct texts of one of the fields in TEXTS. No service is ""."""
         return msgspec.msgpack.decode(self._read(f"{field}_texts").data, type=list[str])
 
+    def take_texts(self, field: str, operations: Integers) -> list[str]:
+        """That text of each of these operations. The others, which may be long, are not decoded."""
+        raw = msgspec.msgpack.decode(self._read(f"{field}_texts").data, type=list[msgspec.Raw])
+        return [msgspec.msgpack.decode(raw[k]) for k in self.operations[field][operations].tolist()]
+
     def find_records(self, rows: Integers) -> np.ndarray:
         """The RECORD of each row."""
         return self.records[np.searchsorted(self.records["end"], rows, "right")]

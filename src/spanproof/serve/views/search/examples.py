@@ -11,13 +11,13 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64, Integers, Mask
+from spanproof.arrays import Int64, Mask
 from spanproof.calls.requests import DURATION_MAX_NS
 from spanproof.recording import Recording
 from spanproof.serve.query.columns import SpanColumns
 from spanproof.serve.query.spans import UNKNOWN, FileSpans, KeySet, StoredSpans, hash_traces
 from spanproof.serve.views.search.traces import read_recording
-from spanproof.table.hashes import hash_columns, hash_texts, id_words, match_keys
+from spanproof.table.hashes import hash_columns, id_words, match_keys
 from spanproof.vocabulary.otlp import SpanKind
 
 MATCH: Final = np.dtype(
@@ -54,10 +54,10 @@ def classify_spans(
     """For each MATCH, a hash of all operations on which its label depends."""
     classes, may_serve = np.zeros(spans.size, np.int64), np.zeros(spans.size, np.bool_)
     for number in np.unique(spans["file"]).tolist():
-        rows, file = np.flatnonzero(spans["file"] == number), FileSpans(files[number])
-        own = spans["operation"][rows]
-        classes[rows] = _hash_operations(file, own) ^ _are_untimed(spans["duration_ns"][rows])
-        may_serve[rows] = file.operations["kind"][own] != SpanKind.CLIENT
+        rows = np.flatnonzero(spans["file"] == number)
+        own = files[number].operations[spans["operation"][rows]]
+        classes[rows] = own["hash"] ^ _are_untimed(spans["duration_ns"][rows])
+        may_serve[rows] = own["kind"] != SpanKind.CLIENT
     if (at := np.flatnonzero(spans["needs_trace"])).size:
         classes[at] += _hash_relatives(stored, spans[at], may_serve[at])
     return classes
@@ -91,7 +91,7 @@ def _hash_relatives(stored: StoredSpans, spans: np.ndarray, may_serve: Mask) -> 
             is_open[key[relation, opens & (key[relation] >= 0)]] = True
         relations, row = np.nonzero(key >= 0)
         key = key[relations, row]
-        value = _hash_operations(file, file.operation[places[row]]) ^ is_untimed[row]
+        value = file.read_field("hash", places[row]) ^ is_untimed[row]
         identity = hash_columns(key, value, ids[row] * (relations == _CHILD))  # children count
         kept = np.unique(identity, return_index=True)[1]
         for column, own in ((keys, key), (values, value), (identities, identity)):
@@ -115,12 +115,3 @@ def _make_keys(trace: Int64, of_child: Int64, of_parent: Int64) -> Int64:
     relations = np.repeat([_CHILD, _PARENT, _SAME_TRACE], trace.size)
     ids = np.concatenate([of_child, of_parent, np.zeros_like(of_child)])
     return hash_columns(np.tile(trace, 3) * 3 + relations, ids)
-
-
-def _hash_operations(file: FileSpans, operations: Integers) -> Int64:
-    """Equal in all files."""
-    used, number = np.unique(operations, return_inverse=True)
-    own, fields = file.operations[used], ("service", "name", "label", "peer")
-    texts = ([file.read_texts(field)[k] for k in own[field].tolist()] for field in fields)
-    rows = zip(*texts, own["kind"].tolist(), own["is_pending"].tolist(), strict=True)
-    return hash_texts(map(repr, rows))[number]

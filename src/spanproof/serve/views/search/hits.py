@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final, Protocol
 
 import numpy as np
 
-from spanproof.arrays import Int64
 from spanproof.calls.labels import label_alone
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
@@ -69,9 +68,9 @@ def describe_hits(
 
 def _read_texts(files: Mapping[int, SpanColumns], matches: np.ndarray, field: str) -> np.ndarray:
     texts = np.zeros(matches.size, object)
-    for columns, rows in _group_by_file(files, matches):
-        own = columns.read_texts(field)
-        texts[rows] = [own[k] for k in columns.operations[field][matches["operation"][rows]]]
+    for number in np.unique(matches["file"]).tolist():
+        rows = np.flatnonzero(matches["file"] == number)
+        texts[rows] = files[number].take_texts(field, matches["operation"][rows])
     return texts
 
 
@@ -87,10 +86,3 @@ def _complete_labels(
     for recording, own, rows, _is_whole in read_examples(stored, matches[at[firsts]]):
         by_class[own] = label_alone(recording.requests, rows, keep_names=True)
     labels[at] = by_class[number]
-
-
-def _group_by_file(
-    files: Mapping[int, SpanColumns], matches: np.ndarray
-) -> Iterator[tuple[SpanColumns, Int64]]:
-    for number in np.unique(matches["file"]).tolist():
-        yield files[number], np.flatnonzero(matches["file"] == number)
