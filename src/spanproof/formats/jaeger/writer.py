@@ -126,19 +126,22 @@ def write_jaeger(table: Table, out: BinaryIO) -> None:
 
 def convert_traces(lines: Iterable[bytes]) -> Iterator[bytes]:
     """The JSON of each trace in documents of canonical OTLP/JSON."""
-    spans: dict[str, list[bytes]] = defaultdict(list)
+    texts: dict[str, io.BytesIO] = defaultdict(io.BytesIO)
     processes: dict[str, dict[bytes, str]] = defaultdict(dict)
+    encode = msgspec.json.Encoder().encode
     for process, span in _spans(lines):
-        known = processes[span["traceID"]]
-        span["processID"] = known.setdefault(process, f"p{len(known) + 1}")
-        spans[span["traceID"]].append(msgspec.json.encode(span))
-    for trace_id, encoded in spans.items():
-        trace = {
-            "traceID": trace_id,
-            "spans": [msgspec.Raw(span) for span in encoded],
-            "processes": {name: msgspec.Raw(each) for each, name in processes[trace_id].items()},
-        }
-        yield msgspec.json.encode(trace)
+        trace_id = span["traceID"]
+        known, write = processes[trace_id], texts[trace_id].write
+        write(b"," if known else b'{"traceID":' + encode(trace_id) + b',"spans":[')
+        if process not in known:
+            known[process] = f"p{len(known) + 1}"
+        span["processID"] = known[process]
+        write(encode(span))
+    for trace_id, known in processes.items():
+        named = {name: msgspec.Raw(process) for process, name in known.items()}
+        text = texts.pop(trace_id)
+        text.write(b'],"processes":' + encode(named) + b"}")
+        yield text.getvalue()
 
 
 def _spans(lines: Iterable[bytes]) -> Iterator[tuple[bytes, Fields]]:

@@ -6,6 +6,7 @@ milliseconds before its first span, and cannot give a document for each trace.
 
 from __future__ import annotations
 
+import io
 from collections.abc import Iterator
 from functools import cache
 from operator import itemgetter
@@ -58,8 +59,7 @@ class SpanTexts:
         is_last[:-1] = groups[:-1] != groups[1:]
         parts, closes = self._arrange(self._levels[2][rows], is_last)
         sizes = np.cumsum(_measure(parts[:-1]))
-        texts: list[bytes | memoryview] = [_OPENING]
-        first = 0
+        document, first = _open_document(), 0
         while first < closes.size:
             stop = int(np.searchsorted(sizes, sizes[first] + _CHUNK_BYTES, "right"))
             n_bytes = int(sizes[stop - 1] - (sizes[first - 1] if first else 0))
@@ -69,12 +69,12 @@ class SpanTexts:
             events += [(place, b"") for place in commas.tolist()]
             at = 0
             for place, hole in sorted(events, key=itemgetter(0)):
-                texts += (text[at:place], hole or _CLOSING)
+                document.writelines((text[at:place], hole or _CLOSING))
                 at = place if hole else place + 1
                 if not hole:
-                    document, texts = b"".join(texts), [_OPENING]
-                    yield document
-            texts.append(text[at:])
+                    yield document.getvalue()
+                    document = _open_document()
+            document.write(text[at:])
             first = stop
 
     def _arrange(self, spans: Int64, is_last: Mask) -> tuple[Int64, Mask]:
@@ -99,6 +99,12 @@ class SpanTexts:
         del fields[key]  # it comes last, and stays open
         self._open_holes[begin] = msgspec.json.encode(fields | {key: []}).removesuffix(b"]}")
         return self._open_holes[begin]
+
+
+def _open_document() -> io.BytesIO:
+    document = io.BytesIO()
+    document.write(_OPENING)
+    return document
 
 
 def _measure(parts: Int64) -> Int64:
