@@ -21,6 +21,7 @@ def checked(monkeypatch):
 
     monkeypatch.setattr(inspection, "run_checks", run_slowly)
     monkeypatch.setattr(schedule, "SMALL_WEIGHT", 40)
+    monkeypatch.setattr(schedule, "WEIGHT_MAX", 400)
     monkeypatch.setattr(window, "WEIGHT_MAX", 400)
     monkeypatch.setattr(window, "_BURST_WEIGHT_MAX", 400)
     monkeypatch.setattr(window, "_CONTEXT_SPANS", 40)
@@ -72,7 +73,7 @@ def test_new_traces_add_cases_and_bring_news_without_waiting_for_the_window(tmp_
             [16],
             True,
         )
-        go_on("/b", BUG, table="films")
+        assert max(go_on("/b", BUG, table="films")) < 20
         assert len(store.announced) == 2
-        go_on("/b", *[FIXED] * 10)
+        assert max(go_on("/b", *[FIXED] * 10)) > 200
         assert store.changes == ["not_seen"]

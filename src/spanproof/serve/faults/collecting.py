@@ -72,8 +72,6 @@ def collect_occurrences(
     findings: Sequence[NamedFinding],
     faults: Sequence[Fault],
     identify: Callable[[NamedFinding], str],
-    *,
-    draws: bool = True,
 ) -> Collected:
     """`faults` are those of the report, in its order. Only their parts among `findings` count."""
     by_fault: dict[str, list[NamedFinding]] = {}
@@ -85,7 +83,7 @@ def collect_occurrences(
     causes = [f._replace(own=own) for f in faults if (own := [o for o in f.own if id(o) in kept])]
     places = {fault.id: place for place, fault in enumerate(causes)}
     recorded = RecordedSpans(recording)
-    cards = _draw_cards(causes, recording, recorded) if draws else {}
+    cards = _draw_cards(causes, recording, recorded)
     collected = Collected({}, {})
     for name, own in by_fault.items():
         is_cause = name in places

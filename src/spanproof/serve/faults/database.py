@@ -6,7 +6,7 @@ One transaction changes them all, so after a kill the judge goes on from a state
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -19,7 +19,7 @@ from spanproof.report.known import Known
 from spanproof.serve.faults import tables
 from spanproof.serve.faults.collecting import Collected
 from spanproof.serve.faults.decisions import Decisions
-from spanproof.serve.faults.exposure import WindowRequests
+from spanproof.serve.faults.exposure import Affected, WindowRequests
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.identities import Identities
 from spanproof.serve.faults.migration import upgrade
@@ -108,24 +108,28 @@ class Database:
         window: int,
     ) -> None:
         """Count the open window's requests for the faults whose codes were checked in it."""
-        self._add_up(window)
-        for name, row in list(self._rows.items()):
-            is_checked = (
-                was_checked(row.fault.summary.description.code) and not row.fault.is_ignored
-            )
-            affected = collected.affected.get(name)
-            if affected or (is_checked and name not in collected.occurrences):
-                exposures = requests.extend(row.closed_watch.exposures, affected)
-                watch = replace(row.fault.watch, exposures=exposures)
-                if watch.is_clean:
-                    watch = replace(watch, clean_at=row.fault.summary.last.position)
-                if watch != row.fault.watch:
-                    self._change(row, row.fault._replace(watch=watch))
+        for row, affected in self._list_watched(collected, was_checked, window):
+            exposures = requests.extend(row.closed_watch.exposures, affected)
+            watch = replace(row.fault.watch, exposures=exposures)
+            if watch.is_clean:
+                watch = replace(watch, clean_at=row.fault.summary.last.position)
+            self._change_watch(row, watch)
 
-    def list_open_watches(self) -> dict[str, Watch]:
-        """Those of the faults that clean requests could turn to not seen."""
-        watches = ((name, row.fault.watch) for name, row in self._rows.items())
-        return {name: watch for name, watch in watches if watch.exposures and not watch.is_clean}
+    def watch_more(
+        self,
+        requests: WindowRequests,
+        collected: Collected,
+        was_checked: Callable[[str], bool],
+        window: int,
+    ) -> bool:
+        """Count further ones. Return whether the next `watch` may find a fault fixed."""
+        may_be_fixed = False
+        for row, affected in self._list_watched(collected, was_checked, window):
+            watch = row.fault.watch
+            watch = replace(watch, exposures=requests.extend(watch.exposures, affected))
+            may_be_fixed |= watch.is_clean and watch.clean_at < row.fault.summary.last.position
+            self._change_watch(row, watch)
+        return may_be_fixed
 
     def close_window(self, window: int) -> int:
         """Keep the file bounded. Return how many faults it drops."""
@@ -198,6 +202,22 @@ class Database:
                 encode(closed_watch), encode(fault.summary),
             )  # fmt: skip
             self._execute("REPLACE INTO faults VALUES (?, ?, ?, ?, ?, ?, ?)", values)
+
+    def _list_watched(
+        self, collected: Collected, was_checked: Callable[[str], bool], window: int
+    ) -> Iterator[tuple[_Row, Affected | None]]:
+        self._add_up(window)
+        for name, row in list(self._rows.items()):
+            is_checked = was_checked(row.fault.summary.description.code)
+            is_absent = (
+                is_checked and not row.fault.is_ignored and name not in collected.occurrences
+            )
+            if is_absent or name in collected.affected:
+                yield row, collected.affected.get(name)
+
+    def _change_watch(self, row: _Row, watch: Watch) -> None:
+        if watch != row.fault.watch:
+            self._change(row, row.fault._replace(watch=watch))
 
     def _change(self, row: _Row, fault: StoredFault) -> None:
         self._rows[fault.id] = row._replace(fault=fault)

@@ -27,28 +27,19 @@ class Identities:
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection, self._execute = connection, connection.execute
 
-    def find_fault(self, finding: NamedFinding) -> str:
-        """The id that its fault has, or would get."""
+    def assign_fault(self, finding: NamedFinding) -> str:
+        """The id of its fault, which is remembered for each of its series."""
         if not finding.identity:
             return identify_fault(finding)
+        series = _list_hashes(finding)
         query = "SELECT fault FROM identities WHERE identity = ?"
-        stored = (
-            row[0]
-            for one in _list_hashes(finding)
-            for row in self._execute(query, (one,)).fetchall()
+        stored = (row[0] for one in series for row in self._execute(query, (one,)).fetchall())
+        if not (fault := next(stored, "")):
+            fault = identify(finding) if self._list(fingerprint(finding)) else fingerprint(finding)
+        self._connection.executemany(
+            "INSERT OR IGNORE INTO identities VALUES (?, ?, ?)",
+            [(*hashes, fault) for hashes in series.items()],
         )
-        if fault := next(stored, ""):
-            return fault
-        return identify(finding) if self._list(fingerprint(finding)) else fingerprint(finding)
-
-    def assign_fault(self, finding: NamedFinding) -> str:
-        """The same, which is remembered for each of its series."""
-        fault = self.find_fault(finding)
-        if finding.identity:
-            self._connection.executemany(
-                "INSERT OR IGNORE INTO identities VALUES (?, ?, ?)",
-                [(*hashes, fault) for hashes in _list_hashes(finding).items()],
-            )
         return fault
 
     def is_known(self, fault: str, known: Known) -> bool:

@@ -14,7 +14,7 @@ import numpy as np
 
 from spanproof.arrays import Numbers
 from spanproof.serve.faults import tables
-from spanproof.serve.faults.cases import CaseIndex, are_among, parse_ids
+from spanproof.serve.faults.cases import CaseIndex, are_among, parse_ids, spell_ids
 from spanproof.serve.faults.occurrences import FOLDED, NO_CASES, Occurrence, summarize
 from spanproof.serve.faults.summaries import Summary
 
@@ -70,17 +70,25 @@ class OccurrenceTable:
             if rest := self._remove_folded(one, own):
                 self.add(rest)
 
-    def has_traces(self, part: str, trace_ids: Numbers) -> bool:
-        """Whether any stored occurrence has one of them."""
-        rows = self._find_overlapping(part, {}, trace_ids)
-        return any(are_among(one.list_ids(), trace_ids).any() for _number, one in rows)
+    def extend(self, window: int, part: str, new: Mapping[str, Occurrence]) -> None:
+        """Add those of further traces. What the window has of a fault says more than they do.
 
-    def read_window(self, window: int, part: str) -> dict[str, Summary]:
-        """By fault, the summary of its first row there."""
-        query = "SELECT fault, summary FROM occurrences WHERE window = ? AND part = ? ORDER BY -id"
-        return {
-            name: tables.decode_summary(row) for name, row in self._execute(query, (window, part))
-        }
+        So its description and its card stay, and so does whether others explain it.
+        """
+        query = "SELECT summary FROM occurrences WHERE (fault, window, part) = (?, ?, ?) LIMIT 1"
+        for one in new.values():
+            if not (row := self._execute(query, (one.fault, window, part)).fetchone()):
+                self.add(one)
+                continue
+            known = tables.decode_summary(row[0])
+            if bool(known.n_unexplained) == bool(one.summary.n_unexplained):
+                summary = msgspec.structs.replace(one.summary, description=known.description)
+                self.add(replace(one, summary=summary, card=None))
+
+    def find_traces(self, part: str, trace_ids: Numbers) -> set[str]:
+        """Those that a stored occurrence has, in hex."""
+        stored = (one.list_ids() for _number, one in self._find_overlapping(part, {}, trace_ids))
+        return {name for ids in stored for name in spell_ids(ids[are_among(ids, trace_ids)])}
 
     def add(self, one: Occurrence) -> None:
         tables.insert_occurrence(self._connection, one)

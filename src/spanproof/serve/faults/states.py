@@ -100,7 +100,7 @@ def find_state(summary: Summary, watch: Watch, decision: Decision | None) -> Fau
         others = f", nor at {plural(len(exposures) - 1, 'other endpoint')}" * (len(exposures) > 1)
         reason = f"Not seen in the last {n_clean:,} requests to {behind.name_requests()}{others}."
     elif behind:
-        n_clean *= n_clean < n_needed  # it has a case that these figures do not know yet
+        n_clean = min(n_clean, n_needed - 1)  # the last waits for a check of its whole window
         reason = (
             f"It takes {n_needed:,} clean requests to {behind.name_requests()} to count as not "
             f"seen; so far: {n_clean:,}."

@@ -144,8 +144,7 @@ class Judge:
                 return
             self._commit()
         elif step == "whole":
-            check = partial(inspection.check_window, is_full=is_full, is_urgent=schedule.is_urgent)
-            if not self._run_step("whole", check):
+            if not self._run_step("whole", partial(inspection.check_window, is_full=is_full)):
                 return
             if window.has_unchecked_histories or not is_full:
                 self._commit()
@@ -161,16 +160,15 @@ class Judge:
 
     def _choose_step(self, *, is_full: bool) -> Step | None:
         window, is_waiting = self._state.window, bool(self._state.pending.active)
-        if window.is_withholding and (is_full or not is_waiting):
-            self._schedule.is_urgent = True
-        elif window.n_checked == len(window.entries):
+        is_conflict_due = window.is_withholding and (is_full or not is_waiting)
+        if window.n_checked == len(window.entries) and not is_conflict_due:
             return None
         if is_full:
             return "whole"
         return self._schedule.choose(window, self._clock(), is_waiting=is_waiting)
 
     def _check_new_traces(self) -> None:
-        self._schedule.is_urgent |= self._inspection.check_new_traces()
+        self._schedule.is_out_of_date |= self._inspection.check_new_traces()
 
     def _run_step(self, step: Step, check: Callable[[], None]) -> bool:
         """Return False if the window had to be given up."""

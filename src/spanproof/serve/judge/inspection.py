@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Sequence
 from typing import Final
 
 import msgspec
@@ -18,7 +17,6 @@ from spanproof.serve.faults.collecting import Collected, Scope, collect_occurren
 from spanproof.serve.faults.database import Database
 from spanproof.serve.faults.exposure import WindowRequests
 from spanproof.serve.faults.identities import identify_fault
-from spanproof.serve.faults.states import Watch
 from spanproof.serve.faults.summaries import Arrival
 from spanproof.serve.judge.checking import choose_checks, is_of_histories, run_checks
 from spanproof.serve.judge.fetching import fetch_tables
@@ -31,6 +29,7 @@ from spanproof.vocabulary.windows import Missing
 
 TRACES: Final = "traces"
 HISTORIES: Final = "histories"
+_OF_CLOCKS: Final = ("causality", "skew")
 _DOUBTED: Final = "their parents are missing, but may have been evicted or may be on their way"
 _TOO_FAST: Final = (
     "spans arrive faster than this check can follow; help: run spanproof check on the store"
@@ -68,10 +67,8 @@ class Inspection:
         self._reader, self._database = reader, database
         self._options, self._state = options, state
         self._final: tuple[tuple[int, int], _History] | None = None  # by window and size
-        self._watches: dict[str, Watch] = {}  # with the requests since the last whole check
-        self._hints: set[tuple[object, ...]] = set()  # that have made a whole check urgent
 
-    def check_window(self, *, is_full: bool, is_urgent: bool) -> None:
+    def check_window(self, *, is_full: bool) -> None:
         """Run the checks for which whole traces suffice."""
         state, window, database = self._state, self._state.window, self._database
         entries = [*window.select_context(), *window.entries]
@@ -97,35 +94,33 @@ class Inspection:
             self._extend_overview(recording, requests.n_requests)
         window.has_histories = bool(choose_checks(self._options, recording, of_histories=True))
         window.n_checked = window.n_seen = window.n_counted = len(window.entries)
-        self._watches = database.list_open_watches()
-        if not is_urgent:
-            self._hints.clear()
 
     def check_new_traces(self) -> bool:
-        """Add their cases to the faults that the window has. Return whether they show more.
+        """Add what they show alone. Return whether the window needs a check as a whole.
 
-        So few traces can show what the whole window explains, and miss what it shows. Hence only a
-        check of the whole finds a fault, withdraws one, or takes one for not seen.
+        So few traces may miss what the whole shows. Hence only a check of the whole compares
+        clocks, withdraws a finding, or takes a fault for not seen.
         """
         window, database = self._state.window, self._database
         entries = [entry for entry in window.entries[window.n_seen :] if entry.is_trace]
         window.n_counted, window.n_seen = window.n_seen, len(window.entries)
-        if not entries:
-            return False
-        scope = self._describe_scope(TRACES, entries)
-        if database.occurrences.has_traces(TRACES, parse_ids(scope.arrivals)):
-            return True  # late spans
-        recording, identify = self._open(entries), database.identities.find_fault
+        late = database.occurrences.find_traces(TRACES, parse_ids(e.key.hex() for e in entries))
+        if not (entries := [entry for entry in entries if entry.key.hex() not in late]):
+            return bool(late)
+        recording, scope = self._open(entries), self._describe_scope(TRACES, entries)
         checks = choose_checks(self._options, recording, of_histories=False)
-        answer = run_checks(self._options, recording, checks, identify)
+        checks = [name for name in checks if name not in _OF_CLOCKS]
+        answer = run_checks(self._options, recording, checks, database.identities.assign_fault)
         findings, _n_doubted = self._drop_doubted(answer.findings, entries, scope)
         collected = collect_occurrences(
-            scope, recording, findings, answer.faults, identify, draws=False
+            scope, recording, findings, answer.faults, database.identities.assign_fault
         )
-        hints = {*self._add_cases(collected), *self._list_clean(recording, entries, collected)}
-        is_news = not hints <= self._hints
-        self._hints |= hints
-        return is_news
+        database.occurrences.extend(window.number, TRACES, collected.occurrences)
+        if not (requests := _list_requests(recording, entries)):
+            return bool(late)
+        was_checked = self._test_checked(None, {*_OF_CLOCKS, *dict(answer.unknown)})
+        may_be_fixed = database.watch_more(requests, collected, was_checked, window.number)
+        return may_be_fixed or bool(late)
 
     def check_histories(self) -> None:
         """Run the checks that need all operations, so that a cut accuses nobody.
@@ -151,43 +146,11 @@ class Inspection:
         own = parse_ids(self._describe_scope(HISTORIES, entries).arrivals)
         self._database.occurrences.replace(window.number, HISTORIES, occurrences, own)
         if history.requests:
-            was_checked = self._test_checked(history.checks, {name for name, _ in history.unknown})
+            was_checked = self._test_checked(history.checks, {*dict(history.unknown)})
             collected = history.collected._replace(occurrences=occurrences)
             self._database.watch(history.requests, collected, was_checked, window.number)
         self._note_unknown(HISTORIES, history.unknown)
         window.n_in_histories = len(entries)
-
-    def _add_cases(self, collected: Collected) -> Iterable[tuple[object, ...]]:
-        """Store those that agree with the last whole check. Yields a hint for each other one."""
-        occurrences = self._database.occurrences
-        stored = occurrences.read_window(self._state.window.number, TRACES)
-        for name, one in collected.occurrences.items():
-            new, whole = one.summary, stored.get(name)
-            if whole is None or bool(new.n_unexplained) != bool(whole.n_unexplained):
-                yield name, bool(new.n_unexplained)
-                continue
-            if new.harm < whole.harm:
-                yield name, "harm", new.harm
-            for entry in {each[:-1] for each in new.entries} - {
-                each[:-1] for each in whole.entries
-            }:
-                yield name, entry
-            kept: tuple[str, ...] = ("description", "severity", "harm", "rare_below", "entries")
-            if new.is_group and not new.template:
-                kept += ("message", "stated")
-            new = msgspec.structs.replace(new, **{field: getattr(whole, field) for field in kept})
-            occurrences.add(replace(one, summary=new))
-
-    def _list_clean(
-        self, recording: Recording, entries: list[Entry], collected: Collected
-    ) -> Iterable[tuple[object, ...]]:
-        """A hint for each fault that has had enough clean requests, as far as these traces show."""
-        if self._watches and (requests := _list_requests(recording, entries)):
-            for name, watch in self._watches.items():
-                exposures = requests.extend(watch.exposures, collected.affected.get(name))
-                self._watches[name] = Watch(exposures)
-                if self._watches[name].is_clean:
-                    yield name, "clean"
 
     def _test_checked(
         self, histories: list[str] | None, unknown: set[str]
