@@ -34,7 +34,6 @@ def list_pieces(reader, ids=IDS, **options):
 
 def test_a_piece_says_which_trace_each_item_belongs_to(reader):
     assert list_pieces(reader) == [[2, 3], [3, 0]]
-    assert list_pieces(reader, newest_first=True) == [[3, 0], [2, 3]]
     assert list_pieces(reader, joined_bytes=10**6) == [[2, 3, 3, 0]]
     with_zeros = list_pieces(reader, [*IDS, bytes(16)], with_logs=True, joined_bytes=10**6)
     assert with_zeros == [[2, 3], [2, -1], [3, 0]]
@@ -45,9 +44,7 @@ def test_a_piece_says_which_trace_each_item_belongs_to(reader):
 def test_a_piece_has_only_the_wanted_spans(reader):
     (piece,) = fetch_traces(reader, [id_of(3)])
     assert list_spans(Traces.FromString(piece.data)) == list_spans(make_span("db", 3, 1))
-    for newest_first in (False, True):
-        stop = piece.record.position
-        assert list_pieces(reader, stop=stop, newest_first=newest_first) == [[2, 3]]
+    assert list_pieces(reader, stop=piece.record.position) == [[2, 3]]
 
 
 def test_a_limit_is_exceeded_only_beyond_it(reader):

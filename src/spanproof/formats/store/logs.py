@@ -58,18 +58,12 @@ class Log:
             rows = ((bisect_left(held, one), one) for one in positions)
             return self._read([self._offsets[k] for k, one in rows if one in held[k : k + 1]])
 
-    def read_period(
-        self, since: int, until: int, stop: int, keys: np.ndarray | None
-    ) -> Iterator[Record]:
-        """As `StoreReader.newest_spans`, with the sorted keys of the traces."""
+    def read_period(self, since: int, until: int) -> Iterator[Record]:
+        """As `StoreReader.newest_spans`."""
         with self._lock:
             self._extend()
-            end = bisect_left(self._positions, stop)
-            chosen = [
-                self._offsets[row]
-                for row in (range(end) if keys is None else self._find_rows(keys))
-                if row < end and max(self._earliest[row], since) <= min(self._latest[row], until)
-            ]
+            rows = zip(self._offsets, self._earliest, self._latest, strict=True)
+            chosen = [at for at, low, high in rows if max(low, since) <= min(high, until)]
             return self._read(chosen[::-1])
 
     def read_spanless(self) -> Iterator[Record]:

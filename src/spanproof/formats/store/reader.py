@@ -74,27 +74,10 @@ class StoreReader:
             if number >= start // POSITIONS_PER_FILE
         )
 
-    def newest_spans(
-        self,
-        since: int,
-        until: int,
-        stop: int | None = None,
-        trace_ids: Sequence[bytes] | None = None,
-    ) -> Iterator[Record]:
-        """The records that may have a span starting from `since` through `until`, newest first.
-
-        Optionally only those before the position `stop`, and those that may have these traces.
-        """
-        end = _NO_STOP if stop is None else stop
-        files: Sequence[tuple[int, np.ndarray | None]]
-        if trace_ids is None:
-            files = [(number, None) for number in self._files.refresh().files]
-        else:
-            files = self._choose_files(trace_ids)
-        for number, keys in reversed(files):
-            if number * POSITIONS_PER_FILE < end:
-                question = methodcaller("read_period", since, until, end, keys)
-                yield from self._files.read(number, question)
+    def newest_spans(self, since: int, until: int) -> Iterator[Record]:
+        """The records that may have a span starting from `since` through `until`, newest first."""
+        for number in reversed(self._files.refresh().files):
+            yield from self._files.read(number, methodcaller("read_period", since, until))
 
     def logs_and_metrics(self, arrivals: Sequence[tuple[int, int]]) -> Iterator[Record]:
         """Their records that arrived in any of these ranges, ends included; oldest first."""

@@ -154,10 +154,8 @@ class Segment:
         chosen = np.isin(table["position"], np.array(positions, table["position"].dtype))
         return self.read_offsets(table["offset"][chosen].tolist())
 
-    def read_period(
-        self, since: int, until: int, stop: int, keys: np.ndarray | None
-    ) -> Iterator[Record]:
-        """As `StoreReader.newest_spans`, with the sorted keys of the traces."""
+    def read_period(self, since: int, until: int) -> Iterator[Record]:
+        """As `StoreReader.newest_spans`."""
         summary = self._header.summary
         since, until = max(since, summary.earliest_start), min(until, summary.latest_start)
         if since > until:
@@ -165,9 +163,7 @@ class Segment:
         table = self.read_table()
         low = np.maximum(table["earliest"], np.uint64(since))
         high = np.minimum(table["latest"], np.uint64(until))
-        offsets = table["offset"][(low <= high) & (table["position"] < stop)]
-        if keys is not None:
-            offsets = offsets[np.isin(offsets, self._find_offsets(keys))]
+        offsets = table["offset"][low <= high]
         return self.read_offsets(offsets[::-1].tolist())
 
     def read_spanless(self) -> Iterator[Record]:

@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     from spanproof.table.mixed import Mixed
 
 _UNLIMITED: Final = sys.maxsize
-_TIME_END: Final = 2**64 - 1
 
 
 @dataclass(frozen=True, eq=False)
@@ -68,7 +67,6 @@ def fetch_traces(
     *,
     with_logs: bool = False,
     stop: int | None = None,
-    newest_first: bool = False,
     also: Iterable[Record] | None = None,
     joined_bytes: int = 0,
     bytes_max: int = _UNLIMITED,
@@ -78,7 +76,6 @@ def fetch_traces(
 
     - `trace_ids`: 16 bytes each, in any order. Of equal ones, `Piece.traces` names the first.
     - `stop`: only records before this position.
-    - `newest_first`: the opposite order, which gives no log records.
     - `also`: further records in the same order, of any signal. With it, every record that is
       read gives a piece, even one without a wanted item.
     - `joined_bytes`: join records up to this size, which is faster if they are small.
@@ -94,15 +91,13 @@ def fetch_traces(
     ids, indices = np.unique(given, return_index=True)
     indices[ids == b""] = -1  # as in an outline, these zeros stand for no trace
     keys = ids.view("V16").tolist()
-    if newest_first:
-        records = reader.newest_spans(0, _TIME_END, stop, keys)
-    else:
-        records = (each for each in reader.find(keys) if with_logs or each.signal == "traces")
+    records: Iterator[Record]
+    records = (each for each in reader.find(keys) if with_logs or each.signal == "traces")
     if also is not None:
         by_position = attrgetter("position")
-        merged = heapq.merge(records, also, key=by_position, reverse=newest_first)
+        merged = heapq.merge(records, also, key=by_position)
         records = (next(same) for _position, same in groupby(merged, by_position))
-    if stop is not None and not newest_first:
+    if stop is not None:
         records = takewhile(lambda record: record.position < stop, records)
     n_bytes = n_items = 0
     for record in _join(records, joined_bytes) if joined_bytes else records:

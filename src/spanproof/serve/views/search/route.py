@@ -43,7 +43,7 @@ FILTERS: Final = (
     Parameter("status", one_of(*STATUSES), "It failed, or ended without error."),
     Parameter(
         "attribute",
-        list_of(TEXT | {"pattern": "^[^=]"}),
+        list_of(TEXT),
         "key=value, or a key that is present. The keys are those of /api/v3/traces.",
     ),
     *PERIOD,
