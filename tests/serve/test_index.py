@@ -20,7 +20,7 @@ from spanproof.formats.store.writer import StoreWriter
 from spanproof.serve.query import columns, operations
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.query.operations import SpanScanner
-from spanproof.serve.query.relations import find_crossings
+from spanproof.serve.query.periods import PeriodSpans
 from spanproof.table import Table
 from spanproof.table.hashes import id_words
 from spanproof.table.identity import identify
@@ -119,14 +119,14 @@ def test_parents_and_copies_are_found_however_files_cut_the_traces(tmp_path, see
     sent = spans + chance.sample(spans, 8)
     chance.shuffle(sent)
     write(tmp_path, sent[:9], sent[9:20], sent[20:])
-    files = [*open_index(tmp_path).read_newest_first()][::-1]
-    ids, pairs = [file.read_span_id().byteswap() for file in files], []
-    for own, file, crossings in zip(ids, files, find_crossings(files), strict=True):
-        parents = {row: own[k] if k >= 0 else k for row, k in enumerate(file.read_parent())}
-        parents |= {row: ids[at][k] for row, at, k in zip(*crossings[2:], strict=True)}
-        pairs += [(own[row], k) for row, k in parents.items() if row not in crossings.copies]
+    period, pairs = PeriodSpans.select(open_index(tmp_path), 0, 2**64), []
+    for part in period.read_parts(lambda file: np.zeros(file.operations.size, np.int32)):
+        own, rows = part.span_id.byteswap(), np.flatnonzero(part.is_whole[part.trace])
+        pairs += [(own[row], own[k] if (k := part.parent[row]) >= 0 else k) for row in rows]
+    stored = {one.position: one.data for one in StoreReader(tmp_path).records()}
+    for file in period.near_files:
+        own = file.read_span_id().byteswap()
         records = file.find_records(np.arange(own.size))["position"]
-        stored = {one.position: one.data for one in StoreReader(tmp_path).records()}
         assert all(int(k).to_bytes(8) in stored[at] for k, at in zip(own, records, strict=True))
     expected = {k: k - 1 for trace in range(100, 700, 100) for k in range(trace + 2, trace + 5)}
     expected |= dict.fromkeys(range(101, 601, 100), columns.NO_PARENT) | {602: columns.ELSEWHERE}

@@ -17,6 +17,8 @@ from spanproof.findings.credentials import hide_credentials
 from spanproof.table.texts import MASK
 
 _LAYOUTS_MAX: Final = 16  # ways to place parameters, among a host's routes of one length
+_REMEMBERED_CHARACTERS_MAX: Final = 6_000_000
+_ENTRY_CHARACTERS: Final = 200  # take as much memory as an entry does beside its texts
 _SHORT: Final = 90  # characters of a label in a table
 
 _BARE_METHOD: Final = re.compile(
@@ -69,6 +71,25 @@ def write_labels(calls: Sequence[Call]) -> list[str]:
     servers = _Servers(calls)
     labels = _add_peers(calls, [_label(call, _target(call, servers)) for call in calls])
     return [label.replace(MASK, "{id}") for label in labels]
+
+
+class _StatementWriter:
+    """A statement as a label has it. A server labels the same ones again, so it remembers some."""
+
+    def __init__(self) -> None:
+        self._written: dict[str, str] = {}
+        self._n_characters = 0
+
+    def __call__(self, template: str) -> str:
+        if (text := self._written.get(template)) is None:
+            text = self._written[template] = mask_statement(template).replace(", …", "")
+            self._n_characters += len(template) + len(text) + _ENTRY_CHARACTERS
+            if self._n_characters > _REMEMBERED_CHARACTERS_MAX:
+                self._written, self._n_characters = {}, 0
+        return text
+
+
+write_statement: Final = _StatementWriter()
 
 
 def shorten(label: str, room: int = _SHORT) -> str:
@@ -142,7 +163,7 @@ def _split_url(call: Call) -> tuple[str, str]:
 def _target(call: Call, servers: _Servers) -> str:
     """The statement, or the host and path; "" where the call has neither."""
     if call.statement:
-        return mask_statement(call.statement).replace(", …", "")
+        return write_statement(call.statement)
     return servers.locate(call) if _method(call) and not call.rpc_method else ""
 
 

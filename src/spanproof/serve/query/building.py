@@ -46,7 +46,7 @@ class ColumnsBuilder:
 
     def list_members(self, n_spans: int) -> dict[str, np.ndarray]:
         """`n_spans` is how many the file should have. O(spans)."""
-        spans, operation, records = map(_join, (self._spans, self._operation, self._records))
+        spans, operation, records = _join(self._spans), _join(self._operation), _join(self._records)
         trace_ids = np.ascontiguousarray(spans["trace_id"])
         trace = number_rows(*trace_ids.view(np.int64).reshape(-1, 2).T)
         distinct_ids = np.zeros(trace.max(initial=-1) + 1, "S16")

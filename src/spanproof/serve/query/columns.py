@@ -169,8 +169,8 @@ def write_columns(path: Path, source: Source, members: Mapping[str, np.ndarray])
     for name, member in members.items():
         places[name], offset = (member.dtype.str, offset, member.nbytes), offset + member.nbytes
     header = msgspec.msgpack.encode(Header(VERSION, source, places))
-    parts = [len(header).to_bytes(4, "little"), header]
-    views = [*map(memoryview, parts), *(one.view(np.uint8).data for one in members.values())]
+    sized = len(header).to_bytes(4, "little") + header
+    views = [memoryview(sized), *(one.view(np.uint8).data for one in members.values())]
     checksum = 0
     for view in views:
         checksum = zlib.crc32(view, checksum)

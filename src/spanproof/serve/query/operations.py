@@ -135,7 +135,8 @@ class SpanScanner:
                 self._numbers.setdefault(operation, len(self._numbers))
                 for operation in _read_operations(excerpts)
             ]
-            self._operation_of_excerpt = np.append(self._operation_of_excerpt, np.int32(numbers))
+            new = np.array(numbers, np.int32)
+            self._operation_of_excerpt = np.append(self._operation_of_excerpt, new)
             n_new = len(self._numbers) - n_known
             self._n_bytes += sum(map(len, excerpts)) + _OPERATION_BYTES * n_new
 

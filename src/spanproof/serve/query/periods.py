@@ -38,7 +38,7 @@ class Part(NamedTuple):
 
 
 class _Rows(NamedTuple):
-    """Of shared traces, by their numbers. The links refer to these rows."""
+    """Of shared traces; `trace` numbers the hashes of their ids. The links refer to these rows."""
 
     operation: Int32
     trace: Int64
@@ -129,7 +129,7 @@ def _read_part(file: SpanColumns, numbers: Int32, start: np.ndarray) -> Part:
         file.read_span_id(),
         start.view(np.int64),
         file.read_end().view(np.int64),
-        file.read_parent(),
+        file.read_parent().astype(np.int32, copy=False),
         file.read_links(),
         trace_ids,
         np.ones(trace_ids.size, np.bool_),
@@ -146,7 +146,9 @@ def _cut_shared(file: SpanColumns, part: Part, traces: Int64, numbers: Int64) ->
     return _Rows(
         part.operation[rows],
         numbers[np.searchsorted(traces, trace)],
-        *(column[rows] for column in (part.span_id, part.start, part.end)),
+        part.span_id[rows],
+        part.start[rows],
+        part.end[rows],
         parent_id,
         part.trace_ids[trace],
         keep_links(part.links, is_shared),
@@ -174,8 +176,9 @@ def _join(pieces: list[_Rows]) -> Part:
         piece.links["row"] += offset
         offset += piece.trace.size
     rows = _Rows._make(map(np.concatenate, zip(*pieces, strict=True)))
-    rows = _take(rows, ~find_copies(rows.trace, rows.span_id, rows.start, rows.end, rows.operation))
-    trace = number_rows(rows.trace + 1)
+    trace = number_rows(*rows.trace_id.view(np.int64).reshape(-1, 2).T)
+    is_first = ~find_copies(trace, rows.span_id, rows.start, rows.end, rows.operation)
+    rows, trace = _take(rows, is_first), trace[is_first]
     trace_ids = np.zeros(trace.max() + 1, "S16")
     trace_ids[trace] = rows.trace_id
     parent = find_parents(trace, rows.span_id, trace, rows.parent_id)

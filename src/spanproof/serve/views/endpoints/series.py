@@ -60,8 +60,8 @@ class Series:
         bounds, counts = self._bounds_us.tolist(), self._counts.sum(axis=1).tolist()
         rows = zip(bounds[:-1], bounds[1:], counts, self._errors.tolist(), strict=True)
         return [
-            Step(start, end, measure_traffic(*n, quantiles.get(at, ()), (end - start) / _SECOND_US))
-            for at, (start, end, *n) in enumerate(rows)
+            Step(a, b, measure_traffic(n, n_errors, quantiles.get(at, ()), (b - a) / _SECOND_US))
+            for at, (a, b, n, n_errors) in enumerate(rows)
         ]
 
     def _add(self, part: Part, rows: Int64, counted: Counted) -> None:

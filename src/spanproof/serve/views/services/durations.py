@@ -19,14 +19,14 @@ class Histograms(NamedTuple):
 
     group: Int64
     bucket: Int64
-    count: Int64
+    n: Int64
 
     def take(self, groups: Int64) -> Histograms:
         """Each place of `groups` becomes a group. The cells must be sorted by their group."""
         low, high = (np.searchsorted(self.group, groups, side) for side in ("left", "right"))
         place = np.repeat(np.arange(groups.size), high - low)
         cells = np.arange(place.size) + (high - np.cumsum(high - low))[place]
-        return Histograms(place, self.bucket[cells], self.count[cells])
+        return Histograms(place, self.bucket[cells], self.n[cells])
 
     def find_quantiles(self, numbers: Integers) -> dict[int, tuple[int, ...]]:
         """For the groups of each number together, which is below 2²⁰.
@@ -34,7 +34,7 @@ class Histograms(NamedTuple):
         A number without a duration has no entry. O(cells · log cells).
         """
         number, kept = numbers[self.group].astype(np.int64), self.bucket != UNTIMED
-        cells = (number * N_BUCKETS + self.bucket << _COUNT_BITS | self.count)[kept]
+        cells = (number * N_BUCKETS + self.bucket << _COUNT_BITS | self.n)[kept]
         cells.sort()
         number, bucket = np.divmod(cells >> _COUNT_BITS, N_BUCKETS)
         before = np.append(0, np.cumsum(cells & (1 << _COUNT_BITS) - 1))

@@ -84,15 +84,15 @@ class GroupCounter:
         )
         scratch = np.empty(n, np.uint8), np.empty(n, np.int32)
         k.write_keys(part.operation, part.parent, *times, table.service, table.kind, *scratch, key)
-        columns = key, part.trace, part.span_id, *times
-        key, trace, span_id, start, end = columns if rows is None else (c[rows] for c in columns)
+        chosen = slice(None) if rows is None else rows
+        key, trace, start, end = key[chosen], part.trace[chosen], *(one[chosen] for one in times)
         group, bucket = np.empty((2, key.size), np.int32)
         tables = (one.reshape(-1) for one in (self._slots, self._groups, self._pages, self._counts))
         written = self._state, group, bucket, self._first_rows
         if k.count_spans(key, trace, start, end, size, *tables, *written) == k.FULL:
             raise LimitError("there are too many different operations")
         new = self._first_rows[len(self._examples) : self._state[k.N_GROUPS]]
-        fields = part.trace_ids[trace[new]].view("V16"), span_id[new], size[trace[new]]
+        fields = part.trace_ids[trace[new]].view("V16"), part.span_id[chosen][new], size[trace[new]]
         self._examples += map(Example, *(field.tolist() for field in fields))
         return Counted(size, key, group, bucket)
 

@@ -12,9 +12,8 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from spanproof.calls.label_words import words_max_after
+from spanproof.calls.label_words import words_max_after, write_statement
 from spanproof.calls.rare_words import FEW
-from spanproof.calls.statements import mask_statement
 from spanproof.recording import Recording
 from spanproof.serve.views.services.groups import Example, Group
 from spanproof.serve.views.services.operations import PLACEHOLDER, Operation
@@ -24,6 +23,7 @@ from spanproof.table.texts import MASK
 _EXAMPLES_MAX: Final = 400  # traces
 _EXAMPLE_SPANS_MAX: Final = 12_000
 _LAYOUTS_MAX: Final = 16  # ways to place ids, among labels that are alike
+_WORDS_MAX: Final = 100
 _WORD: Final = re.compile(r"([/ :])")
 _ID: Final = re.compile(r"[{<?*]|/:")
 
@@ -80,14 +80,14 @@ class Labeller:
             label, alone = recording.labels.of(row), key.label or ""
             # The examples may be too few to show that a word is an id.
             if key in self._masked and has_statement[row]:
-                alone = mask_statement(alone.replace(PLACEHOLDER, MASK))
+                alone = write_statement(alone.replace(PLACEHOLDER, MASK))
                 label = label if label.startswith(alone) else alone
             elif key in self._masked and _count_ids(label) < _count_ids(alone):
                 label = alone
             self._labels[key] = label
-            if label == alone or not _count_ids(label):
+            if label == alone or not _ID.search(label):
                 continue
-            if ids := _find_ids(words := _WORD.split(alone), label):
+            if ids := _find_ids(words := _split(alone), label):
                 layouts = self._layouts[*key[:-1], len(words)]
                 if ids in layouts or len(layouts) < _LAYOUTS_MAX:
                     layouts.setdefault(ids, {}).setdefault(_drop(words, ids), label)
@@ -97,7 +97,7 @@ class Labeller:
         key = self._find_key(operation, callee)
         if key.label is None or key in self._labels:
             return self._labels.get(key)
-        words = _WORD.split(key.label) if self._layouts else []
+        words = _split(key.label) if self._layouts else []
         layouts = self._layouts.get((*key[:-1], len(words)), {})
         fitting = (labels.get(_drop(words, ids)) for ids, labels in layouts.items())
         return self._labels.setdefault(key, next(filter(None, fitting), key.label))
@@ -120,14 +120,20 @@ def _may_change(operation: Operation, n_hosts: Counter[str | None]) -> bool:
     return not operation.is_name and words_max_after(first_word) == FEW
 
 
+def _split(label: str) -> list[str]:
+    """Words, and what separates them. The rest of a long label is one word."""
+    return _WORD.split(label, _WORDS_MAX)
+
+
 def _count_ids(label: str) -> int:
     return len(_ID.findall(label))
 
 
 def _find_ids(words: list[str], label: str) -> frozenset[int]:
     """The places of the words that the label lacks, after the first word and the host."""
-    kept, first = set(_WORD.split(label)), words.index("/") if "/" in words else 1
-    return frozenset(at for at in range(first, len(words)) if words[at] not in kept)
+    kept, first = set(_split(label)), words.index("/") if "/" in words else 1
+    places = range(first, min(len(words), 2 * _WORDS_MAX))
+    return frozenset(at for at in places if words[at] not in kept)
 
 
 def _drop(words: list[str], places: frozenset[int]) -> tuple[str, ...]:

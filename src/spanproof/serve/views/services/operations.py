@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
@@ -52,22 +53,15 @@ class OperationTable:
         self._of_hash: dict[int, int] = {}
         self._services: dict[str, int] = {}
         self._of_file: dict[int, Int32] = {}
+        self._lock = threading.Lock()
 
     def number(self, file: SpanColumns) -> Int32:
-        """For each operation of the file. Raises LimitError."""
-        if (numbers := self._of_file.get(file.source.number)) is None:
-            own = file.operations
-            if max(own.size, len(self.operations)) > _CROWDED:
-                numbers = np.array([*map(self._add, _read(file, own, masks=True))], np.int32)
-            else:  # the texts are read only if they are new
-                hashes = own["hash"].tolist()
-                if new := [at for at, key in enumerate(hashes) if key not in self._of_hash]:
-                    added = map(self._add, _read(file, own[new], masks=False))
-                    self._of_hash.update(zip(own["hash"][new].tolist(), added, strict=True))
-                numbers = np.array([*map(self._of_hash.__getitem__, hashes)], np.int32)
-            self._extend_columns()
-            self._of_file[file.source.number] = numbers
-        return numbers
+        """For each operation of the file. Raises LimitError. Thread-safe."""
+        with self._lock:
+            if file.source.number not in self._of_file:
+                self._of_file[file.source.number] = self._number(file)
+                self._extend_columns()
+            return self._of_file[file.source.number]
 
     def mask_numbered_names(self) -> None:
         """After the last file. Operations keep their numbers, so some may then be equal."""
@@ -75,6 +69,16 @@ class OperationTable:
         for at, (name, masked) in enumerate(zip(names, _mask_numbered(names), strict=True)):
             if masked != name:
                 self.operations[at] = self.operations[at]._replace(label=masked, is_masked=True)
+
+    def _number(self, file: SpanColumns) -> Int32:
+        own = file.operations
+        if max(own.size, len(self.operations)) > _CROWDED:
+            return np.array([*map(self._add, _read(file, own, masks=True))], np.int32)
+        hashes = own["hash"].tolist()  # the texts are read only if some are new
+        if new := [at for at, key in enumerate(hashes) if key not in self._of_hash]:
+            added = map(self._add, _read(file, own[new], masks=False))
+            self._of_hash.update(zip(own["hash"][new].tolist(), added, strict=True))
+        return np.array([*map(self._of_hash.__getitem__, hashes)], np.int32)
 
     def _extend_columns(self) -> None:
         new = self.operations[self.kind.size :]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 import numpy as np
@@ -34,8 +35,9 @@ def count_overview(survey: Survey, reader: StoreReader, task: Task) -> tuple[Ove
     operations, groups, notes = survey.table.operations, survey.groups, describe_mapping(task)
     labeller, sampled = Labeller(operations), survey.sample.list_ids()
     examples = labeller.choose_examples(groups, of_all=bool(notes))
-    recording = read_sample(reader, task, sampled, examples)
-    labeller.learn(recording)
+    with ThreadPoolExecutor(1, "index reader") as other:
+        links = other.submit(survey.links.count)
+        labeller.learn(recording := read_sample(reader, task, sampled, examples))
     totals = _add_up_paths(recording, sampled)
     exclusive_ns = Counter(dict(zip(totals.operations, totals.exclusive_ns, strict=True)))
 
@@ -60,14 +62,14 @@ def count_overview(survey: Survey, reader: StoreReader, task: Task) -> tuple[Ove
         total_ns=totals.total_ns,
         n_traces=totals.paths.traces.size,
         n_waits=0,
-        n_untimed=int(survey.histograms.count[survey.histograms.bucket == UNTIMED].sum()),
+        n_untimed=int(survey.histograms.n[survey.histograms.bucket == UNTIMED].sum()),
         rows=rows,
         n_operations=len(ranked),
         n_errors=tally.errors.total(),
         frames=tuple(frames),
         n_frames_left_out=n_left_out,
         period_ns=survey.period_ns,
-        flows=traffic.count_flows(survey.histograms, survey.links.count()),
+        flows=traffic.count_flows(survey.histograms, links.result()),
     )
     sample = (
         f"The flame graph and the shares of critical paths come from {overview.n_traces:,} of the "

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Mask
 from spanproof.findings.durations import moment, plural, unread
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording.names import read_names
@@ -60,9 +60,13 @@ class Survey:
         return self.since, min(max((self.until, *ends)), TIME_MAX)
 
     def read_parts(self) -> Iterator[Part]:
-        for part in self.spans.read_parts(self.table.number):
-            is_pending = self.table.is_pending
-            yield _settle_pending(part, is_pending[part.operation]) if is_pending.any() else part
+        """A thread reads each part while the caller counts the one before."""
+        parts = map(self._settle_pending, self.spans.read_parts(self.table.number))
+        with ThreadPoolExecutor(1, "index reader") as reader:
+            coming = reader.submit(next, parts, None)
+            while part := coming.result():
+                coming = reader.submit(next, parts, None)
+                yield part
 
     def list_notes(self, reader: StoreReader, n_unread: int = 0) -> list[str]:
         """On what the period lacks. `n_unread` parts of records could not be decoded."""
@@ -92,16 +96,18 @@ class Survey:
         is_chosen[part.trace[np.flatnonzero(part.parent == NO_PARENT)]] = False
         self._n_rootless += int(np.count_nonzero(is_chosen))
 
-
-def _settle_pending(part: Part, is_marked: Mask) -> Part:
-    """Logfire announces a span by a child. That is dropped if the span is there, else untimed."""
-    is_pending = is_marked & (part.start == part.end) & (part.parent != NO_PARENT)
-    is_kept = ~is_pending | (part.parent < 0)
-    new_row = np.where(is_kept, np.cumsum(is_kept) - 1, ELSEWHERE)
-    parent = np.where(part.parent < 0, part.parent, new_row[part.parent.clip(0)])
-    columns = *part[:4], np.where(is_pending, 0, part.end), parent.astype(np.int32)
-    links = keep_links(part.links, is_kept)
-    return Part._make((*(column[is_kept] for column in columns), links, *part[-2:]))
+    def _settle_pending(self, part: Part) -> Part:
+        """Logfire announces a span by a child: dropped if that span is there, or else untimed."""
+        if not (is_marked := self.table.is_pending).any():
+            return part
+        is_pending = is_marked[part.operation] & (part.start == part.end)
+        is_pending &= part.parent != NO_PARENT
+        is_kept = ~is_pending | (part.parent < 0)
+        new_row = np.where(is_kept, np.cumsum(is_kept) - 1, ELSEWHERE)
+        parent = np.where(part.parent < 0, part.parent, new_row[part.parent.clip(0)])
+        columns = *part[:4], np.where(is_pending, 0, part.end), parent.astype(np.int32)
+        links = keep_links(part.links, is_kept)
+        return Part._make((*(column[is_kept] for column in columns), links, *part[-2:]))
 
 
 def describe_mapping(task: Task) -> list[str]:
