@@ -10,10 +10,15 @@ START_A_PROCESS = (
     "/api/why",
     "/api/view/why",
     "/api/view/services",
+    "/api/view/endpoint",
     "/api/view/traces",
     "/api/import",
 )
-QUERIES = {"/api/clear": {"mode": "unhide"}, "/api/view/metric": {"name": "depth"}}
+QUERIES = {
+    "/api/clear": {"mode": "unhide"},
+    "/api/view/metric": {"name": "depth"},
+    "/api/view/endpoint": {"service": "web", "operation": "work", "lookback": "all"},
+}
 
 
 @pytest.fixture(
@@ -62,6 +67,8 @@ def ask_for_data(server, schema, paths):
     file = {"body": make_span("web", 2, 1).SerializeToString()}
     no_file = {"body": {}, "media_type": "application/json"}
     for path in paths:
+        if "{fingerprint}" in path:
+            continue  # a server that only stores has no finding
         case = get_operation(schema, path).Case(
             path_parameters={"trace_id": trace_id, "service": "web"},
             query={"service": "web"} if path.endswith("/operations") else QUERIES.get(path, {}),
@@ -108,7 +115,11 @@ def try_drawn_requests(server, schema, paths, n_examples):
             )
             @given(operation.as_strategy(generation_mode=mode))
             def check(case):
-                call_and_validate(server, case)
+                # A number that is drawn as a wrong attribute is a valid key once it is in a URL.
+                if not (
+                    case.meta.generation.mode.is_negative and "attribute" in (case.query or ())
+                ):
+                    call_and_validate(server, case)
 
             check()
 
