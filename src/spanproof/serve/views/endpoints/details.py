@@ -9,16 +9,14 @@ import numpy as np
 
 from spanproof.calls.trees import calls_of
 from spanproof.findings.durations import plural
-from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.endpoints import Endpoint
 from spanproof.page.documents.findings import Location
 from spanproof.serve.query.spans import KeySet, hash_traces
 from spanproof.serve.views.endpoints.breakdown import count_calls, share_time
 from spanproof.serve.views.endpoints.listing import EndpointList, Name
 from spanproof.serve.views.endpoints.series import Series
-from spanproof.serve.views.services.sample import find_rows, read_sample, take_traces
+from spanproof.serve.views.services.sample import SampleReader, find_rows, take_traces
 from spanproof.serve.views.services.survey import Survey
-from spanproof.serve.why.task import Task
 
 _ROWS_MAX: Final = 100
 _CASES_MAX: Final = 500_000  # traces of all findings together
@@ -35,17 +33,17 @@ class Faults(Protocol):
 
 
 def describe_endpoint(
-    survey: Survey, name: Name, reader: StoreReader, task: Task, faults: Faults
+    survey: Survey, name: Name, samples: SampleReader, faults: Faults
 ) -> Endpoint | None:
     """None if the period has no such request. Raises UsageError if findings cannot be read."""
-    endpoints = EndpointList(survey, reader, task)
+    endpoints = EndpointList(survey, samples)
     if name not in endpoints.groups:
         return None
     (row,) = endpoints.describe_rows([name])
     cases = _Cases(faults, survey.asked_ns)
     series = Series(survey, endpoints.groups[name], cases.traces)
-    ids = take_traces((one.trace_id, one.n_spans) for one in series.sample)
-    recording = read_sample(reader, task, ids)
+    traces = take_traces((one.trace_id, one.n_spans) for one in series.sample)
+    recording = samples.read_once(traces)
     requests = find_rows(recording, series.sample)
     requests, calls = (
         np.unique(requests[requests >= 0]).astype(np.int32),

@@ -9,16 +9,14 @@ from spanproof.calls.trees import calls_of
 from spanproof.calls.waits import STREAM_NS_MIN, waits_of
 from spanproof.drawing.names import service_name
 from spanproof.findings.durations import plural
-from spanproof.formats.store.reader import StoreReader
 from spanproof.kernels import span_groups as k
 from spanproof.page.documents.endpoints import EndpointRow, Endpoints, Kind
 from spanproof.page.services import measure_seconds, measure_traffic, write_label
 from spanproof.serve.views.services.groups import Group
 from spanproof.serve.views.services.labels import Labeller
-from spanproof.serve.views.services.sample import read_sample
+from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import Survey, describe_mapping
 from spanproof.serve.views.services.traffic import Tally
-from spanproof.serve.why.task import Task
 
 ROWS_MAX: Final = 1000
 _FAILING_MAX: Final = 100  # rows that are kept for their errors, whatever their place
@@ -30,13 +28,13 @@ Name = tuple[str, str]
 class EndpointList:
     """`groups` has those of each endpoint."""
 
-    def __init__(self, survey: Survey, reader: StoreReader, task: Task) -> None:
+    def __init__(self, survey: Survey, samples: SampleReader) -> None:
         self._survey, self._operations = survey, survey.table.operations
-        self.notes = describe_mapping(task)
+        self.notes = describe_mapping(samples.task)
         labeller = Labeller(self._operations)
         requests = {n: one for n, one in enumerate(survey.groups) if one.flags & k.IS_REQUEST}
         examples = labeller.choose_examples([*requests.values()], of_all=True)
-        labeller.learn(recording := read_sample(reader, task, examples))
+        labeller.learn(recording := samples.read(examples))
         is_waiting = waits_of(calls_of(recording.identity)).idle
         self.groups: dict[Name, list[Group]] = defaultdict(list)
         self._tally, self._n_waiting, n_unnamed = Tally[Name](), Counter[Name](), 0
@@ -54,7 +52,7 @@ class EndpointList:
             self.notes.append(
                 f"Not listed: {plural(n_unnamed, 'request')} with too many different names."
             )
-        self.notes += survey.list_notes(reader)
+        self.notes += survey.list_notes(samples.store)
 
     def describe(self) -> Endpoints:
         rows = sorted(self.describe_rows(list(self.groups)), key=_rank)

@@ -13,6 +13,7 @@ from spanproof.serve.api.schemas import TEXT
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.views.services.period import PARAMETERS, read_question
+from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import COUNTING, Survey
 from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.serve.why.task import Task
@@ -36,7 +37,7 @@ class EndpointRoutes:
     """Thread-safe."""
 
     def __init__(self, task: Task, reader: StoreReader, index: SpanIndex, faults: Faults) -> None:
-        self._task, self._reader, self._index, self._faults = task, reader, index, faults
+        self._samples, self._index, self._faults = SampleReader(reader, task), index, faults
 
     def list_routes(self) -> list[Route]:
         errors = describe_errors(400, 500) | {413: "The period has too many different operations."}
@@ -65,8 +66,7 @@ class EndpointRoutes:
     def _list(self, request: Request) -> Response:
         from spanproof.serve.views.endpoints.listing import EndpointList  # slow to import
 
-        reader, task = self._reader, self._task
-        return self._answer(request, lambda survey: EndpointList(survey, reader, task).describe())
+        return self._answer(request, lambda survey: EndpointList(survey, self._samples).describe())
 
     def _describe(self, request: Request) -> Response:
         from spanproof.serve.views.endpoints.details import describe_endpoint  # slow to import
@@ -74,16 +74,16 @@ class EndpointRoutes:
         service, operation = (read_text(request.query, each.name) for each in _NAME)
         if not service or not operation:
             raise UsageError(f"the parameter {'operation' if service else 'service'} is required")
-        arguments = (service, operation), self._reader, self._task, self._faults
+        arguments = (service, operation), self._samples, self._faults
         return self._answer(request, lambda survey: describe_endpoint(survey, *arguments))
 
     def _answer(
         self, request: Request, describe: Callable[[Survey], Endpoints | Endpoint | None]
     ) -> Response:
-        question = read_question(request.query)
+        question, index = read_question(request.query), self._index
         try:
-            with COUNTING:
-                document = self._index.retry(lambda: describe(Survey(self._index, question)))
+            query = COUNTING.submit(index.retry, lambda: describe(Survey(index, question)))
+            document = query.result()
         except LimitError as error:
             return error_response(413, f"{error.found}; choose a shorter period")
         except UsageError as error:  # of the settings or the findings, not of the request

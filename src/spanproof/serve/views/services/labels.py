@@ -17,7 +17,7 @@ from spanproof.calls.rare_words import FEW
 from spanproof.recording import Recording
 from spanproof.serve.views.services.groups import Example, Group
 from spanproof.serve.views.services.operations import PLACEHOLDER, Operation
-from spanproof.serve.views.services.sample import find_rows, take_traces
+from spanproof.serve.views.services.sample import Trace, find_rows, take_traces
 from spanproof.table.texts import MASK
 
 _EXAMPLES_MAX: Final = 400  # traces
@@ -51,8 +51,8 @@ class Labeller:
         self._layouts = defaultdict(dict)
         self._rows: dict[_Key, int] = {}
 
-    def choose_examples(self, groups: Sequence[Group], *, of_all: bool) -> list[bytes]:
-        """The ids of traces, for the most frequent first. Few labels need one unless `of_all`."""
+    def choose_examples(self, groups: Sequence[Group], *, of_all: bool) -> list[Trace]:
+        """Traces, for the most frequent first. Few labels need one unless `of_all`."""
         n_spans: Counter[_Key] = Counter()
         hosts = Counter(
             label for label, _ in {(o.label, o.host) for o in self._operations if o.host}

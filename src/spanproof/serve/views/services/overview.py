@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 import numpy as np
@@ -11,15 +10,13 @@ import numpy as np
 from spanproof.calls.paths import paths_without_waits
 from spanproof.calls.trees import calls_of
 from spanproof.findings.durations import plural
-from spanproof.formats.store.reader import StoreReader
 from spanproof.kernels.span_groups import UNTIMED
 from spanproof.recording import Recording
 from spanproof.serve.query.spans import KeySet, hash_traces
 from spanproof.serve.views.services.labels import Labeller
-from spanproof.serve.views.services.sample import hash_own_traces, read_sample
-from spanproof.serve.views.services.survey import Survey, describe_mapping
+from spanproof.serve.views.services.sample import SampleReader, Trace, hash_own_traces
+from spanproof.serve.views.services.survey import READING, Survey, describe_mapping
 from spanproof.serve.views.services.traffic import Traffic
-from spanproof.serve.why.task import Task
 from spanproof.topics.speed.critical.contexts import Operation
 from spanproof.topics.speed.critical.overview import (
     OperationRow,
@@ -30,14 +27,17 @@ from spanproof.topics.speed.critical.overview import (
 from spanproof.topics.speed.critical.totals import Totals, totals_of
 
 
-def count_overview(survey: Survey, reader: StoreReader, task: Task) -> tuple[Overview, list[str]]:
+def count_overview(survey: Survey, samples: SampleReader) -> tuple[Overview, list[str]]:
     """With its notes. The time for the sample is bounded."""
-    operations, groups, notes = survey.table.operations, survey.groups, describe_mapping(task)
-    labeller, sampled = Labeller(operations), survey.sample.list_ids()
+    operations, groups, notes = (
+        survey.table.operations,
+        survey.groups,
+        describe_mapping(samples.task),
+    )
+    labeller, sampled = Labeller(operations), survey.sample.list_traces()
     examples = labeller.choose_examples(groups, of_all=bool(notes))
-    with ThreadPoolExecutor(1, "index reader") as other:
-        links = other.submit(survey.links.count)
-        labeller.learn(recording := read_sample(reader, task, sampled, examples))
+    links = READING.submit(survey.links.count)
+    labeller.learn(recording := samples.read(sampled, examples))
     totals = _add_up_paths(recording, sampled)
     exclusive_ns = Counter(dict(zip(totals.operations, totals.exclusive_ns, strict=True)))
 
@@ -80,9 +80,9 @@ def count_overview(survey: Survey, reader: StoreReader, task: Task) -> tuple[Ove
     return overview, [sample, *notes]
 
 
-def _add_up_paths(recording: Recording, trace_ids: list[bytes]) -> Totals:
+def _add_up_paths(recording: Recording, traces: list[Trace]) -> Totals:
     """Of these traces alone, since examples of rare operations would distort the shares."""
-    wanted = KeySet(hash_traces(np.array(trace_ids, "S16")))
+    wanted = KeySet(hash_traces(np.array([trace_id for trace_id, _size in traces], "S16")))
     calls = calls_of(recording.identity)
     calls = replace(calls, usable=calls.usable & (wanted.find(hash_own_traces(recording)) >= 0))
     paths = paths_without_waits(calls)[0]

@@ -16,6 +16,7 @@ from spanproof.serve.decoding import explain_failure
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.routing import Answer, Route, describe_errors
 from spanproof.serve.views.services.period import PARAMETERS, Question, read_question
+from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import COUNTING, TOO_MANY, Survey
 from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.serve.why.task import ITEMS_MAX, Task
@@ -54,7 +55,7 @@ class ServicesRoute:
     ) -> None:
         self._task, self._reader, self._index = task, reader, index
         self._workers, self._list_locations = workers, list_locations
-        self._lock = threading.Lock()
+        self._samples, self._lock = SampleReader(reader, task), threading.Lock()
         self._cached: dict[tuple[Question, int, int], Summary] = {}
 
     def list_routes(self) -> list[Route]:
@@ -105,8 +106,7 @@ class ServicesRoute:
 
         task, reader = self._task, self._reader
         try:
-            with COUNTING:
-                survey = Survey(self._index, question, task.items_max)
+            survey = COUNTING.submit(Survey, self._index, question, task.items_max).result()
         except LimitError:
             return Summary(None, [TOO_MANY])
         if not survey.n_spans:
@@ -118,7 +118,6 @@ class ServicesRoute:
                 return analysis
             if overview := analysis[0]:
                 return Summary(overview, survey.list_notes(reader, analysis[1]), survey.asked_ns)
-        with COUNTING:
-            overview, notes = count_overview(survey, reader, task)
+        overview, notes = COUNTING.submit(count_overview, survey, self._samples).result()
         notes += survey.list_notes(reader)
         return Summary(overview, notes, survey.asked_ns, survey.n_traces)

@@ -28,13 +28,16 @@ TRACE_SPANS_MAX: Final = 20_000
 _RUNS_MAX: Final = 64
 _RUN_TRACES: Final = 16
 _BYTES_MAX: Final = 32 << 20
+_ITEMS_MAX: Final = 4 * TRACE_SPANS_MAX
+Trace = tuple[bytes, int]
+"""Its id, and the number of its spans."""
 
 
 class TraceSample:
     """Every trace of at most TRACE_SPANS_MAX spans has the same chance."""
 
     def __init__(self) -> None:
-        self._runs: list[tuple[int, list[tuple[bytes, int]]]] = []
+        self._runs: list[tuple[int, list[Trace]]] = []
 
     def add(self, trace_ids: np.ndarray, size: Int32) -> None:
         """The traces of a part, in the order of their arrival; those of size 0 do not count."""
@@ -48,36 +51,46 @@ class TraceSample:
             self._runs.append((int(rank[run]), [*members]))
         self._runs = heapq.nsmallest(_RUNS_MAX, self._runs)
 
-    def list_ids(self) -> list[bytes]:
+    def list_traces(self) -> list[Trace]:
         """Large traces take one of each run rather than a few whole runs."""
         turns = (run[nth : nth + 1] for nth in range(_RUN_TRACES) for _rank, run in self._runs)
         return take_traces(trace for turn in turns for trace in turn)
 
 
-def take_traces(traces: Iterable[tuple[bytes, int]], n_spans_max: int = SPANS_MAX) -> list[bytes]:
-    """The first distinct ids of these (id, size), until they have so many spans."""
-    ids: dict[bytes, None] = {}
-    for trace_id, n_spans in traces:
+def take_traces(traces: Iterable[Trace], n_spans_max: int = SPANS_MAX) -> list[Trace]:
+    """The first distinct ones, until they have so many spans."""
+    taken: dict[Trace, None] = {}
+    for trace in traces:
         if n_spans_max <= 0:
             break
-        if trace_id not in ids and n_spans <= TRACE_SPANS_MAX:
-            ids[trace_id], n_spans_max = None, n_spans_max - n_spans
-    return list(ids)
+        if trace not in taken and trace[1] <= TRACE_SPANS_MAX:
+            taken[trace], n_spans_max = None, n_spans_max - trace[1]
+    return list(taken)
 
 
-def read_sample(reader: StoreReader, task: Task, *lists: list[bytes]) -> Recording:
-    """The traces of these ids. If they are too large, the first of each list."""
-    while True:
-        with suppress(LimitError):
-            pieces = fetch_traces(
-                reader,
-                [trace_id for ids in lists for trace_id in ids],
-                bytes_max=_BYTES_MAX,
-                items_max=4 * TRACE_SPANS_MAX,
-            )
-            messages = [("traces", piece.data) for piece in pieces]
-            return decode_messages(messages, task, is_partial=True)[0]
-        lists = tuple(ids[: len(ids) // 4] for ids in lists)
+class SampleReader:
+    """Keeps the last sample, since a few new spans seldom change it. Not thread-safe."""
+
+    def __init__(self, reader: StoreReader, task: Task) -> None:
+        self.store, self.task = reader, task
+        self._last: dict[frozenset[Trace], Recording] = {}
+
+    def read(self, *lists: list[Trace]) -> Recording:
+        """These traces. If they are too large, the first of each list."""
+        if (key := frozenset(trace for traces in lists for trace in traces)) not in self._last:
+            self._last.clear()
+            self._last[key] = self.read_once(*lists)
+        return self._last[key]
+
+    def read_once(self, *lists: list[Trace]) -> Recording:
+        """The same, without keeping them."""
+        while True:
+            with suppress(LimitError):
+                ids = [trace_id for traces in lists for trace_id, _size in traces]
+                pieces = fetch_traces(self.store, ids, bytes_max=_BYTES_MAX, items_max=_ITEMS_MAX)
+                messages = [("traces", piece.data) for piece in pieces]
+                return decode_messages(messages, self.task, is_partial=True)[0]
+            lists = tuple(traces[: len(traces) // 4] for traces in lists)
 
 
 def hash_own_traces(recording: Recording) -> Int64:

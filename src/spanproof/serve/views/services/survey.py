@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Final
@@ -23,8 +22,10 @@ from spanproof.serve.views.services.sample import TraceSample
 from spanproof.serve.why.task import Task
 from spanproof.table.schema import TIME_MAX
 
-COUNTING: Final = threading.Lock()
-"""Whoever counts or reads a sample holds it, which bounds the memory of the process."""
+COUNTING: Final = ThreadPoolExecutor(1, "counting")
+"""Runs every survey and reads every sample, since each thread keeps the memory that it has used."""
+READING: Final = ThreadPoolExecutor(1, "reading")
+"""Works beside that thread."""
 _RENAMED: Final = (
     "The settings rename spans or attributes. Labels follow them, but spans were grouped, and "
     "errors and callees were found, by the names that were sent."
@@ -62,11 +63,10 @@ class Survey:
     def read_parts(self) -> Iterator[Part]:
         """A thread reads each part while the caller counts the one before."""
         parts = map(self._settle_pending, self.spans.read_parts(self.table.number))
-        with ThreadPoolExecutor(1, "index reader") as reader:
-            coming = reader.submit(next, parts, None)
-            while part := coming.result():
-                coming = reader.submit(next, parts, None)
-                yield part
+        coming = READING.submit(next, parts, None)
+        while part := coming.result():
+            coming = READING.submit(next, parts, None)
+            yield part
 
     def list_notes(self, reader: StoreReader, n_unread: int = 0) -> list[str]:
         """On what the period lacks. `n_unread` parts of records could not be decoded."""
