@@ -40,15 +40,22 @@ def is_timed(start, end):
 
 
 @inline
+def halve(ns, bucket, times):
+    """So many times, if that leaves a whole page."""
+    is_large = ns >= PAGE_SIZE << times
+    return ns >> times if is_large else ns, bucket + (times << PAGE_BITS) * int(is_large)
+
+
+@inline
 def find_bucket(ns):
     """Exact below 128, and then 64 buckets for each doubling."""
-    shift = 32 * int((ns >> 32) >= PAGE_SIZE)
-    shift += 16 * int((ns >> (shift + 16)) >= PAGE_SIZE)
-    shift += 8 * int((ns >> (shift + 8)) >= PAGE_SIZE)
-    shift += 4 * int((ns >> (shift + 4)) >= PAGE_SIZE)
-    shift += 2 * int((ns >> (shift + 2)) >= PAGE_SIZE)
-    shift += int((ns >> (shift + 1)) >= PAGE_SIZE)
-    return (shift << PAGE_BITS) + (ns >> shift)
+    ns, bucket = halve(ns, 0, 32)
+    ns, bucket = halve(ns, bucket, 16)
+    ns, bucket = halve(ns, bucket, 8)
+    ns, bucket = halve(ns, bucket, 4)
+    ns, bucket = halve(ns, bucket, 2)
+    ns, bucket = halve(ns, bucket, 1)
+    return bucket + ns
 
 
 @inline
@@ -197,8 +204,12 @@ def count_spans(
     bucket      int32[n]      written  of the duration, or UNTIMED
     first_rows  int32[g]      written  for each new group
     Returns DONE, or FULL if g or p is too small. O(n) expected.
+    It makes three passes, since the processor overlaps the steps of short loops better.
     """
     mask = slots.size - 1
+    for row in range(key.size):
+        ns, last_ns = at(start, row), at(end, row)
+        bucket[uint64(row)] = find_bucket(last_ns - ns) if is_timed(ns, last_ns) else UNTIMED
     for row in range(key.size):
         if at(size, at(trace, row)) == 0:
             group[uint64(row)] = -1
@@ -216,11 +227,15 @@ def count_spans(
             state[N_GROUPS], slots[slot], first_rows[own] = own + 1, own + 1, row
             groups[own * GROUP_NUMBERS + KEY] = word
             groups[own * GROUP_NUMBERS + FIRST_START] = _TIME_MAX
-        cell = find_bucket(at(end, row) - ns) if is_timed(ns, at(end, row)) else UNTIMED
         ns = ns if ns >= 0 else _TIME_MAX
         first, last = own * GROUP_NUMBERS + FIRST_START, own * GROUP_NUMBERS + LAST_START
         groups[uint64(first)] = min(at(groups, first), ns)
         groups[uint64(last)] = max(at(groups, last), ns)
+        group[uint64(row)] = own
+    for row in range(key.size):
+        own, cell = at(group, row), at(bucket, row)
+        if own < 0:
+            continue
         place = (own << PAGE_BITS) + (cell >> PAGE_BITS)
         page = at(pages, place)
         if page == 0:
@@ -229,5 +244,4 @@ def count_spans(
                 return FULL
             state[N_PAGES], pages[place] = page, page
         counts[uint64((page << PAGE_BITS) + (cell & (PAGE_SIZE - 1)))] += 1
-        group[uint64(row)], bucket[uint64(row)] = own, cell
     return DONE

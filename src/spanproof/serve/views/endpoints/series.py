@@ -33,7 +33,7 @@ class Series:
     """`sample` has requests that were chosen by their ids. `is_reached` is by `traces`."""
 
     def __init__(self, survey: Survey, groups: Sequence[Group], traces: KeySet) -> None:
-        self._table, self._traces = survey.table, traces
+        self._traces = traces
         self._keys = np.array([group.key for group in groups], np.int64)
         self._is_own = np.zeros(len(survey.table.operations), np.bool_)
         self._is_own[[group.operation for group in groups]] = True
@@ -43,10 +43,10 @@ class Series:
         self._errors = np.zeros(self._bounds_us.size - 1, np.int64)
         self._sample: list[tuple[int, Example]] = []
         self.is_reached = np.zeros(len(traces), np.bool_)
-        counter = GroupCounter(survey.table, survey.since, survey.until)
-        for part in survey.read_parts():
+        counter = GroupCounter(survey.since, survey.until)
+        for part, key in survey.read_parts():
             if (rows := np.flatnonzero(self._is_own.take(part.operation))).size:
-                self._add(part, rows, counter.add(part, rows))
+                self._add(part, rows, counter.add(part, key, rows))
 
     @property
     def sample(self) -> list[Example]:

@@ -57,8 +57,8 @@ class Counted(NamedTuple):
 class GroupCounter:
     """For the traces that began from `since` to before `until`. O(spans)."""
 
-    def __init__(self, table: OperationTable, since: int, until: int) -> None:
-        self._table, self._period = table, (min(since, TIME_MAX), min(until - 1, TIME_MAX))
+    def __init__(self, since: int, until: int) -> None:
+        self._period = min(since, TIME_MAX), min(until - 1, TIME_MAX)
         self._slots = np.zeros(2 * GROUPS_MAX, np.int32)
         self._groups = np.zeros((GROUPS_MAX, k.GROUP_NUMBERS), np.int64)
         self._pages = np.zeros((GROUPS_MAX, k.PAGE_SIZE), np.int32)
@@ -74,16 +74,13 @@ class GroupCounter:
         first, last = self._state[[k.FIRST_ROOT_START, k.LAST_ROOT_END]].tolist()
         return (first, last) if last else ()
 
-    def add(self, part: Part, rows: Int64 | None = None) -> Counted:
+    def add(self, part: Part, key: Int64, rows: Int64 | None = None) -> Counted:
         """All spans, or those of `rows`, to which the result then refers. Raises LimitError."""
-        n, times, table = part.trace.size, (part.start, part.end), self._table
+        times, is_whole = (part.start, part.end), part.is_whole.view(np.uint8)
         size, root = np.empty((2, part.trace_ids.size), np.int32)
-        key, is_whole = np.empty(n, np.int64), part.is_whole.view(np.uint8)
         k.choose_traces(
             part.trace, part.parent, *times, is_whole, *self._period, size, root, self._state
         )
-        scratch = np.empty(n, np.uint8), np.empty(n, np.int32)
-        k.write_keys(part.operation, part.parent, *times, table.service, table.kind, *scratch, key)
         chosen = slice(None) if rows is None else rows
         key, trace, start, end = key[chosen], part.trace[chosen], *(one[chosen] for one in times)
         group, bucket = np.empty((2, key.size), np.int32)
@@ -111,6 +108,14 @@ class GroupCounter:
             for (key, first, last), size, example in rows
         ]
         return groups, histograms
+
+
+def write_keys(part: Part, table: OperationTable) -> Int64:
+    """By row: the key of its group."""
+    n, columns = part.trace.size, (part.operation, part.parent, part.start, part.end)
+    key, scratch = np.empty(n, np.int64), (np.empty(n, np.uint8), np.empty(n, np.int32))
+    k.write_keys(*columns, table.service, table.kind, *scratch, key)
+    return key
 
 
 def _split_key(key: int) -> tuple[int, int, int, int]:

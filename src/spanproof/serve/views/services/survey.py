@@ -8,13 +8,14 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.arrays import Int64
 from spanproof.findings.durations import moment, plural, unread
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording.names import read_names
 from spanproof.serve.query.columns import ELSEWHERE, NO_PARENT
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.query.periods import Part, PeriodSpans, keep_links
-from spanproof.serve.views.services.groups import GroupCounter
+from spanproof.serve.views.services.groups import Counted, GroupCounter, write_keys
 from spanproof.serve.views.services.links import LinkCounter
 from spanproof.serve.views.services.operations import OperationTable
 from spanproof.serve.views.services.period import Question, find_period
@@ -47,9 +48,9 @@ class Survey:
         self.sample = TraceSample()
         self.trace_ids: list[np.ndarray] | None = []
         self.n_spans = self.n_traces = self._n_rootless = 0
-        counter = GroupCounter(self.table, self.since, self.until)
-        for part in self.read_parts():
-            self._add(part, counter)
+        counter = GroupCounter(self.since, self.until)
+        for part, key in self.read_parts():
+            self._add(part, counter.add(part, key))
         self.groups, self.histograms = counter.list_groups()
         self.period_ns = counter.period_ns
         self.table.mask_numbered_names()
@@ -60,13 +61,14 @@ class Survey:
         ends = self.period_ns if self.question.lookback_ns else ()
         return self.since, min(max((self.until, *ends)), TIME_MAX)
 
-    def read_parts(self) -> Iterator[Part]:
-        """A thread reads each part while the caller counts the one before."""
+    def read_parts(self) -> Iterator[tuple[Part, Int64]]:
+        """With their keys. A thread reads each while the caller counts the one before."""
         parts = map(self._settle_pending, self.spans.read_parts(self.table.number))
-        coming = READING.submit(next, parts, None)
-        while part := coming.result():
-            coming = READING.submit(next, parts, None)
-            yield part
+        with_keys = ((part, write_keys(part, self.table)) for part in parts)
+        coming = READING.submit(next, with_keys, None)
+        while current := coming.result():
+            coming = READING.submit(next, with_keys, None)
+            yield current
 
     def list_notes(self, reader: StoreReader, n_unread: int = 0) -> list[str]:
         """On what the period lacks. `n_unread` parts of records could not be decoded."""
@@ -82,8 +84,7 @@ class Survey:
             notes.append(f"What arrived until {moment(usage.evicted_until)[:19]}Z was evicted.")
         return notes
 
-    def _add(self, part: Part, counter: GroupCounter) -> None:
-        counted = counter.add(part)
+    def _add(self, part: Part, counted: Counted) -> None:
         self.links.add(part, counted)
         self.sample.add(part.trace_ids, counted.size)
         is_chosen = counted.size > 0
