@@ -184,6 +184,17 @@ def test_labels_lose_their_ids_also_without_an_example(tmp_path, monkeypatch, li
     }
 
 
+def test_a_call_is_labelled_by_the_tool_that_makes_it(tmp_path):
+    tool = {"gen_ai.operation.name": "execute_tool", "gen_ai.tool.name": "find"}
+    spans = [make("bot", t, 1, 0, "run", INTERNAL, tool if t > 1 else {}) for t in (1, 2, 3)]
+    spans += [
+        make("bot", t, 2, 1, "GET", CLIENT, GET | {"url.full": "http://a/b"}) for t in (1, 2, 3)
+    ]
+    make_store(tmp_path, batch(spans))
+    labelled = count_operations(assert_twins(tmp_path))
+    assert (labelled["GET a/b"], labelled["GET a/b (find)"]) == (1, 2)
+
+
 def test_a_span_that_logfire_announces_counts_once(tmp_path):
     pending = {"logfire.span_type": "pending_span"}
     spans = [make("web", t, 2, 1, "pay", SERVER, pending, lasts=0) for t in (1, 2, 3)]

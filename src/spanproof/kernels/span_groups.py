@@ -128,8 +128,8 @@ def choose_traces(trace, parent, start, end, is_whole, first_ns, last_ns, size, 
     return DONE
 
 
-@kernel(i8(ro(i4), ro(i4), ro(i8), ro(i8), ro(i4), ro(u1), out(u1), out(i4), out(i8)))
-def write_keys(operation, parent, start, end, service, kind, marks, answer, key):
+@kernel(i8(ro(i4), ro(i4), ro(i8), ro(i8), ro(i4), ro(u1), ro(u1), out(u1), out(i4), out(i8)))
+def write_keys(operation, parent, start, end, service, kind, is_kept, marks, answer, key):
     """The key of each span's group.
 
     operation  int32[n]  read     below m, which is below 2¹⁸
@@ -138,6 +138,7 @@ def write_keys(operation, parent, start, end, service, kind, marks, answer, key)
     end        int64[n]  read
     service    int32[m]  read
     kind       uint8[m]  read
+    is_kept    uint8[m]  read     1 if the keys of its children have this operation in any case
     marks      uint8[n]  scratch
     answer     int32[n]  scratch
     key        int64[n]  written  see IS_REQUEST
@@ -168,6 +169,7 @@ def write_keys(operation, parent, start, end, service, kind, marks, answer, key)
             word |= IS_REQUEST * int(up >= _NO_PARENT or not is_inner)
         else:
             above = at(operation, up)
+            word |= at(is_kept, above) * (above + 1) << AT_PARENT
             if own_marks & _IS_ANSWER:
                 word |= IS_REQUEST | IS_ANSWER | IS_ONLY_ANSWER * int(at(answer, up) >= 0)
                 word |= (above + 1) << AT_PARENT

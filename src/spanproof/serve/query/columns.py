@@ -27,7 +27,7 @@ OPERATION: Final = np.dtype(
     [
         *((text, "<i4") for text in TEXTS),
         *(("kind", "u1"), ("status", "u1")),
-        *((flag, "?") for flag in ("failed", "is_pending", "needs_trace")),
+        *((flag, "?") for flag in ("failed", "is_pending", "needs_trace", "is_of_ai")),
         ("hash", "<i8"),
     ]
 )

@@ -13,6 +13,7 @@ import numpy as np
 
 from spanproof.arrays import Bytes, Int32
 from spanproof.calls.attributes import CallAttributes, drop_users, name_callees
+from spanproof.calls.gen_ai import GenAi
 from spanproof.calls.label_words import is_bare_method
 from spanproof.calls.labels import label_alone
 from spanproof.calls.requests import Requests
@@ -60,6 +61,7 @@ class Operation(NamedTuple):
     failed       by its status, or by an HTTP status of 500 or more
     is_pending   it is marked as Logfire's stand-in for its parent, which has not ended
     needs_trace  its label may depend on its parent or its children
+    is_of_ai     it names a model or a tool, which the labels of its HTTP calls repeat
     """
 
     name: str
@@ -71,6 +73,7 @@ class Operation(NamedTuple):
     failed: bool
     is_pending: bool
     needs_trace: bool
+    is_of_ai: bool
 
 
 class ScannedSpans(NamedTuple):
@@ -184,6 +187,7 @@ def _read_operations(excerpts: list[bytes]) -> list[Operation]:
     table = Table(**collect(request, bounded=False).batches())
     calls, kind = CallAttributes(table), table.numbers("spans", "kind")
     status = table.numbers("spans", "status_code")
+    gen_ai = GenAi(calls)
     is_known_kind = (kind > 0) & (kind <= max(SpanKind))
     columns = (
         calls.name.to_list(),
@@ -195,5 +199,6 @@ def _read_operations(excerpts: list[bytes]) -> list[Operation]:
         calls.failed.tolist(),
         calls.texts((LOGFIRE_SPAN_TYPE,)).matches(LOGFIRE_PENDING.__eq__).tolist(),
         find_incomplete(calls).tolist(),
+        (gen_ai.model.present | gen_ai.tool.present).tolist(),
     )
     return [*map(Operation._make, zip(*columns, strict=True))]

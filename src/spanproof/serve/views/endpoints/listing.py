@@ -40,7 +40,7 @@ class EndpointList:
         self._tally, self._n_waiting, n_unnamed = Tally[Name](), Counter[Name](), 0
         for number, group in requests.items():
             own = self._operations[group.operation]
-            if (label := labeller.label(group.operation, group.callee)) is None:
+            if (label := labeller.label(group.operation, group.callee, group.parent)) is None:
                 n_unnamed += group.n_spans
                 continue
             name = service_name(own.service), write_label(label)

@@ -30,7 +30,7 @@ class Group(NamedTuple):
     """Spans of one operation. Operations are numbers of the table, or −1.
 
     - `flags`: see `IS_REQUEST` in the kernel.
-    - `parent`: the operation of the parent, for an answer and for a client's only call.
+    - `parent`: the operation of the parent, for an answer, a client's only call, and below AI.
     - `callee`: that of the only answer.
     - `starts_ns`: of the first and the last span.
     """
@@ -114,7 +114,7 @@ def write_keys(part: Part, table: OperationTable) -> Int64:
     """By row: the key of its group."""
     n, columns = part.trace.size, (part.operation, part.parent, part.start, part.end)
     key, scratch = np.empty(n, np.int64), (np.empty(n, np.uint8), np.empty(n, np.int32))
-    k.write_keys(*columns, table.service, table.kind, *scratch, key)
+    k.write_keys(*columns, table.service, table.kind, table.is_of_ai.view(np.uint8), *scratch, key)
     return key
 
 

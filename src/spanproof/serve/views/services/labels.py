@@ -35,6 +35,7 @@ class _Key(NamedTuple):
     kind: int
     host: str
     callee: tuple[str, str | None] | None
+    caller: str | None  # if it is a model or a tool
     label: str | None
 
 
@@ -60,7 +61,7 @@ class Labeller:
         for group in groups:
             own, key = (
                 self._operations[group.operation],
-                self._find_key(group.operation, group.callee),
+                self._find_key(group.operation, group.callee, group.parent),
             )
             if own.label is not None and (of_all or _may_change(own, hosts)):
                 n_spans[key] += group.n_spans
@@ -92,9 +93,9 @@ class Labeller:
                 if ids in layouts or len(layouts) < _LAYOUTS_MAX:
                     layouts.setdefault(ids, {}).setdefault(_drop(words, ids), label)
 
-    def label(self, operation: int, callee: int) -> str | None:
+    def label(self, operation: int, callee: int, parent: int) -> str | None:
         """None if the operations were too many to keep it."""
-        key = self._find_key(operation, callee)
+        key = self._find_key(operation, callee, parent)
         if key.label is None or key in self._labels:
             return self._labels.get(key)
         words = _split(key.label) if self._layouts else []
@@ -104,12 +105,14 @@ class Labeller:
 
     def find_row(self, group: Group) -> int | None:
         """That of its example in the recording."""
-        return self._rows.get(self._find_key(group.operation, group.callee))
+        return self._rows.get(self._find_key(group.operation, group.callee, group.parent))
 
-    def _find_key(self, operation: int, callee: int) -> _Key:
+    def _find_key(self, operation: int, callee: int, parent: int) -> _Key:
         own = self._operations[operation]
         answer = self._operations[callee][:2] if callee >= 0 and own.needs_trace else None
-        return _Key(own.service, own.kind, own.host, answer, own.label)
+        is_for_ai = parent >= 0 and own.needs_trace and self._operations[parent].is_of_ai
+        caller = self._operations[parent].label if is_for_ai else None
+        return _Key(own.service, own.kind, own.host, answer, caller, own.label)
 
 
 def _may_change(operation: Operation, n_hosts: Counter[str | None]) -> bool:

@@ -38,6 +38,7 @@ class Operation(NamedTuple):
     failed: bool
     is_pending: bool
     needs_trace: bool = False
+    is_of_ai: bool = False
     is_name: bool = False
     is_masked: bool = False
 
@@ -48,7 +49,7 @@ class OperationTable:
     def __init__(self) -> None:
         self.operations: list[Operation] = []
         self.service, self.kind = np.zeros(0, np.int32), np.zeros(0, np.uint8)
-        self.is_pending = np.zeros(0, np.bool_)
+        self.is_pending, self.is_of_ai = np.zeros(0, np.bool_), np.zeros(0, np.bool_)
         self._numbers: dict[Operation, int] = {}
         self._of_hash: dict[int, int] = {}
         self._services: dict[str, int] = {}
@@ -87,6 +88,7 @@ class OperationTable:
         self.kind = np.append(self.kind, np.array([one.kind for one in new], np.uint8))
         is_pending = np.array([one.is_pending for one in new], np.bool_)
         self.is_pending = np.append(self.is_pending, is_pending)
+        self.is_of_ai = np.append(self.is_of_ai, np.array([one.is_of_ai for one in new], np.bool_))
 
     def _add(self, operation: Operation) -> int:
         if len(self.operations) >= OPERATIONS_MAX and operation not in self._numbers:
@@ -105,14 +107,14 @@ def _read(file: SpanColumns, own: np.ndarray, *, masks: bool) -> Iterator[Operat
         np.array(file.read_texts(field), object)[own[field]] for field in TEXTS
     )
     is_client, masked = own["kind"] == SpanKind.CLIENT, label.copy()
-    is_name = (name == label) & ~is_client
+    is_name = (name == label) & ~is_client & ~own["is_of_ai"]
     if masks:
         masked[is_name] = _mask_numbered(label[is_name].tolist())
         is_call, operation = is_client | own["needs_trace"], file.read_operation()
         for chosen, limit in ((is_call, words_max_after), (~is_call, lambda _first: MANY)):
             texts = encode_texts(masked.tolist()).only(chosen)
             masked[chosen] = np.array(_mask_rare(texts, operation, limit), object)[chosen]
-    flags = (own[field] for field in ("kind", "failed", "is_pending", "needs_trace"))
+    flags = (own[field] for field in ("kind", "failed", "is_pending", "needs_trace", "is_of_ai"))
     columns = service, masked, peer, host, *flags, is_name, masked != label
     return map(Operation, *(column.tolist() for column in columns))
 

@@ -54,7 +54,7 @@ class Traffic:
         self, operations: Sequence[Operation], groups: Sequence[Group], labeller: Labeller
     ) -> None:
         self._operations, self._groups, self._labeller = operations, groups, labeller
-        self.names = [self._name(group.operation, group.callee) for group in groups]
+        self.names = [self._name(one.operation, one.callee, one.parent) for one in groups]
         """By group."""
 
     def count_operations(self) -> Tally[Name]:
@@ -160,8 +160,8 @@ class Traffic:
                 asynchronous[sender, own.service] += n
         return n_unplaced
 
-    def _name(self, operation: int, callee: int) -> Name:
-        return self._operations[operation].service, self._labeller.label(operation, callee)
+    def _name(self, operation: int, callee: int, parent: int = -1) -> Name:
+        return self._operations[operation].service, self._labeller.label(operation, callee, parent)
 
     def _name_caller(self, answers: Group) -> Name:
         is_only = answers.flags & k.IS_ONLY_ANSWER
