@@ -46,6 +46,7 @@ def route(tmp_path_factory):
     spans.append(
         make("web", 5000, 1, 0, "log in as https://ann:secret@host", SERVER, at=NOW + SECOND)
     )
+    spans.append(make("pricing", 5001, 5, 4, "get price", SERVER, at=NOW + SECOND))
     directory = tmp_path_factory.mktemp("store")
     make_store(directory, batch([*spans, *spans[:100]], 110), seal_bytes=50_000)
     faults = SimpleNamespace(
@@ -64,7 +65,7 @@ def test_entry_points_come_first_and_polls_last(route, monkeypatch):
     assert [(row.service, row.traffic.calls, row.roots, row.is_waiting) for row in rows] == [
         ("web", 300, 300, False),
         ("web", 1, 1, False),
-        ("pricing", 300, 0, False),
+        ("pricing", 301, 1, False),
         ("mail", 310, 310, True),
         ("web", 310, 310, True),
     ]
@@ -113,7 +114,8 @@ def test_a_sample_shows_the_time_and_the_calls_and_all_traces_show_the_findings(
     )
     assert calls == {(query, True): 2, ("ask price", False): 1}
     assert endpoint.findings == ["rare", "common"]
-    inner = ask_one(route, service="pricing", operation="get price")
+    start = (NOW + 2 * SECOND) // 1000
+    inner = ask_one(route, service="pricing", operation="get price", start=start)
     assert [(row.operation, row.ns_per_request) for row in inner.time] == [
         ("get price", 25 * MS),
         (query, 5 * MS),

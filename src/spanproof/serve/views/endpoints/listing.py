@@ -88,4 +88,5 @@ class EndpointList:
 
 def _rank(row: EndpointRow) -> tuple[object, ...]:
     sends = row.kind in ("client", "producer")
-    return row.is_waiting, sends, not row.roots, -row.traffic.calls, row.service, row.operation
+    is_inner = 2 * row.roots < row.traffic.calls  # a few lost parents make no entry point
+    return row.is_waiting, sends, is_inner, -row.traffic.calls, row.service, row.operation

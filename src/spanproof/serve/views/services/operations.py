@@ -20,7 +20,9 @@ from spanproof.vocabulary.otlp import SpanKind
 
 OPERATIONS_MAX: Final = 30_000  # further ones lose their label; twice as many are too many
 PLACEHOLDER: Final = "{id}"
-_CROWDED: Final = 5000  # labels of a file, or operations so far, from which ids are masked at once
+_CROWDED: Final = (
+    5000  # operations of a file, beyond which its ids are masked at once, which is slow
+)
 
 
 class Operation(NamedTuple):
@@ -73,7 +75,7 @@ class OperationTable:
 
     def _number(self, file: SpanColumns) -> Int32:
         own = file.operations
-        if max(own.size, len(self.operations)) > _CROWDED:
+        if own.size > _CROWDED or 3 * len(self.operations) > 2 * OPERATIONS_MAX:
             return np.array([*map(self._add, _read(file, own, masks=True))], np.int32)
         hashes = own["hash"].tolist()  # the texts are read only if some are new
         if new := [at for at, key in enumerate(hashes) if key not in self._of_hash]:
