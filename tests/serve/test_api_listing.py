@@ -75,7 +75,8 @@ def test_a_call_counts_once_and_its_parent_may_be_of_any_time(store):
 
 
 def test_dependencies_are_those_of_the_minutes_asked_for(store):
-    store.send(make_call(1, "early", NOW - 1), make_call(2), make_call(3, "late", NOW + MINUTE))
+    store.send(make_call(1, "early", NOW - 1), make_call(2, at=NOW + MINUTE - 1))
+    store.send(make_call(3, "late", NOW + MINUTE))
     times = {"startTime": moment(NOW), "endTime": moment(NOW + MINUTE)}
     assert count_calls(store, times) == {("web", "db"): 1}
     body = store.get("/api/dependencies", {"endTs": NOW // 10**6 + 5, "lookback": 5})[1]

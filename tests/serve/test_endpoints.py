@@ -77,7 +77,7 @@ def test_entry_points_come_first_and_polls_last(route, monkeypatch):
     assert ask_one(route, service="web", operation=rows[1].operation).endpoint == rows[1]
     monkeypatch.setattr(listing, "ROWS_MAX", 2)
     document = ask(route, "", "/api/view/endpoints", Endpoints)
-    assert (document.endpoints, "3 endpoints" in document.notes[0]) == (rows[:2], True)
+    assert (document.endpoints, "3 endpoints" in document.notes[-1]) == (rows[:2], True)
 
 
 @pytest.mark.parametrize(("first", "end", "n_steps"), [(1, 301, 61), (151, 251, 100)])
