@@ -23,6 +23,8 @@ GROUPS: Final = {
         "docs/get-traces": "Get your traces",
         "docs/sources": "Fetch from a backend",
         "docs/serve": "The server",
+        "docs/live-findings": "Follow a finding",
+        "docs/server-api": "The server's API",
         "docs/page": "The page",
         "docs/verdicts": "Verdicts",
         "docs/faq": "FAQ and glossary",

@@ -251,7 +251,7 @@ def test_an_attribute_named_error_counts_wherever_it_is(store, decoded):
         make_span("web", 7, 1),
     )
     assert find_numbers(store, {"tag": "error:true"}) == [5, 4, 1, 2]
-    assert len(selection.decode_requests(decoded[:])) == 5
+    assert len(selection.decode_requests(decoded[:])) == 4
 
 
 def test_a_retry_moves_its_trace_to_the_front(store):

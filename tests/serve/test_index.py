@@ -102,6 +102,22 @@ def test_scanning_gives_what_decoding_gives(seed, monkeypatch):
         )
 
 
+@pytest.mark.kernels
+@pytest.mark.parametrize("owner", ["resource", "scope", "span", "event", "link", "value"])
+def test_an_attribute_named_error_is_noted_wherever_it_is(owner):
+    def mark(field, own):
+        return wire.attributes(field, [("error", 1) if own == owner else ("note", "error")])
+
+    def make_request(mark):
+        span = mark(9, "span") + wire.block(11, mark(3, "event")) + wire.block(13, mark(4, "link"))
+        scope = wire.block(2, span) + wire.block(1, mark(3, "scope"))
+        return wire.block(1, wire.block(1, mark(1, "resource")) + wire.block(2, scope))
+
+    plain = make_request(lambda _field, _own: b"")
+    scanned = SpanScanner().scan(plain + make_request(mark) + plain)
+    assert scanned.has_error_key.tolist() == [0, owner != "value", 0]
+
+
 def test_the_shop_has_the_labels_of_its_decoded_spans():
     data = b"".join(data for signal, data in read_shop_requests("demo") if signal == "traces")
     scanned, table = SpanScanner().scan(data), Table(**collect(wire.Wire.of([data])).batches())

@@ -10,15 +10,17 @@ from spanproof.kernels._steps import byte
 
 # A span's row of bytes: its trace id, span id, parent's id, start and end.
 AT_TRACE, AT_SPAN, AT_PARENT, AT_START, AT_END, ROW_BYTES = 0, 16, 24, 32, 40, 48
-# Its row of numbers: where it begins, where its service's name and its excerpt are, its links.
+# Its row of numbers: where it begins, where its service's name and its excerpt are, its links,
+# and whether it has an attribute `error`, or its resource, its scope, an event or a link has.
 OFFSET, SERVICE_AT, SERVICE_SIZE, EXCERPT_AT, EXCERPT_SIZE = 0, 1, 2, 3, 4
-N_LINKS, ROW_NUMBERS = 5, 6
+N_LINKS, HAS_ERROR_KEY, ROW_NUMBERS = 5, 6, 7
 LINK_BYTES = 24  # the trace id and the span id of its target
 KEY_BYTES_MAX = 62
 
 _FIRST, _SECOND = 0x0A, 0x12  # tags of the fields 1 and 2, if they have a length
 _PARENT, _NAME, _KIND, _START, _END, _ATTRIBUTE, _STATUS = 0x22, 0x2A, 0x30, 0x39, 0x41, 0x4A, 0x7A
-_LINK, _STATUS_CODE = 0x6A, 0x18
+_EVENT, _LINK, _STATUS_CODE = 0x5A, 0x6A, 0x18
+_THIRD, _FOURTH = 0x1A, 0x22  # those of the attributes of a scope or an event, and of a link
 
 
 @inline
@@ -86,17 +88,30 @@ def find_key(data, pos, end, keys, firsts):
 
 
 @inline
-def find_service(data, pos, end, keys, firsts, service_key):
-    """Where the text of the service's name begins and ends in a ResourceSpans."""
-    start, stop = 0, 0
+def has_key(data, pos, end, tag_of_attributes, keys, firsts, key):
+    """Whether a message has an attribute with the key that begins there in `keys`."""
+    is_there = False
+    while pos < end:
+        tag, pair, pos = next_field(data, pos, end)
+        if tag == tag_of_attributes and find_key(data, pair, pos, keys, firsts) == key:
+            is_there = True
+    return is_there
+
+
+@inline
+def read_resource(data, pos, end, keys, firsts, service_key, error_key):
+    """Of a ResourceSpans: (where its service's name begins, where it ends, its HAS_ERROR_KEY)."""
+    start, stop, has_error = 0, 0, False
     while pos < end:
         tag, inner, pos = next_field(data, pos, end)
         while tag == _FIRST and inner < pos:
             own, pair, inner = next_field(data, inner, pos)
-            if own == _FIRST and find_key(data, pair, inner, keys, firsts) == service_key:
+            key = find_key(data, pair, inner, keys, firsts) if own == _FIRST else -1
+            has_error = has_error or key == error_key
+            if key == service_key:
                 value, value_end = find_last(data, pair, inner, _SECOND)
                 start, stop = find_last(data, value, value_end, _FIRST)
-    return start, stop
+    return start, stop, has_error
 
 
 @inline
@@ -107,15 +122,22 @@ def copy(data, start, stop, target, at):
 
 
 @inline
-def read_span(data, pos, end, keys, firsts, rows, row, excerpts, written, links, linked):
-    """Fill in the row that begins at `row`; append the excerpt and links. Returns their ends."""
+def read_span(data, pos, end, keys, firsts, error_key, rows, row, excerpts, written, links, linked):
+    """Fill in the row that begins at `row`, and append the excerpt and the links.
+
+    Returns (where the excerpts end, where the links end, its own HAS_ERROR_KEY).
+    """
+    has_error = False
     for k in range(ROW_BYTES):
         rows[uint64(row + k)] = 0
     while pos < end:
         tag, content, after = next_field(data, pos, end)
         size = after - content
         if tag == _ATTRIBUTE:
-            if find_key(data, content, after, keys, firsts) >= 0:
+            key = find_key(data, content, after, keys, firsts)
+            if key == error_key:
+                has_error = True
+            elif key >= 0:
                 written = copy(data, pos, after, excerpts, written)
         elif tag == _NAME or tag == _KIND:
             written = copy(data, pos, after, excerpts, written)
@@ -136,18 +158,21 @@ def read_span(data, pos, end, keys, firsts, rows, row, excerpts, written, links,
                 excerpts[written], excerpts[written + 2] = _STATUS, _STATUS_CODE
                 excerpts[written + 1] = 1 + stop - start
                 written = copy(data, start, stop, excerpts, written + 3)
+        elif tag == _EVENT:
+            has_error |= has_key(data, content, after, _THIRD, keys, firsts, error_key)
         elif tag == _LINK:
+            has_error |= has_key(data, content, after, _FOURTH, keys, firsts, error_key)
             start, stop = find_last(data, content, after, _FIRST)
             span_start, span_stop = find_last(data, content, after, _SECOND)
             if stop - start == 16 and span_stop - span_start == 8:
                 linked = copy(data, start, stop, links, linked)
                 linked = copy(data, span_start, span_stop, links, linked)
         pos = after
-    return written, linked
+    return written, linked, has_error
 
 
-@kernel(i8(ro(u1), ro(u1), ro(i4), i8, out(u1), out(i4), out(u1), out(u1)))
-def scan_spans(data, keys, firsts, service_key, rows, numbers, excerpts, links):
+@kernel(i8(ro(u1), ro(u1), ro(i4), i8, i8, out(u1), out(i4), out(u1), out(u1)))
+def scan_spans(data, keys, firsts, service_key, error_key, rows, numbers, excerpts, links):
     """The ids, the times, the service and an excerpt of each span.
 
     An excerpt is a Span message with only the name, the kind, the status code and some attributes.
@@ -156,8 +181,9 @@ def scan_spans(data, keys, firsts, service_key, rows, numbers, excerpts, links):
     keys         uint8[t]      read     those of the attributes to keep, the shortest first
     firsts       int32[64]     read     where the keys of each length begin
     service_key  int64                  where the key of the service's name begins
+    error_key    int64                  where the key `error` begins
     rows         uint8[48 n]   written  see AT_TRACE
-    numbers      int32[6 n]    written  see OFFSET
+    numbers      int32[7 n]    written  see OFFSET
     excerpts     uint8[b]      written
     links        uint8[b]      written  see LINK_BYTES
     Returns the number of spans. If that is over n, call again with more room.
@@ -168,24 +194,31 @@ def scan_spans(data, keys, firsts, service_key, rows, numbers, excerpts, links):
         tag, resource, pos = next_field(data, pos, data.size)
         if tag != _FIRST:
             continue
-        service, service_end = find_service(data, resource, pos, keys, firsts, service_key)
+        service, service_end, is_marked = read_resource(
+            data, resource, pos, keys, firsts, service_key, error_key
+        )
         while resource < pos:
             tag, scope, resource = next_field(data, resource, pos)
+            first, is_scope_marked = n, False
             while tag == _SECOND and scope < resource:
                 offset = scope
                 own, span, scope = next_field(data, scope, resource)
-                if own != _SECOND:
-                    continue
-                if (n + 1) * ROW_NUMBERS <= numbers.size:
-                    at = n * ROW_NUMBERS
+                if own == _FIRST:
+                    is_scope_marked |= has_key(data, span, scope, _THIRD, keys, firsts, error_key)
+                if own == _SECOND and (n + 1) * ROW_NUMBERS <= numbers.size:
+                    at, linked_before = n * ROW_NUMBERS, linked
                     numbers[at + OFFSET], numbers[at + EXCERPT_AT] = offset, written
                     numbers[at + SERVICE_AT] = service
                     numbers[at + SERVICE_SIZE] = service_end - service
-                    row, linked_before = n * ROW_BYTES, linked
-                    written, linked = read_span(
-                        data, span, scope, keys, firsts, rows, row, excerpts, written, links, linked
-                    )
-                    numbers[at + N_LINKS] = (linked - linked_before) // LINK_BYTES
+                    written, linked, has_error = read_span(
+                        data, span, scope, keys, firsts, error_key,
+                        rows, n * ROW_BYTES, excerpts, written, links, linked,
+                    )  # fmt: skip
                     numbers[at + EXCERPT_SIZE] = written - numbers[at + EXCERPT_AT]
-                n += 1
+                    numbers[at + N_LINKS] = (linked - linked_before) // LINK_BYTES
+                    numbers[at + HAS_ERROR_KEY] = 1 if has_error or is_marked else 0
+                n += own == _SECOND
+            if is_scope_marked:  # the scope may follow its spans
+                for k in range(first, min(n, numbers.size // ROW_NUMBERS)):
+                    numbers[k * ROW_NUMBERS + HAS_ERROR_KEY] = 1
     return n

@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Integers
+from spanproof.arrays import Int32, Integers
 from spanproof.formats.store.records import Record
 from spanproof.serve.query.columns import ELSEWHERE, LINK, OPERATION, RECORD, TEXTS, encode_texts
 from spanproof.serve.query.operations import SPAN, Operation, SpanScanner
@@ -16,8 +16,6 @@ from spanproof.table.grouping import number_keys
 from spanproof.table.hashes import hash_columns, hash_texts
 
 _BATCH_BYTES: Final = 4 << 20
-_ERROR_KEY: Final = b"\x0a\x05error"
-_VALUE: Final = b"\x12\x07"  # after this, the same bytes are an attribute's value
 
 
 class ColumnsBuilder:
@@ -78,8 +76,7 @@ class ColumnsBuilder:
         }
 
     def _add_batch(self, batch: list[Record]) -> None:
-        data = b"".join(record.data for record in batch)
-        scanned = self._scanner.scan(data)
+        scanned = self._scanner.scan(b"".join(record.data for record in batch))
         pair = number_keys(scanned.service, scanned.operation)
         example = np.zeros(pair.max(initial=-1) + 1, np.int64)
         example[pair] = np.arange(pair.size)
@@ -90,9 +87,10 @@ class ColumnsBuilder:
         )
         numbers = [self._numbers.setdefault(key, len(self._numbers)) for key in pairs]
         records = np.array([(one.position, one.arrival, len(one.data)) for one in batch], RECORD)
-        byte_ends = records["end"].cumsum()
-        records["end"] = self._n_rows + np.searchsorted(scanned.offset, byte_ends)
-        self._error_keys.append(self._n_rows + _find_error_keys(data, scanned.offset, byte_ends))
+        records["end"] = self._n_rows + np.searchsorted(scanned.offset, records["end"].cumsum())
+        self._error_keys.append(
+            (self._n_rows + np.flatnonzero(scanned.has_error_key)).astype(np.int32)
+        )
         self._spans.append(scanned.spans)
         self._operation.append(np.array(numbers, np.int32)[pair])
         self._records.append(records)
@@ -116,27 +114,6 @@ class ColumnsBuilder:
                 hashed.append(operations[field])
         operations["hash"] = hash_columns(*hashed)
         return members | {"operations": operations}
-
-
-def _find_error_keys(data: bytes, offsets: Int32, record_ends: Int64) -> Int32:
-    """The spans that contain the key `error`; all of a record if a resource or scope has it."""
-    places, at = [], 0
-    while (at := data.find(_ERROR_KEY, at + 1)) >= 0:
-        if data[at - len(_VALUE) : at] != _VALUE:
-            places.append(at)
-    if not places or not offsets.size:
-        return np.zeros(0, np.int32)
-    keys = np.array(places)
-    span = (np.searchsorted(offsets, keys) - 1).clip(0)
-    starts, raw = offsets[span], np.frombuffer(data, np.uint8)
-    low, middle, high = (raw[starts + k].astype(np.int64) for k in (1, 2, 3))  # of its length
-    size = low % 128 + (low > 127) * 128 * (middle % 128 + (middle > 127) * 128 * (high % 128))
-    is_within = (starts < keys) & (keys < starts + size)
-    is_shared = np.zeros(record_ends.size, np.bool_)
-    is_shared[np.searchsorted(record_ends, keys[~is_within], "right")] = True
-    has_key = is_shared[np.searchsorted(record_ends, offsets, "right")]
-    has_key[span[is_within]] = True
-    return np.flatnonzero(has_key).astype(np.int32)
 
 
 def _join(parts: list[np.ndarray]) -> np.ndarray:

@@ -127,7 +127,7 @@ class SpanColumns:
         return self._read("sent_ends")
 
     def read_error_keys(self) -> Integers:
-        """Among the spans as they were sent: those that may have an attribute named `error`."""
+        """Among the spans as they were sent: those with an attribute `error` in or around them."""
         return self._read("error_keys")
 
     def read_links(self) -> np.ndarray:

@@ -7,6 +7,7 @@ and the code that labels any other span labels them.
 from __future__ import annotations
 
 from functools import cache
+from itertools import chain
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -45,8 +46,9 @@ SPAN: Final = np.dtype(
         ("end", "<u8"),
     ]
 )
+_ERROR: Final = "error"  # Jaeger's searches for errors also match an attribute of this name
 _SPAN_BYTES_MIN: Final = 128  # a guess: requests of smaller spans are scanned twice
-_REMEMBERED_BYTES_MAX: Final = 4 << 20
+_REMEMBERED_BYTES_MAX: Final = 8 << 20
 _OPERATION_BYTES: Final = 200  # of memory, beside its texts
 
 
@@ -79,7 +81,7 @@ class Operation(NamedTuple):
 class ScannedSpans(NamedTuple):
     """By span: a SPAN, its offset in the data, and its places in `services` and `operations`.
 
-    `links` has a LINK for each link.
+    `links` has a LINK for each link. `has_error_key` is the kernel's HAS_ERROR_KEY.
     """
 
     spans: np.ndarray
@@ -89,6 +91,7 @@ class ScannedSpans(NamedTuple):
     operation: Int32
     operations: list[Operation]
     links: np.ndarray
+    has_error_key: Int32
 
 
 class SpanScanner:
@@ -110,9 +113,9 @@ class SpanScanner:
             excerpt = self._excerpts.codes(excerpts, at, size)
             new = np.flatnonzero(excerpt >= self._operation_of_excerpt.size)
             new = new[np.unique(excerpt[new], return_index=True)[1]]
-            self._learn(
-                [excerpts[a : a + n].tobytes() for a, n in zip(at[new], size[new], strict=True)]
-            )
+            ends = at[new] + size[new]
+            slices = map(slice, at[new].tolist(), ends.tolist())
+            self._learn([*map(excerpts.data.__getitem__, slices)])
         except BaseException:
             self._forget()
             raise
@@ -124,6 +127,7 @@ class SpanScanner:
             self._operation_of_excerpt[excerpt],
             list(self._numbers),
             links,
+            numbers[k.HAS_ERROR_KEY],
         )
 
     def _forget(self) -> None:
@@ -131,7 +135,7 @@ class SpanScanner:
         self._operation_of_excerpt = np.zeros(0, np.int32)
         self._numbers: dict[Operation, int] = {}
 
-    def _learn(self, excerpts: list[bytes]) -> None:
+    def _learn(self, excerpts: list[memoryview]) -> None:
         if excerpts:
             n_known = len(self._numbers)
             numbers = [
@@ -168,22 +172,17 @@ def _cut_spans(data: Bytes) -> tuple[np.ndarray, Int32, Bytes, np.ndarray]:
 
 
 @cache
-def _list_keys() -> tuple[Bytes, Int32, int]:
-    """The kernel's `keys`, `firsts` and `service_key`."""
-    keys = sorted({key.encode() for key in KEYS}, key=lambda key: (len(key), key))
+def _list_keys() -> tuple[Bytes, Int32, int, int]:
+    """The kernel's `keys`, `firsts`, `service_key` and `error_key`."""
+    keys = sorted({*KEYS, _ERROR}, key=lambda key: (len(key), key))
     firsts = [sum(len(key) for key in keys if len(key) < n) for n in range(k.KEY_BYTES_MAX + 2)]
-    service_key = sum(map(len, keys[: keys.index(SERVICE_NAME.encode())]))
-    return np.frombuffer(b"".join(keys), np.uint8), np.array(firsts, np.int32), service_key
+    service, error = (sum(map(len, keys[: keys.index(key)])) for key in (SERVICE_NAME, _ERROR))
+    joined = np.frombuffer("".join(keys).encode(), np.uint8)
+    return joined, np.array(firsts, np.int32), service, error
 
 
-def _read_operations(excerpts: list[bytes]) -> list[Operation]:
-    """Each excerpt becomes a trace of its own, so that none changes the label of another."""
-    rest = wire.block(2, b"\1" * 8) + wire.fixed64(7, 10**18) + wire.fixed64(8, 10**18 + 1)
-    spans = b"".join(
-        wire.block(2, b"\x0a\x10" + number.to_bytes(16) + rest + excerpt)
-        for number, excerpt in enumerate(excerpts, 1)
-    )
-    request = wire.Wire.of([wire.block(1, wire.block(2, spans))])
+def _read_operations(excerpts: list[memoryview]) -> list[Operation]:
+    request = wire.Wire.of([wire.block(1, wire.block(2, _complete_spans(excerpts)))])
     table = Table(**collect(request, bounded=False).batches())
     calls, kind = CallAttributes(table), table.numbers("spans", "kind")
     status = table.numbers("spans", "status_code")
@@ -202,3 +201,16 @@ def _read_operations(excerpts: list[bytes]) -> list[Operation]:
         (gen_ai.model.present | gen_ai.tool.present).tolist(),
     )
     return [*map(Operation._make, zip(*columns, strict=True))]
+
+
+def _complete_spans(excerpts: list[memoryview]) -> bytes:
+    """Each excerpt becomes a trace of its own, so that none changes the label of another."""
+    fields = wire.block(1, bytes(16)) + wire.block(2, b"\1" * 8)
+    fields += wire.fixed64(7, 10**18) + wire.fixed64(8, 10**18 + 1)
+    heads = np.tile(np.frombuffer(b"\x12" + bytes(5) + fields, np.uint8), (len(excerpts), 1))
+    sizes = np.array([*map(len, excerpts)])[:, None] + len(fields)
+    heads[:, 1:6] = sizes >> np.arange(0, 35, 7) & 0x7F  # as a varint of five bytes
+    heads[:, 1:5] |= 0x80
+    heads[:, 8:16] = np.arange(1, len(excerpts) + 1).view(np.uint8).reshape(-1, 8)  # the trace id
+    pairs = zip(heads.view(f"V{heads.shape[1]}").reshape(-1).tolist(), excerpts, strict=True)
+    return b"".join(chain.from_iterable(pairs))

@@ -146,16 +146,17 @@ function drawCard(card, isLive) {
   );
   const [word, harmTone] = HARMS[card.harm];
   const tone = harmTone ?? card.severity;
+  const state = card.state !== "open" && drawChip("plain", card.state.replace("_", " "));
   const text = h(
     "div",
     "",
-    h("div", "", drawChip(tone, word), " ", h("code", "soft", card.code)),
+    h("div", "", drawChip(tone, word), " ", state, " ", h("code", "soft", card.code)),
     h("h2", "", roundDurations(card.message)),
     card.location && h("p", "location", "at ", h("code", "", card.location)),
     card.details.map((detail) => h("p", "", roundDurations(detail))),
     card.advice && h("p", "", h("b", "", "help: "), card.advice),
     h("div", "cases", timeline && drawTimeline(timeline), count),
-    drawNotes([timeline?.note ?? ""]),
+    drawNotes([timeline?.note ?? "", card.state_reason]),
   );
   const pictures = card.diagram ? [drawDiagram(card.diagram)] : card.sketches.map(drawSketch);
   const then = isLive ? "restart the server" : "check again";
