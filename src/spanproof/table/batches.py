@@ -107,10 +107,13 @@ class Batches:
         code = views.code_of(texts, key)
         if code < 0:
             return values
-        attributes = views.taken(getattr(self, name), np.flatnonzero(codes == code))
-        owners = views.values(attributes.column("parent_id")).tolist()
-        columns = [attributes.column(c) for c in _VALUES]
-        told = [views.listed(column) for column in columns if column.null_count < len(column)]
+        rows = np.flatnonzero(codes == code)
+        owners = self.numbers(name, "parent_id")[rows].tolist()
+        told = [
+            views.listed(views.taken(column, rows))
+            for column in map(getattr(self, name).column, _VALUES)
+            if column.null_count < len(column) and views.valid(column)[rows].any()
+        ]
         if len(told) == 1:  # all of one type, as most attributes are
             for owner, value in zip(owners, told[0], strict=True):
                 values[owner] = value

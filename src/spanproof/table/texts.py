@@ -34,7 +34,12 @@ class Style(IntEnum):
 
 def no_codes(n: int) -> Int32:
     """The codes of n rows without a text, in no memory."""
-    return np.broadcast_to(np.int32(-1), n)
+    return _repeat(-1, n)
+
+
+def _repeat(code: int, n: int) -> Int32:
+    """`np.broadcast_to`, which takes several times as long."""
+    return np.ndarray(n, np.int32, np.int32(code).tobytes(), strides=(0,))
 
 
 class Texts(NamedTuple):
@@ -119,6 +124,8 @@ class Texts(NamedTuple):
 
     def to_list(self) -> list[str]:
         """A string for each row, "" for none; equal ones are one object."""
+        if self.is_absent:
+            return [""] * self.codes.size
         used, number = self._number_used()
         strings = [*self._decode(used), ""]
         return [strings[nth] for nth in number.tolist()]
@@ -133,7 +140,7 @@ class Texts(NamedTuple):
         """(the codes that occur; by row, the place of its code among them, or −1)."""
         if self.is_absent or self.codes.size <= 1:
             used = self.codes[:1][self.codes[:1] >= 0]
-            return used, np.broadcast_to(np.int32(used.size - 1), self.codes.size)
+            return used, _repeat(used.size - 1, self.codes.size)
         used, number = self.used(), np.full(len(self.dictionary) + 1, -1, np.int32)
         number[used] = np.arange(used.size)
         return used, number[self.codes]

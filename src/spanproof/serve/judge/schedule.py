@@ -17,10 +17,10 @@ _SECOND_NS: Final = 10**9
 _IDLE_NS: Final = 3 * _SECOND_NS
 # For each pause: the step that begins it, its length as a multiple of that step's, and its most.
 _PAUSES: Final = {
-    "new": ("new", 50, 5),
+    "new": ("new", 80, 5),
     "histories": ("histories", 8, 60),
     "due": ("whole", 4, 60),
-    "out of date": ("whole", 50, 30),
+    "out of date": ("whole", 80, 45),
     "now and then": ("whole", 150, 60),
 }
 
