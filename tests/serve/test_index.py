@@ -103,6 +103,21 @@ def test_scanning_gives_what_decoding_gives(seed, monkeypatch):
 
 
 @pytest.mark.kernels
+@pytest.mark.parametrize("kind", [0, 2, 3])
+@pytest.mark.parametrize("routes", [[], ["/a/<b>"], [""], [5], ["/a/<b>", ""], ["", "/a/<b>"]])
+def test_a_path_names_a_span_unless_it_is_a_servers_with_a_route(kind, routes):
+    pairs = [("url.path", "/a/ben"), ("http.method", "GET"), ("http.url", "http://web/a/ben")]
+    pairs += [("http.route", route) for route in routes]
+    span = wire.text(5, "GET") + wire.attributes(9, pairs) + wire.number(6, kind)
+    data = wire.block(1, wire.block(2, wire.block(2, span)))
+    table = Table(**collect(wire.Wire.of([data])).batches())
+    requests = Requests(identify(table), CallAttributes(table))
+    (operation,) = SpanScanner().scan(data).operations
+    assert [operation.label] == label_alone(requests, np.arange(1), keep_names=True)
+    assert operation.peer == "web" * (kind == 3)
+
+
+@pytest.mark.kernels
 @pytest.mark.parametrize("owner", ["resource", "scope", "span", "event", "link", "value"])
 def test_an_attribute_named_error_is_noted_wherever_it_is(owner):
     def mark(field, own):

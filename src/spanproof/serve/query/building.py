@@ -15,7 +15,7 @@ from spanproof.serve.query.relations import find_copies, find_parents, number_ro
 from spanproof.table.grouping import number_keys
 from spanproof.table.hashes import hash_columns, hash_texts
 
-_BATCH_BYTES: Final = 4 << 20
+_BATCH_BYTES: Final = 8 << 20
 
 
 class ColumnsBuilder:

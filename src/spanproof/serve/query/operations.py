@@ -24,8 +24,10 @@ from spanproof.formats.otlp.protobuf_reader import collect
 from spanproof.kernels import span_index as k
 from spanproof.serve.query.columns import LINK
 from spanproof.table import Table
+from spanproof.table.grouping import number_keys
 from spanproof.table.identity import identify
 from spanproof.table.interning import Interner
+from spanproof.table.texts import encode_texts
 from spanproof.vocabulary import calls as names
 from spanproof.vocabulary.attributes import LOGFIRE_PENDING, LOGFIRE_SPAN_TYPE, SERVICE_NAME
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
@@ -137,12 +139,9 @@ class SpanScanner:
 
     def _learn(self, excerpts: list[memoryview]) -> None:
         if excerpts:
-            n_known = len(self._numbers)
-            numbers = [
-                self._numbers.setdefault(operation, len(self._numbers))
-                for operation in _read_operations(excerpts)
-            ]
-            new = np.array(numbers, np.int32)
+            n_known, (place, operations) = len(self._numbers), _read_operations(excerpts)
+            numbers = [self._numbers.setdefault(one, len(self._numbers)) for one in operations]
+            new = np.array(numbers, np.int32)[place]
             self._operation_of_excerpt = np.append(self._operation_of_excerpt, new)
             n_new = len(self._numbers) - n_known
             self._n_bytes += sum(map(len, excerpts)) + _OPERATION_BYTES * n_new
@@ -172,35 +171,43 @@ def _cut_spans(data: Bytes) -> tuple[np.ndarray, Int32, Bytes, np.ndarray]:
 
 
 @cache
-def _list_keys() -> tuple[Bytes, Int32, int, int]:
-    """The kernel's `keys`, `firsts`, `service_key` and `error_key`."""
-    keys = sorted({*KEYS, _ERROR}, key=lambda key: (len(key), key))
-    firsts = [sum(len(key) for key in keys if len(key) < n) for n in range(k.KEY_BYTES_MAX + 2)]
-    service, error = (sum(map(len, keys[: keys.index(key)])) for key in (SERVICE_NAME, _ERROR))
-    joined = np.frombuffer("".join(keys).encode(), np.uint8)
-    return joined, np.array(firsts, np.int32), service, error
+def _list_keys() -> tuple[Bytes, Int32]:
+    """The kernel's `keys` and `firsts`."""
+    roles = dict.fromkeys(KEYS, k.KEPT) | {SERVICE_NAME: k.SERVICE, _ERROR: k.ERROR}
+    roles |= dict.fromkeys(names.ROUTE, k.ROUTE) | dict.fromkeys(names.URL + names.PATH, k.ADDRESS)
+    keys = sorted((key.encode() + bytes([role]) for key, role in roles.items()), key=len)
+    firsts = [sum(len(key) for key in keys if len(key) <= n) for n in range(k.KEY_BYTES_MAX + 2)]
+    return np.frombuffer(b"".join(keys), np.uint8), np.array(firsts, np.int32)
 
 
-def _read_operations(excerpts: list[memoryview]) -> list[Operation]:
+def _read_operations(excerpts: list[memoryview]) -> tuple[Int32, list[Operation]]:
+    """(by excerpt, a place in the list; the distinct operations)."""
     request = wire.Wire.of([wire.block(1, wire.block(2, _complete_spans(excerpts)))])
     table = Table(**collect(request, bounded=False).batches())
     calls, kind = CallAttributes(table), table.numbers("spans", "kind")
     status = table.numbers("spans", "status_code")
-    gen_ai = GenAi(calls)
-    is_known_kind = (kind > 0) & (kind <= max(SpanKind))
-    columns = (
-        calls.name.to_list(),
-        label_alone(Requests(identify(table), calls), np.arange(len(table)), keep_names=True),
-        name_callees(calls, np.arange(len(table))).only(kind == SpanKind.CLIENT).to_list(),
-        drop_users(calls.peer.only(kind == SpanKind.CLIENT)).to_list(),
-        np.where(is_known_kind, kind, SpanKind.INTERNAL).tolist(),
-        np.where(np.isin(status, list(StatusCode)), status, len(StatusCode)).tolist(),
-        calls.failed.tolist(),
-        calls.texts((LOGFIRE_SPAN_TYPE,)).matches(LOGFIRE_PENDING.__eq__).tolist(),
-        find_incomplete(calls).tolist(),
-        (gen_ai.model.present | gen_ai.tool.present).tolist(),
+    gen_ai, rows, is_client = GenAi(calls), np.arange(len(table)), kind == SpanKind.CLIENT
+    texts = (
+        calls.name,
+        encode_texts(label_alone(Requests(identify(table), calls), rows, keep_names=True)),
+        name_callees(calls, rows).only(is_client),
+        drop_users(calls.peer.only(is_client)),
     )
-    return [*map(Operation._make, zip(*columns, strict=True))]
+    numbers = (
+        np.where((kind > 0) & (kind <= max(SpanKind)), kind, SpanKind.INTERNAL),
+        np.where(np.isin(status, list(StatusCode)), status, len(StatusCode)),
+        calls.failed,
+        calls.texts((LOGFIRE_SPAN_TYPE,)).matches(LOGFIRE_PENDING.__eq__),
+        find_incomplete(calls),
+        gen_ai.model.present | gen_ai.tool.present,
+    )
+    place = number_keys(*(one.codes for one in texts), *(one.astype(np.int32) for one in numbers))
+    example = np.unique(place, return_index=True)[1]
+    columns = (
+        *(one.take(example).to_list() for one in texts),
+        *(one[example].tolist() for one in numbers),
+    )
+    return place, [*map(Operation._make, zip(*columns, strict=True))]
 
 
 def _complete_spans(excerpts: list[memoryview]) -> bytes:
