@@ -14,8 +14,10 @@ from spanproof.calls.requests import Requests
 from spanproof.formats.otlp import wire
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.otlp.protobuf_reader import collect
+from spanproof.formats.store.directory import SEGMENT
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
+from spanproof.formats.store.segments import HEADER_BYTES
 from spanproof.formats.store.writer import StoreWriter
 from spanproof.serve.query import columns, operations
 from spanproof.serve.query.index import SpanIndex
@@ -202,6 +204,20 @@ def test_a_harmed_file_is_built_again(tmp_path, monkeypatch, harm):
         assert services == [list("cde"), list("ab")]
     assert path.read_bytes() == intact
     assert len(lines) == (harm in ("cut", "flipped", "newer"))
+
+
+def test_a_segment_that_was_restored_is_indexed_again(tmp_path):
+    def count_unread():
+        with (index := open_index(tmp_path)).kept_current(print):
+            return [file.n_unread for file in index.read_newest_first()]
+
+    write(tmp_path, make_chain(1, "ab"), make_chain(2, "c"))
+    path = min(tmp_path.glob(f"*{SEGMENT}"))
+    intact = path.read_bytes()
+    path.write_bytes(intact[:HEADER_BYTES] + bytes(10) + intact[HEADER_BYTES + 10 :])
+    assert count_unread() == [0, 1]
+    path.write_bytes(intact)
+    assert count_unread() == [0, 0]
 
 
 def test_a_thread_indexes_closed_files_and_queries_work_if_it_cannot(tmp_path):

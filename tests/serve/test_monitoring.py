@@ -109,6 +109,16 @@ def test_a_store_that_was_emptied_by_hand_takes_nothing_more(tmp_path):
     assert list((tmp_path / "store").iterdir()) == []
 
 
+def test_findings_that_were_set_aside_are_a_failure_of_that_part(tmp_path):
+    with open_writer(tmp_path) as writer:
+        writer.store(*REQUESTS)
+    site = make_site(Monitor(tmp_path, print), replace(JUDGE, findings_problem="set aside"), list)
+    assert json.loads(site.answer(Request("GET", "/api/status")).body)["failures"] == {
+        "findings": "set aside"
+    }
+    assert b'spanproof_faults{state="open"} 0' in site.answer(Request("GET", "/metrics")).body
+
+
 @pytest.mark.parametrize("broken", ["", "store", "disk", "findings", "checks"])
 def test_each_part_fails_alone(tmp_path, monkeypatch, broken):
     def measure_space(_directory):

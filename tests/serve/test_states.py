@@ -3,11 +3,19 @@
 import json
 
 import pytest
-from tests.support.judged_store import STATUS, judged_store, make_chain, make_options
+from tests.support.judged_store import (
+    STATUS,
+    judged_store,
+    make_chain,
+    make_options,
+    read_shop_requests,
+)
+from tests.support.signal_views import make_logs
 from tests.support.web_requests import make_requests, visit
 
 import spanproof
 from spanproof.errors import UsageError
+from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.faults.decisions import Decisions
 from spanproof.serve.faults.reading import StoredFaults
@@ -144,6 +152,53 @@ def test_a_mute_covers_one_fault_and_is_a_baseline(store, tmp_path):
     assert (list_states(store), store.changes) == (["open"] * 2, ["open"])
 
 
+def test_a_mute_outlives_a_deletion_whichever_route_comes_first(store):
+    visit(store, "/books", BUG)
+    visit(store, "/films", BUG)
+    (before,) = store.findings
+    decide(store, before, "muted")
+    store.writer.clear("delete")
+    visit(store, "/films", BUG)
+    (after,) = store.findings
+    assert (after.state, after.fingerprint != before.fingerprint) == ("muted", True)
+    assert decide(store, after, "open")[2] == ["open"]
+    assert Decisions(store.directory).read().faults == {}
+
+
+def test_the_judge_does_not_repeat_what_an_undo_has_announced(store):
+    visit(store, "/books", BUG, *[FIXED] * 10)
+    visit(store, "/books", FIXED)
+    decide(store, store.findings[0], "muted")
+    visit(store, "/books", FIXED)
+    assert decide(store, store.findings[0], "open")[2] == ["not_seen"]
+    n_changes = len(store.changes)
+    visit(store, "/books", FIXED)
+    visit(store, "/books", BUG)
+    assert store.changes[n_changes:] == ["regressed"]
+
+
+@pytest.mark.parametrize("pause", [8, NEW_WINDOW], ids=["one window", "a window each"])
+def test_a_late_log_record_is_no_relapse(store, pause):
+    store.send(data := make_requests(store.now, "/books", BUG))
+    store.settle(pause)
+    decide(store, store.findings[0], "resolved")
+    trace_id = read_outline("traces", data).trace_ids[:1].tobytes()
+    logs = make_logs("web", (0, "done", {"trace_id": trace_id})).SerializeToString()
+    store.send(logs, signal="logs")
+    store.settle(8)
+    assert [(one.state, one.cases) for one in store.findings] == [("resolved", 1)]
+
+
+@pytest.mark.parametrize("fault", ["stale", "lost", "doubled"])
+def test_requests_after_the_witness_of_a_history_are_not_clean(tmp_path, fault):
+    with judged_store(tmp_path, make_options()) as store:
+        for signal, data in read_shop_requests(fault):
+            store.send(data, signal=signal)
+        store.settle(70)
+        errors = [one for one in store.findings if one.severity == "error"]
+        assert {(one.state, one.clean_requests) for one in errors} == {("open", 0)}
+
+
 def test_unreadable_decisions_are_set_aside_and_newer_ones_refused(tmp_path):
     decisions, lines = Decisions(tmp_path), []
     (tmp_path / "decisions.json").write_text('{"version": 2}')
@@ -151,5 +206,5 @@ def test_unreadable_decisions_are_set_aside_and_newer_ones_refused(tmp_path):
         decisions.set_aside_unreadable(lines.append)
     (tmp_path / "decisions.json").write_text("{")
     decisions.set_aside_unreadable(lines.append)
-    assert (decisions.read(), len(lines)) == ({}, 1)
+    assert (decisions.read().faults, len(lines)) == ({}, 1)
     assert (tmp_path / "decisions.unreadable").read_text() == "{"

@@ -87,7 +87,11 @@ def test_deleting_leaves_nothing_of_the_findings(store):
     assert not any(b"secret" in file.read_bytes() for file in files)
 
 
-def test_unreadable_findings_are_set_aside_and_found_again(store):
+@pytest.mark.parametrize("has_deleted", [False, True])
+def test_unreadable_findings_are_set_aside_and_found_again(store, has_deleted):
+    if has_deleted:
+        visit(store, "/films", BUG)
+        store.writer.clear("delete")
     visit(store, "/books", BUG)
     before, path, damage = store.findings, locate_database(store.directory), []
     path.rename(store.directory / "moved")

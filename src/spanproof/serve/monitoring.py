@@ -72,8 +72,10 @@ class Monitor:
         except OSError as error:
             free_bytes = 0
             failures["disk"] = f"its free space is unknown: {disk.describe_error(error)}"
-        if judge and (judge.problem or not judge.running):
-            failures["checks"] = judge.problem or "the checking process is not running"
+        if judge and not judge.running:
+            failures["checks"] = "the checking process is not running"
+        if judge and judge.findings_problem:
+            failures["findings"] = judge.findings_problem
         stored = replace(stored, free_bytes=free_bytes, problem=problem)
         checking = self._describe_checking(judge) if judge else None
         return Status(received, stored, checking, failures)

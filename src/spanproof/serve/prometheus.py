@@ -19,11 +19,12 @@ CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
 _ESCAPES: Final = str.maketrans({"\\": r"\\", '"': r"\"", "\n": r"\n"})
 
 
-def render_metrics(status: Status, findings: Iterable[StoredFinding]) -> str:
+def render_metrics(status: Status, findings: Iterable[StoredFinding] | None) -> str:
+    """`findings` is None if they cannot be read."""
     return "".join(f"{line}\n" for line in _list_lines(status, findings))
 
 
-def _list_lines(status: Status, findings: Iterable[StoredFinding]) -> Iterator[str]:
+def _list_lines(status: Status, findings: Iterable[StoredFinding] | None) -> Iterator[str]:
     received, stored, checking = status.received, status.stored, status.checking
     for signal, item in ITEM_NOUNS.items():
         items, noun = f"{item}s".replace(" ", "_"), f"{item}s".capitalize()
@@ -55,7 +56,7 @@ def _list_lines(status: Status, findings: Iterable[StoredFinding]) -> Iterator[s
     for gap in checking.unchecked:
         unchecked[gap.check,] += gap.spans
     yield from _format("spans_unchecked", "Spans on which a check gave up.", unchecked, "check")
-    if "findings" not in status.failures:
+    if findings is not None:
         yield from _list_findings(findings)
 
 

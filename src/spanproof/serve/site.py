@@ -114,9 +114,9 @@ class StateRoutes:
         findings = [to_json(finding) for finding in self._read_findings()]
         return json_response({"findings": findings, "status": status})
 
-    def _try_findings(self) -> list[StoredFinding]:
-        """The findings. If they cannot be read, there are none, and the cause is kept."""
-        started, findings, failure = time.monotonic(), [], {}
+    def _try_findings(self) -> list[StoredFinding] | None:
+        """None if they cannot be read; the cause is kept."""
+        started, findings, failure = time.monotonic(), None, {}
         try:
             findings = self._read_findings()
         except (UsageError, OSError) as error:

@@ -6,7 +6,7 @@ One transaction changes them all, so after a kill the judge goes on from a state
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -18,7 +18,7 @@ from spanproof.findings import Harm
 from spanproof.report.known import Known
 from spanproof.serve.faults import tables
 from spanproof.serve.faults.collecting import Collected
-from spanproof.serve.faults.decisions import Decisions
+from spanproof.serve.faults.decisions import Decided, Decisions
 from spanproof.serve.faults.exposure import Affected, WindowRequests
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.identities import Identities
@@ -32,6 +32,7 @@ _SUFFIXES: Final = ("", "-wal", "-shm")
 _PAGE_BYTES: Final = 4096
 _LOG_BYTES_MAX: Final = 4 << 20
 _NEW, _MINOR = "", "minor"  # of what was announced of a fault; otherwise its state
+_UNDONE: Final = ", or else "  # after a decision's state, before that which undoing it announces
 
 
 class News(NamedTuple):
@@ -69,6 +70,7 @@ class Database:
             raise
         self._inode = self._path.stat().st_ino
         self._decisions, self._known = Decisions(directory), Known(frozenset(), {}, {})
+        self._decided = Decided({})  # the last that could be read
         self._unwritten: set[str] = set()
         self.identities = Identities(self._connection)
         self.occurrences = OccurrenceTable(self._connection)
@@ -158,13 +160,12 @@ class Database:
     def commit(self, state: bytes, window: int) -> News:
         """Commit the changes with this state. `window` is the open one."""
         self._add_up(window)
-        decisions: Mapping[str, Decision] = {}
         with suppress(UsageError, OSError):  # the server reports that
-            decisions = self._decisions.read()
+            self._decided = self._decisions.read()
         news = News([], [])
         changed = (self._rows[name].fault for name in self._unwritten if name in self._rows)
         for fault in sorted(changed, key=lambda fault: fault.rank(self.overview)):
-            self._announce(fault, decisions.get(fault.id), news)
+            self._announce(fault, self._decided.find(fault), news)
         self._write_rows()
         self._unwritten.clear()
         self._execute("UPDATE progress SET overview = ?, state = ?", (encode(self.overview), state))
@@ -253,14 +254,17 @@ class Database:
         if finding.explained or fault.is_ignored or is_hidden:
             return
         state = announced = str(finding.state)
-        if state == "regressed" and decision:
-            announced += f" after {decision.position}"
+        before = row.announced if decision else row.announced.rpartition(_UNDONE)[2]
+        if decision and state in ("muted", "resolved", "regressed"):
+            since = f" after {decision.position}" * (state == "regressed")
+            announced += f"{since}{_UNDONE}{fault.describe(self.overview, None).state}"
         if finding.harm == Harm.MINOR.label and row.announced in (_NEW, _MINOR):
             announced = _MINOR
-        if announced != row.announced and state not in ("muted", "resolved"):
+        was = before.partition(_UNDONE)[0]
+        if announced.partition(_UNDONE)[0] != was and state not in ("muted", "resolved"):
             if row.announced in (_NEW, _MINOR):
                 news.new.append(finding)
-            elif state != "open" or (decision and row.announced == "muted"):
+            elif state != "open" or was == "muted":
                 news.changed.append(finding)
         self._rows[fault.id] = row._replace(announced=announced)
 

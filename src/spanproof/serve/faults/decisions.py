@@ -17,6 +17,7 @@ import msgspec
 from spanproof.errors import UsageError
 from spanproof.formats.store import disk
 from spanproof.serve.faults.states import Decision
+from spanproof.serve.faults.tables import StoredFault
 
 NAME: Final = "decisions.json"
 VERSION: Final = 1
@@ -31,23 +32,44 @@ class _File(_Versioned):
     faults: dict[str, Decision]
 
 
+class Decided:
+    """`faults` has the decisions by the id that each fault had then, the oldest first."""
+
+    def __init__(self, faults: dict[str, Decision]) -> None:
+        self.faults = faults
+        self._names = {
+            entry.identity: name
+            for name, decision in faults.items()
+            for entry in decision.entries
+            if entry.identity and entry.code == decision.entries[0].code
+        }
+
+    def find_name(self, fault: StoredFault) -> str:
+        """A fault that is found anew may get its id from another of its routes."""
+        own = (one for one in fault.summary.entries if one.code == fault.summary.description.code)
+        earlier = (self._names[one.identity] for one in own if one.identity in self._names)
+        return fault.id if fault.id in self.faults else next(earlier, fault.id)
+
+    def find(self, fault: StoredFault) -> Decision | None:
+        return self.faults.get(self.find_name(fault))
+
+
 class Decisions:
     """Thread-safe. Raises OSError, and UsageError for a file that is newer or unreadable."""
 
     def __init__(self, directory: Path) -> None:
         self._path, self._lock = directory.absolute() / NAME, threading.Lock()
-        self._cached: tuple[bytes, dict[str, Decision]] = b"", {}
+        self._cached = b"", Decided({})
 
-    def read(self) -> dict[str, Decision]:
-        """By fault, the oldest first."""
+    def read(self) -> Decided:
         try:
             data = self._path.read_bytes()
         except FileNotFoundError:
-            return {}
+            return Decided({})
         if (cached := self._cached)[0] != data or not data:
             try:
                 self._require_readable(data)
-                cached = self._cached = data, msgspec.json.decode(data, type=_File).faults
+                cached = self._cached = data, Decided(msgspec.json.decode(data, type=_File).faults)
             except msgspec.DecodeError as error:
                 hint = "mend or delete it; the next start sets it aside"
                 raise UsageError(f"cannot read {self._path}: {error}", hint) from None
@@ -56,7 +78,7 @@ class Decisions:
     def record(self, fault: str, decision: Decision | None) -> None:
         """None undoes it. The file is durable when this returns."""
         with self._lock:
-            faults = {name: one for name, one in self.read().items() if name != fault}
+            faults = {name: one for name, one in self.read().faults.items() if name != fault}
             if decision:
                 faults[fault] = decision
             if len(faults) > DECISIONS_MAX:  # a mute is kept longer, since it may go on

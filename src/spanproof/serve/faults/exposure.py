@@ -30,6 +30,7 @@ class Affected(NamedTuple):
 
     is_by_route  its identity has the route
     is_complete  these are all of its cases; if not, no request of the window counts as clean
+    is_witness   these only prove it, so the clean requests of the window do not count either
     is_failure   it makes requests fail, so one that fails for another reason proves nothing
     """
 
@@ -37,6 +38,7 @@ class Affected(NamedTuple):
     other: Int64
     is_by_route: bool
     is_complete: bool
+    is_witness: bool
     is_failure: bool
 
 
@@ -86,6 +88,7 @@ class WindowRequests:
             )
             if len(one.endpoints) == _ENDPOINTS_MAX:  # it may have cases at others too
                 is_hit |= places < np.flatnonzero(is_affected).max(initial=-1)
+            is_hit[-1:] |= affected.is_witness
             extended.append(_add_cases(one, is_hit, counts))
         return extended
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 import msgspec
@@ -19,10 +19,11 @@ from spanproof.page.documents.findings import MESSAGE_MAX, Card, Location, name_
 from spanproof.page.faults.timelines import add_timeline
 from spanproof.serve.faults import tables
 from spanproof.serve.faults.cases import CASE, spell_ids
+from spanproof.serve.faults.decisions import Decided
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.occurrences import FOLDED, NO_CASES, NO_EVIDENCE
 from spanproof.serve.faults.outcome import ACTIVE, Listing
-from spanproof.serve.faults.states import Decision, find_state
+from spanproof.serve.faults.states import find_state
 from spanproof.serve.faults.tables import StoredFault
 
 CARDS_MAX: Final = 100
@@ -35,9 +36,7 @@ _Period = tuple[int, int]
 class Snapshot:
     """An open transaction. What was last seen before the position `since` is left out."""
 
-    def __init__(
-        self, database: sqlite3.Connection, since: int, decisions: Mapping[str, Decision]
-    ) -> None:
+    def __init__(self, database: sqlite3.Connection, since: int, decisions: Decided) -> None:
         self.database, self.since, self._decisions = database, since, decisions
         self.overview = tables.read_overview(database)
 
@@ -47,10 +46,10 @@ class Snapshot:
         return sorted(faults, key=lambda fault: fault.rank(self.overview))
 
     def describe(self, fault: StoredFault) -> StoredFinding:
-        return fault.describe(self.overview, self._decisions.get(fault.id))
+        return fault.describe(self.overview, self._decisions.find(fault))
 
     def find_state(self, fault: StoredFault) -> str:
-        return find_state(fault.summary, fault.watch, self._decisions.get(fault.id)).state
+        return find_state(fault.summary, fault.watch, self._decisions.find(fault)).state
 
     def is_marked(self, fault: StoredFault) -> bool:
         """Whether its cases are marked in traces and on the graph."""

@@ -66,14 +66,14 @@ class DecisionRoutes:
             raise UsageError("the parameter state must be resolved, muted or open")
         try:
             if (stored := self._faults.find_fault(name)) is None:
-                if state == "open" and name in self._faults.decisions.read():
+                if state == "open" and name in self._faults.decisions.read().faults:
                     self._faults.decisions.record(name, None)
                 return error_response(404, f'there is no finding "{printable(name, 80)}"')
             fault, before = stored
             decision = None
             if chosen := _CHOICES[state]:
                 decision = Decision(chosen, self._reader.usage().end, fault.summary.entries)
-            self._faults.decisions.record(name, decision)
+            self._faults.decisions.record(self._faults.decisions.read().find_name(fault), decision)
             _fault, after = self._faults.find_fault(name) or stored
         except UsageError as error:
             return error_response(500, str(error))
@@ -84,7 +84,8 @@ class DecisionRoutes:
         return json_response(to_json(after))
 
     def _write_baseline(self, _request: Request) -> Response:
-        mutes = (one for one in self._faults.decisions.read().values() if one.state == "muted")
+        decisions = self._faults.decisions.read().faults.values()
+        mutes = (one for one in decisions if one.state == "muted")
         text = write_baseline([entry for one in mutes for entry in one.entries])
         headers = (("content-disposition", 'attachment; filename="spanproof-baseline.json"'),)
         return Response(200, "application/json", text.encode(), headers)

@@ -94,7 +94,7 @@ class Judge:
                 f"{locate_unreadable(self._directory)}, and the stored spans are checked again"
             )
         )
-        self._open()
+        self._open(_skip_deleted(self._reader.files.refresh(), 0, 0))
 
     def _take_step(self) -> bool:
         if not self._database.is_in_place():
@@ -118,16 +118,8 @@ class Judge:
 
     def _follow_clearing(self, listing: Listing) -> None:
         """Deleted findings go with their file, so that nothing of them stays on the disk."""
-        if (deleted := listing.deletion.before).end > self._state.deleted_end:
-            state = State(
-                position=deleted.end,
-                window=Window(self._state.window.number + 1, has_past=True),
-                spans_read=deleted.spans,
-                spans_checked=self._count_checked(),
-                first_stored=deleted.end,
-                evicted_until=deleted.until,
-                deleted_end=deleted.end,
-            )
+        if listing.deletion.before.end > self._state.deleted_end:
+            state = _skip_deleted(listing, self._state.window.number + 1, self._count_checked())
             self.close()
             remove_database(self._directory, keeps_copy=False)
             self._open(state)
@@ -267,3 +259,17 @@ class Judge:
         if progress != self._progress:
             self._progress = progress
             self._send(progress)
+
+
+def _skip_deleted(listing: Listing, window: int, spans_checked: int) -> State:
+    """The state in which a judge without findings begins."""
+    deleted = listing.deletion.before
+    return State(
+        position=deleted.end,
+        window=Window(window, has_past=bool(deleted.end)),
+        spans_read=deleted.spans,
+        spans_checked=spans_checked,
+        first_stored=deleted.end,
+        evicted_until=deleted.until,
+        deleted_end=deleted.end,
+    )

@@ -8,6 +8,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.formats.store.reader import StoreReader
+from spanproof.serve.faults.summaries import Arrival
 from spanproof.serve.judge.pending import Entry
 from spanproof.serve.query.traces import decode_signals, fetch_traces
 from spanproof.table.mixed import Mixed
@@ -45,6 +46,19 @@ def find_roots(reader: StoreReader, entries: Sequence[Entry]) -> set[bytes]:
         )
         rooted |= {key for key in roots if piece.record.position < firsts[key]}
     return rooted
+
+
+def date_traces(reader: StoreReader, entries: Sequence[Entry]) -> dict[str, Arrival]:
+    """By id in hex: the arrival of its last span, so that a late log record brings no new case."""
+    traces = sorted((one for one in entries if one.is_trace), key=lambda one: bool(one.spans))
+    newest = {entry.key: entry for entry in traces}
+    arrivals = {key.hex(): Arrival(entry.last, entry.arrival) for key, entry in newest.items()}
+    if keys := [key for key, entry in newest.items() if not entry.spans]:
+        for piece in fetch_traces(reader, keys, stop=max(newest[key].last for key in keys)):
+            arrival = Arrival(piece.record.position, piece.record.arrival)
+            own = (keys[k] for k in np.unique(piece.traces[piece.is_wanted]).tolist())
+            arrivals |= {key.hex(): arrival for key in own if arrival.position < newest[key].last}
+    return arrivals
 
 
 def _select_messages(reader: StoreReader, entries: Sequence[Entry]) -> Iterator[tuple[str, bytes]]:

@@ -19,7 +19,7 @@ from spanproof.serve.faults.exposure import WindowRequests
 from spanproof.serve.faults.identities import identify_fault
 from spanproof.serve.faults.summaries import Arrival
 from spanproof.serve.judge.checking import choose_checks, is_of_histories, run_checks
-from spanproof.serve.judge.fetching import fetch_tables
+from spanproof.serve.judge.fetching import date_traces, fetch_tables
 from spanproof.serve.judge.messages import Unchecked
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.pending import Entry
@@ -143,7 +143,7 @@ class Inspection:
             if any(entry.is_trace for entry in entries[n_final:]):
                 history = self._check_history(entries, has_future=True)
                 occurrences = occurrences | history.collected.occurrences
-        own = parse_ids(self._describe_scope(HISTORIES, entries).arrivals)
+        own = parse_ids({entry.key.hex() for entry in entries if entry.is_trace})
         self._database.occurrences.replace(window.number, HISTORIES, occurrences, own)
         if history.requests:
             was_checked = self._test_checked(history.checks, {*dict(history.unknown)})
@@ -234,7 +234,7 @@ class Inspection:
         return Recording(tables, names=self._options.names, missing=missing)
 
     def _describe_scope(self, part: str, entries: Sequence[Entry]) -> Scope:
-        own = {one.key.hex(): Arrival(one.last, one.arrival) for one in entries if one.is_trace}
+        own = date_traces(self._reader, entries)
         last = max(Arrival(entry.last, entry.arrival) for entry in entries)
         return Scope(self._state.window.number, part, own, last, of_histories=part == HISTORIES)
 

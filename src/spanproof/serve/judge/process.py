@@ -56,7 +56,7 @@ class JudgeStatus:
     spans_waiting: int
     unchecked: list[Unchecked]
     position: int = 0  # the next that it reads
-    problem: str | None = None
+    findings_problem: str | None = None
 
 
 class JudgeProcess:
@@ -121,7 +121,7 @@ class JudgeProcess:
             spans_waiting=progress.spans_waiting,
             unchecked=progress.unchecked,
             position=progress.position,
-            problem=_SET_ASIDE if progress.has_set_aside else None,
+            findings_problem=_SET_ASIDE if progress.has_set_aside else None,
         )
 
     def _supervise(self) -> None:

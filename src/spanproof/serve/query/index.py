@@ -112,7 +112,7 @@ class SpanIndex:
     def _load(self, source: Source, end: int, *, is_open: bool) -> SpanColumns:
         if (columns := self._find(source)) is None:
             with self._lock:
-                columns = self._find(source) or (None if is_open else self._test(source))
+                columns = self._find(source) or (None if is_open else self._reopen(source))
                 columns = columns or self._build(source, end, is_open=is_open)
         return columns
 
@@ -124,6 +124,14 @@ class SpanIndex:
 
     def _is_open(self, source: Source) -> bool:
         return source.number == max(self._files.refresh().files, default=0)
+
+    def _reopen(self, source: Source) -> SpanColumns | None:
+        """Records that were damaged when it was built may have been restored since."""
+        columns = self._test(source)
+        if columns and columns.n_unread:
+            self._tested.pop(source.stem, None)
+            return None
+        return columns
 
     def _test(self, source: Source) -> SpanColumns | None:
         path = locate_index(self._directory, source.stem)

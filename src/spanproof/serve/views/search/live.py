@@ -88,7 +88,10 @@ class LiveRoute:
     def _list(self, search: Search, after: _Cursor | None) -> NewRequests:
         usage, notes = self._stored.reader.usage(), []
         if after and max(after) > usage.end:
-            after, notes = None, ["the cursor is not of this store, so the list begins again"]
+            after, notes = (
+                None,
+                ["the cursor is no longer valid, so the list begins again"],
+            )
         if after and usage.evicted_spans and after.roots < usage.first:
             notes.append("some requests may have been evicted before they were listed")
         waited = map(self._find_waited, (ENTRY_WAIT_SECONDS, SPAN_WAIT_SECONDS))
