@@ -91,7 +91,7 @@ def collect_occurrences(
         fault = causes[places[name]] if is_cause else Fault(own, [], listed, name)
         rows = find_cases(fault, recorded)
         cases = _identify_cases(rows, recording.spans, scope.last.time_ns)
-        affected = _describe_cases(fault, rows, is_witness=scope.of_histories)
+        affected = _describe_cases(fault, rows, of_histories=scope.of_histories)
         summary = _describe_fault(fault, own, places.get(name, len(places)))
         if is_cause:
             on_graph = locate_fault(fault, recorded, rows)
@@ -125,7 +125,7 @@ def _is_of_trace(finding: NamedFinding) -> bool:
     return not _is_group(finding) or finding.about.live == "refutable"
 
 
-def _describe_cases(fault: Fault, rows: CaseRows, *, is_witness: bool) -> Affected:
+def _describe_cases(fault: Fault, rows: CaseRows, *, of_histories: bool) -> Affected:
     example = fault.example
     is_listed = not _is_group(example) or all(map(fault.cases.find, fault.own))
     return Affected(
@@ -133,7 +133,7 @@ def _describe_cases(fault: Fault, rows: CaseRows, *, is_witness: bool) -> Affect
         rows.other,
         is_by_route=bool(example.common_identity),
         is_complete=is_listed and int(rows.is_counted.sum()) >= fault.n_cases,
-        is_witness=is_witness,
+        is_witness=of_histories or example.check == "skew",
         is_failure=example.harm is Harm.FAILURE,
     )
 

@@ -79,6 +79,7 @@ class WindowRequests:
             return [self._add_clean(one) for one in exposures]
         traces = self._trace[np.append(affected.span, affected.other)]
         is_affected = np.isin(self._ordered_trace, traces)
+        needs_load = bool((self._trace[affected.span] != self._trace[affected.other]).any())
         extended = []
         for one in self._add_endpoints(list(exposures), affected):
             places = self._select(one)
@@ -88,7 +89,7 @@ class WindowRequests:
             )
             if len(one.endpoints) == _ENDPOINTS_MAX:  # it may have cases at others too
                 is_hit |= places < np.flatnonzero(is_affected).max(initial=-1)
-            is_hit[-1:] |= affected.is_witness
+            is_hit[-1:] |= affected.is_witness or needs_load
             extended.append(_add_cases(one, is_hit, counts))
         return extended
 
