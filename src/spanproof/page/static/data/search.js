@@ -93,5 +93,6 @@ function summarise({ spans, head, data }) {
     n_errors: spans.filter((span) => span.failed).length,
     duration_ns: head.is_logical ? null : last - first,
     is_partial: head.is_cut,
+    n_logs: null,
   };
 }
