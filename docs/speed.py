@@ -103,7 +103,8 @@ SECTIONS: Final = (
         (
             Row("serve", 0, "Acknowledge spans on disk, by HTTP", _DISCARDING),
             Row("serve", 1, "The same by gRPC", _DISCARDING),
-            Row("serve", 2, "By HTTP, and also seal and index them", _DISCARDING),
+            Row("serve_indexing", 2, "By HTTP, and also seal and index them", _DISCARDING),
+            Row("serve_indexing", 0, "The same with real recordings", _DISCARDING),
             Row("serve", 3, "Also check causality, structure, skew, status and requests",
                 _DISCARDING),
             Row("serve_latency", 0, "99th percentile of acknowledgements by HTTP, at half of the "
@@ -111,11 +112,18 @@ SECTIONS: Final = (
             Row("serve_latency", 1, "The same by gRPC", "rotel: {1}", LONGER, "{0} at {2}"),
             Row("serve_large", 0, "Get a trace by its id among 10,000,000 spans",
                 _SMALL_STORE, LONGER),
-            Row("serve_large", 1, "Memory after 10,000,000 spans", "after a tenth: {1}",
-                "as large"),
+            Row("serve_queries", 0, "Search 10,000,000 real spans for one service's errors", "–",
+                "", _WITH_FIRST),
+            Row("serve_queries", 2, "Count the services and endpoints of 10,000,000 real spans",
+                "–", "", _WITH_FIRST),
+            Row("serve_fetching", 3, "Get a trace of 48,500 real spans by Jaeger's current API",
+                "–", ""),
+            Row("serve_memory", 0, "Memory after checking and searching 10,000,000 real spans",
+                "after a tenth: {1}", "as large"),
         ),
-        "Eight connections send the shop's spans, 512 a request. Processor time and memory are "
-        "those of all of a server's processes. The senders share its two cores.",
+        "Eight connections send the shop's spans, or recordings of real applications repeated, 512 "
+        "a request. Processor time and memory are those of all of a server's processes. The "
+        "senders share its two cores.",
     ),
     Section(
         "The server's page",
