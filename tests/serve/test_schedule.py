@@ -68,12 +68,12 @@ def test_new_traces_add_cases_and_bring_news_without_waiting_for_the_window(tmp_
             return list(sizes)
 
         go_on("/a", *[BUG] * 15)
-        assert max(go_on("/a", BUG)) < 20
+        assert max(go_on("/a", BUG)) < 30
         assert ([one.cases for one in store.findings], store.progress.spans_waiting > 1) == (
             [16],
             True,
         )
-        assert max(go_on("/b", BUG, table="films")) < 20
+        assert max(go_on("/b", BUG, table="films")) < 30
         assert len(store.announced) == 2
         assert max(go_on("/b", *[FIXED] * 10)) > 200
         assert store.changes == ["not_seen"]

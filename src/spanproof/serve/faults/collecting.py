@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -72,8 +72,12 @@ def collect_occurrences(
     findings: Sequence[NamedFinding],
     faults: Sequence[Fault],
     identify: Callable[[NamedFinding], str],
+    drawn: Container[str] = (),
 ) -> Collected:
-    """`faults` are those of the report, in its order. Only their parts among `findings` count."""
+    """`faults` are those of the report, in its order. Only their parts among `findings` count.
+
+    Those that are `drawn` already get no card.
+    """
     by_fault: dict[str, list[NamedFinding]] = {}
     for finding in findings:
         by_fault.setdefault(identify(finding), []).append(finding)
@@ -83,7 +87,7 @@ def collect_occurrences(
     causes = [f._replace(own=own) for f in faults if (own := [o for o in f.own if id(o) in kept])]
     places = {fault.id: place for place, fault in enumerate(causes)}
     recorded = RecordedSpans(recording)
-    cards = _draw_cards(causes, recording, recorded)
+    cards = _draw_cards([one for one in causes if one.id not in drawn], recording, recorded)
     collected = Collected({}, {})
     for name, own in by_fault.items():
         is_cause = name in places

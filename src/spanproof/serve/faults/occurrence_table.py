@@ -85,6 +85,10 @@ class OccurrenceTable:
                 summary = msgspec.structs.replace(one.summary, description=known.description)
                 self.add(replace(one, summary=summary, card=None))
 
+    def list_faults(self, window: int, part: str) -> set[str]:
+        query = "SELECT fault FROM occurrences WHERE window = ? AND part = ?"
+        return {fault for (fault,) in self._execute(query, (window, part))}
+
     def find_traces(self, part: str, trace_ids: Numbers) -> set[str]:
         """Those that a stored occurrence has, in hex."""
         stored = (one.list_ids() for _number, one in self._find_overlapping(part, {}, trace_ids))

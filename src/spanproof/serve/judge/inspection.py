@@ -112,8 +112,9 @@ class Inspection:
         checks = [name for name in checks if name not in _OF_CLOCKS]
         answer = run_checks(self._options, recording, checks, database.identities.assign_fault)
         findings, _n_doubted = self._drop_doubted(answer.findings, entries, scope)
+        drawn = database.occurrences.list_faults(window.number, TRACES)
         collected = collect_occurrences(
-            scope, recording, findings, answer.faults, database.identities.assign_fault
+            scope, recording, findings, answer.faults, database.identities.assign_fault, drawn
         )
         database.occurrences.extend(window.number, TRACES, collected.occurrences)
         if not (requests := _list_requests(recording, entries)):

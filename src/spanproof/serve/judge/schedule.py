@@ -17,7 +17,7 @@ _SECOND_NS: Final = 10**9
 _IDLE_NS: Final = 3 * _SECOND_NS
 # For each pause: the step that begins it, its length as a multiple of that step's, and its most.
 _PAUSES: Final = {
-    "new": ("new", 80, 5),
+    "new": ("new", 80, 8),
     "histories": ("histories", 8, 60),
     "due": ("whole", 4, 60),
     "out of date": ("whole", 80, 45),
