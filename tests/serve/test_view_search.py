@@ -327,7 +327,7 @@ def test_damage_is_named(store):
     assert (step["n_matches"], step["notes"]) == (1, ["not searched: 1 damaged part of the store"])
 
 
-def test_damage_that_only_the_index_has_met_is_named(tmp_path):
+def test_damage_is_named_after_a_restart_too(tmp_path):
     with open_store(tmp_path) as store:
         store.send(make_span("broken", 1, 1), make_span("web", 2, 1))
     (path,) = tmp_path.glob("*.segment")
@@ -336,7 +336,7 @@ def test_damage_that_only_the_index_has_met_is_named(tmp_path):
         store.send(make_span("web", 3, 1))
         take_steps(store)
     with open_store(tmp_path) as store:
-        assert take_steps(store)[0]["notes"] == ["not searched: 1 span in damaged records"]
+        assert take_steps(store)[0]["notes"] == ["not searched: 1 damaged part of the store"]
 
 
 def test_a_sample_is_even_and_keeps_the_outliers(store):

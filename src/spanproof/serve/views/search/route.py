@@ -103,18 +103,16 @@ class SearchRoute:
         notes += step.notes
         hits = describe_hits(self._stored, step.files, _sample(step.matches), self._faults, notes)
         if step.cursor is None:
-            notes += self._describe_losses(since, search.times.until)
+            notes += self._describe_losses(since)
         cursor = None if step.cursor is None else str(step.cursor)
         return Hits(hits, step.matches.size, cursor, step.progress, notes)
 
-    def _describe_losses(self, since: int, until: int) -> Iterator[str]:
+    def _describe_losses(self, since: int) -> Iterator[str]:
         usage = self._stored.reader.usage()
         if usage.evicted_spans and since <= (usage.evicted_until or 0):
             yield f"not searched: {plural(usage.evicted_spans, 'span')} that the server has evicted"
         if usage.damage:
             yield f"not searched: {plural(len(usage.damage), 'damaged part')} of the store"
-        elif n := sum(file.n_unread for file in self._stored.index.read_newest_first(since, until)):
-            yield f"not searched: {plural(n, 'span')} in damaged records"
 
 
 def _sample(matches: np.ndarray) -> np.ndarray:
