@@ -94,8 +94,8 @@ def choose_traces(trace, parent, start, end, is_whole, first_ns, last_ns, size, 
     last_ns   int64              its last time
     size      int32[t]  written  the spans of a chosen trace, or 0
     root      int32[t]  scratch  the row of the span that its critical path is about, or −1
-    state     int64[4]  changed  widens the period of these roots
-    O(n + t).
+    state     int64[4]  both     widens the period of these roots
+    Returns DONE. O(n + t).
     """
     size[:] = 0
     root[:] = -1
@@ -142,7 +142,7 @@ def write_keys(operation, parent, start, end, service, kind, is_kept, marks, ans
     marks      uint8[n]  scratch
     answer     int32[n]  scratch
     key        int64[n]  written  see IS_REQUEST
-    O(n).
+    Returns DONE. O(n).
     """
     marks[:] = 0
     answer[:] = -1
@@ -182,11 +182,9 @@ def write_keys(operation, parent, start, end, service, kind, is_kept, marks, ans
 
 
 @kernel(
-    i8(
-        *(ro(i8), ro(i4), ro(i8), ro(i8), ro(i4)),
-        *(out(i4), out(i8), out(i4), out(i4), out(i8), out(i4), out(i4), out(i4)),
-    )
-)
+    i8(ro(i8), ro(i4), ro(i8), ro(i8), ro(i4), out(i4), out(i8), out(i4), out(i4), out(i8), out(i4),
+       out(i4), out(i4))
+)  # fmt: skip
 def count_spans(
     key, trace, start, end, size, slots, groups, pages, counts, state, group, bucket, first_rows
 ):
@@ -197,11 +195,11 @@ def count_spans(
     start       int64[n]      read
     end         int64[n]      read
     size        int32[t]      read     of `choose_traces`
-    slots       int32[2ᵏ]     changed  a hash table of groups plus one; 2ᵏ > g
-    groups      int64[3 g]    changed  see KEY
-    pages       int32[64 g]   changed  for each group, the number of each page, or 0 if it has none
-    counts      int32[64 p]   changed  the pages, from number 1
-    state       int64[4]      changed  see N_GROUPS
+    slots       int32[2ᵏ]     both     a hash table of groups plus one; 2ᵏ > g
+    groups      int64[3 g]    both     see KEY
+    pages       int32[64 g]   both     for each group, the number of each page, or 0 if it has none
+    counts      int32[64 p]   both     the pages, from number 1
+    state       int64[4]      both     see N_GROUPS
     group       int32[n]      written  −1 if the trace is not chosen
     bucket      int32[n]      written  of the duration, or UNTIMED
     first_rows  int32[g]      written  for each new group
