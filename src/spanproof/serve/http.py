@@ -177,7 +177,7 @@ class _Connection(HttpToolsProtocol):
             self._receiver.refuse(Reason.TOO_SLOW, "the headers did not arrive in time")
         self.transport.abort()
 
-    def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
+    def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override] # as in uvicorn
         super().connection_made(transport)
         self._allow(self._limits.header_seconds)
 

@@ -109,16 +109,16 @@ class Batches:
             return values
         rows = np.flatnonzero(codes == code)
         owners = self.numbers(name, "parent_id")[rows].tolist()
-        told = [
+        typed_values = [
             views.listed(views.taken(column, rows))
             for column in map(getattr(self, name).column, _VALUES)
             if column.null_count < len(column) and views.valid(column)[rows].any()
         ]
-        if len(told) == 1:  # all of one type, as most attributes are
-            for owner, value in zip(owners, told[0], strict=True):
+        if len(typed_values) == 1:  # all of one type, as most attributes are
+            for owner, value in zip(owners, typed_values[0], strict=True):
                 values[owner] = value
             return values
-        for owner, *row in zip(owners, *told, strict=True):
+        for owner, *row in zip(owners, *typed_values, strict=True):
             values[owner] = next((value for value in row if value is not None), None)
         return values
 
