@@ -1,13 +1,14 @@
 """Prints the page's documents as TypeScript types, so that tsc checks the page against the API."""
 
+import importlib
 import json
+import pkgutil
 from typing import get_args
 
-from msgspec import inspect
+from msgspec import Struct, inspect
 
-from spanproof.page.documents.embedded import Embedded
+from spanproof.page import documents
 from spanproof.page.documents.pictures import Tone
-from spanproof.page.documents.search import Hits, Imported
 from spanproof.serve.status import Status
 
 SCALARS = {
@@ -42,7 +43,10 @@ def spell(kind: inspect.Type) -> str:
     return SCALARS[type(kind)]
 
 
-for document in inspect.multi_type_info([Embedded, Hits, Imported, Status]):
+modules = pkgutil.iter_modules(documents.__path__, f"{documents.__name__}.")
+members = (one for module in modules for one in vars(importlib.import_module(module.name)).values())
+structs = [one for one in members if isinstance(one, type) and Struct in one.__bases__]
+for document in inspect.multi_type_info([*structs, Status]):
     spell(document)
 lines = (f"  type {name} = {definition};" for name, definition in declared.items())
 print("declare namespace Doc {", *lines, "}", sep="\n")
