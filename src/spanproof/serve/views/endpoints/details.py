@@ -9,10 +9,10 @@ import numpy as np
 
 from spanproof.calls.trees import calls_of
 from spanproof.findings.durations import plural
+from spanproof.page.breakdown import count_calls, share_time
 from spanproof.page.documents.endpoints import Endpoint
 from spanproof.page.documents.findings import Location
 from spanproof.serve.query.spans import KeySet, hash_traces
-from spanproof.serve.views.endpoints.breakdown import count_calls, share_time
 from spanproof.serve.views.endpoints.listing import EndpointList, Name
 from spanproof.serve.views.endpoints.series import Series
 from spanproof.serve.views.services.sample import SampleReader, find_rows, take_traces
