@@ -12,7 +12,7 @@ from spanproof.serve.api.parameters import read_text
 from spanproof.serve.api.schemas import TEXT
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
-from spanproof.serve.views.services.period import PARAMETERS, read_question
+from spanproof.serve.views.services.period import PARAMETERS, PART, read_question
 from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import COUNTING, Survey
 from spanproof.serve.web import Request, Response, error_response, json_response
@@ -57,7 +57,7 @@ class EndpointRoutes:
             "One endpoint over time, where its time goes, its calls and its findings",
             Answer("The endpoint.", Endpoint),
             description=_DESCRIPTION,
-            parameters=(*_NAME, *PARAMETERS),
+            parameters=(*_NAME, *PARAMETERS, PART),
             errors=errors | describe_errors(404),
             pool="child",
         )

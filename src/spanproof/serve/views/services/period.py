@@ -11,7 +11,7 @@ from spanproof.errors import TraceError, UsageError
 from spanproof.findings.printable import printable
 from spanproof.formats.timestamps import go_duration_ns
 from spanproof.serve.api.parameters import Parameters, read_text, read_view_search
-from spanproof.serve.api.schemas import DURATION, PERIOD
+from spanproof.serve.api.schemas import DURATION, PERIOD, one_of
 from spanproof.serve.query.columns import NO_PARENT, SpanColumns
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.query.spans import END
@@ -25,6 +25,9 @@ PARAMETERS: Final = (
         {"type": "string", "anyOf": [DURATION, {"const": "all"}]},
         f"Instead: this long, up to the newest request; by default {LOOKBACK}.",
     ),
+)
+PART: Final = Parameter(
+    "part", one_of("counts"), "Only what is counted, without what needs whole traces. It is faster."
 )
 _AHEAD_MAX_NS: Final = 60 * 10**9  # of a span's start to its arrival
 _TOGETHER_NS: Final = 5 * 10**9  # between arrivals
@@ -62,6 +65,13 @@ def read_question(given: Parameters) -> Question:
         f'malformed parameter lookback "{printable(lookback, 80)}": '
         "expected a duration such as 15m or 24h, or all"
     )
+
+
+def wants_only_counts(given: Parameters) -> bool:
+    """Raises UsageError."""
+    if (part := read_text(given, PART.name)) not in ("", "counts"):
+        raise UsageError(f'malformed parameter part "{printable(part, 80)}": expected counts')
+    return bool(part)
 
 
 def find_period(index: SpanIndex, question: Question) -> tuple[int, int, list[str]]:

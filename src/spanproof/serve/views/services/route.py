@@ -15,7 +15,7 @@ from spanproof.page.documents.services import Services
 from spanproof.serve.decoding import explain_failure
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.routing import Answer, Route, describe_errors
-from spanproof.serve.views.services.period import PARAMETERS, Question, read_question
+from spanproof.serve.views.services.period import PARAMETERS, PART, Question, read_question
 from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import COUNTING, TOO_MANY, Survey
 from spanproof.serve.web import Request, Response, error_response, json_response
@@ -65,7 +65,7 @@ class ServicesRoute:
             "The call graph, the operations and the critical paths of a period",
             Answer("The summary.", Services),
             description=_DESCRIPTION,
-            parameters=PARAMETERS,
+            parameters=(*PARAMETERS, PART),
             errors=describe_errors(400, 500, 503),
             pool="child",
         )
