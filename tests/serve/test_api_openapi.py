@@ -13,7 +13,9 @@ START_A_PROCESS = (
     "/api/view/endpoint",
     "/api/view/traces",
     "/api/import",
+    "/api/files",
 )
+TAKE_A_FILE = ("/api/import", "/api/files")
 QUERIES = {
     "/api/clear": {"mode": "unhide"},
     "/api/view/metric": {"name": "depth"},
@@ -45,6 +47,7 @@ def test_the_document_is_valid_and_has_every_route(schema):
     schema.validate()
     own = {"/api/findings", "/api/status", "/metrics", "/healthz", "/readyz", "/api/openapi.json"}
     own |= {f"/api/view/{view}" for view in ("findings", "services", "search", "why")}
+    own |= {"/api/files", "/api/files/sample", "/api/files/{id}/close"}
     own |= {"/api/import", "/api/view/traces/{trace_id}", "/api/view/traces/{trace_id}/otlp"}
     assert own < set(schema.raw_schema["paths"])
 
@@ -69,18 +72,19 @@ def ask_for_data(server, schema, paths):
     for path in paths:
         if "{fingerprint}" in path:
             continue  # a server that only stores has no finding
+        if path.endswith("/close"):
+            continue  # it needs the id of an earlier answer
         case = get_operation(schema, path).Case(
             path_parameters={"trace_id": trace_id, "service": "web"},
             query={"service": "web"} if path.endswith("/operations") else QUERIES.get(path, {}),
-            **(file if path == "/api/import" else {}),
-            **(no_file if path == "/api/clear" else {}),
+            **(file if path in TAKE_A_FILE else {}),
+            **(no_file if path in ("/api/clear", "/api/files/sample") else {}),
         )
         assert call_and_validate(server, case).status_code == 200, path
 
 
 def get_operation(schema, path):
-    (method,) = schema.raw_schema["paths"][path]
-    return schema[path][method]
+    return schema[path][max(schema.raw_schema["paths"][path])]  # POST, if it also takes GET
 
 
 def call_and_validate(server, case):
@@ -100,7 +104,7 @@ def try_drawn_requests(server, schema, paths, n_examples):
     for path in paths:
         operation = get_operation(schema, path)
         for mode in schemathesis.GenerationMode if operation.definition.raw["parameters"] else ():
-            if mode.is_negative and path in ("/api/services/{service}/operations", "/api/import"):
+            if mode.is_negative and path in ("/api/services/{service}/operations", *TAKE_A_FILE):
                 continue  # any text is a name
             if path == "/api/clear" and not mode.is_negative:
                 continue  # the other tests need the data

@@ -99,7 +99,8 @@ def test_the_document_has_every_route_but_the_files_of_the_page(routes):
     document = json.loads(Site(routes).answer(Request("GET", "/api/openapi.json")).body)
     described = {(path, method) for path, own in document["paths"].items() for method in own}
     served = {(each.path, each.method.lower()) for each in routes}
-    assert all(path == "/" or path.startswith("/static/") for path, _ in served - described)
+    pages = ("/", "/files/{id}")
+    assert all(path in pages or path.startswith("/static/") for path, _ in served - described)
     names = set(re.findall(r'"#/components/schemas/(.*?)"', json.dumps(document)))
     assert {"ViewHits", "Status"} < names <= set(document["components"]["schemas"])
 

@@ -18,7 +18,7 @@ from spanproof.formats.store.directory import DAMAGED, require_readable
 from spanproof.formats.store.files import DAMAGE_LINES_MAX
 from spanproof.formats.store.reader import StoreReader
 from spanproof.serve.routing import explain_failure
-from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
+from spanproof.serve.status import Checking, Mode, Received, Status, Stored, Unchecked
 
 if TYPE_CHECKING:
     from spanproof.serve.judge.process import JudgeStatus
@@ -33,9 +33,10 @@ class Monitor:
         notify: Callable[[str], None],
         quiet: float = 0,
         clock: Callable[[], int] = time.time_ns,
+        mode: Mode = "serve",
     ) -> None:
         self._directory, self._notify = directory, notify
-        self._quiet, self._clock = quiet, clock
+        self._quiet, self._clock, self._mode = quiet, clock, mode
         self._reader = StoreReader(directory)
         self._lock = threading.Lock()
         self._damage: dict[str, None] = {}
@@ -78,7 +79,7 @@ class Monitor:
             failures["findings"] = judge.findings_problem
         stored = replace(stored, free_bytes=free_bytes, problem=problem)
         checking = self._describe_checking(judge) if judge else None
-        return Status(received, stored, checking, failures)
+        return Status(received, stored, checking, failures, self._mode)
 
     def _read_stored(self) -> Stored:
         usage, listing = self._reader.usage(), self._reader.files.refresh()

@@ -1,7 +1,7 @@
 """The table of routes, from which dispatch, guards, errors and the OpenAPI document all follow.
 
-A module that answers paths has a `list_routes` beside its handlers, and `server.py` joins the
-lists. The door guards every route whose method is POST against pages of other origins.
+A module that answers paths has a `list_routes` beside its handlers, and `workspace.py` joins
+the lists. The door guards every route whose method is POST against pages of other origins.
 """
 
 from __future__ import annotations
@@ -110,10 +110,17 @@ def explain_failure(error: UsageError | TraceError | OSError) -> str:
 
 
 class Site:
-    """Answers everything but OTLP. Thread-safe."""
+    """Answers everything but OTLP. Thread-safe.
 
-    def __init__(self, routes: Iterable[Route]) -> None:
-        self.routes = list(routes)
+    If another site is mounted above a path, `find_mounted` gives it and the rest of the path.
+    """
+
+    def __init__(
+        self,
+        routes: Iterable[Route],
+        find_mounted: Callable[[str], tuple[Site, str] | None] = lambda _path: None,
+    ) -> None:
+        self.routes, self._find_mounted = list(routes), find_mounted
         self._by_path: dict[str, dict[str, Route]] = {}
         for route in self.routes:
             if self._by_path.setdefault(route.path, {}).setdefault(route.method, route) != route:
@@ -122,10 +129,14 @@ class Site:
 
     def find(self, method: str, path: str) -> Route | None:
         """The route that answers, or else one that takes another method at this path."""
+        if mounted := self._find_mounted(path):
+            return mounted[0].find(method, mounted[1])
         by_method = self._match(path)[0]
         return by_method.get(method) or next(iter(by_method.values()), None)
 
     def answer(self, request: Request) -> Response:
+        if mounted := self._find_mounted(request.path):
+            return mounted[0].answer(replace(request, path=mounted[1]))
         by_method, parts = self._match(request.path)
         if not by_method:
             return error_response(404, "there is nothing at this path")

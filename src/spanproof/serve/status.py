@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, Literal, TypeAlias
 
 import msgspec
 
 ITEM_NOUNS: Final = {"traces": "span", "metrics": "data point", "logs": "log record"}
 LEFT_OUT: Final = "left_out"  # in `repaired_values`: those that are lost
+Mode: TypeAlias = Literal["serve", "dev", "file"]
 
 
 class Received(msgspec.Struct, frozen=True):
@@ -63,10 +64,12 @@ class Status(msgspec.Struct, frozen=True):
     """`checking` is None if the server only stores.
 
     `failures` says why a part does not work: store, disk, checks or findings. The figures of
-    such a part may be out of date.
+    such a part may be out of date. `mode` is "dev" if the server ends with a command that it runs,
+    and "file" below the address of an open file.
     """
 
     received: Received
     stored: Stored
     checking: Checking | None
     failures: dict[str, str] = {}
+    mode: Mode = "serve"

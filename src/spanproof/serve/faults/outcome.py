@@ -101,6 +101,8 @@ def _write_summary(status: Status) -> str:
         plural(status.received.accepted.get(signal, 0), noun) for signal, noun in nouns.items()
     )
     summary = f"Since the server started: {spans}, {points} and {records} received."
+    if status.mode == "file":
+        summary = f"The file has {spans}, {points} and {records}."
     if status.checking and (n := status.checking.spans_waiting):
         summary += f" Not yet checked: {plural(n, 'span')}."
     return summary
