@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from msgspec import Struct
 
+from spanproof.page.documents.endpoints import Endpoint, Endpoints
 from spanproof.page.documents.findings import Findings
+from spanproof.page.documents.metrics import MetricChart, MetricList
 from spanproof.page.documents.pictures import Tone
 from spanproof.page.documents.services import Services
-from spanproof.page.documents.trace import Traces
+from spanproof.page.documents.trace import LogRecords, Traces
 from spanproof.page.documents.why import Why
 
 
@@ -35,8 +37,27 @@ class Excerpt(Struct, frozen=True):
     otlp: bytes
 
 
+class OtherLogs(Struct, frozen=True):
+    """Log records that the excerpt lacks, as in `Traces`. `notes` say what neither of them has."""
+
+    logs: LogRecords
+    texts: list[str]
+    encoded: list[int]
+    notes: list[str]
+
+
+class Details(Struct, frozen=True):
+    """The first endpoints and metrics of the lists, one by one."""
+
+    endpoints: list[Endpoint]
+    charts: list[MetricChart]
+
+
 class Embedded(Struct, frozen=True):
-    """`n_traces` counts those of the whole input. `files` are its paths, quoted for a shell."""
+    """`n_traces` counts those of the whole input. `files` are its paths, quoted for a shell.
+
+    `details` is the JSON of `Details`, gzipped.
+    """
 
     findings: Findings | None = None
     services: Services | None = None
@@ -45,3 +66,7 @@ class Embedded(Struct, frozen=True):
     excerpt: Excerpt | None = None
     n_traces: int = 0
     files: str = ""
+    other_logs: OtherLogs | None = None
+    endpoints: Endpoints | None = None
+    metrics: MetricList | None = None
+    details: bytes = b""

@@ -8,6 +8,7 @@ from __future__ import annotations
 from msgspec import Struct
 
 from spanproof.page.documents.findings import Mark
+from spanproof.page.documents.logs import LogLevel
 
 
 class Attributes(Struct, frozen=True):
@@ -32,7 +33,9 @@ class SpanColumns(Struct, frozen=True):
     label: list[int]
     kind: list[int]
     failed: list[int]
+    status_code: list[int]
     status_message: list[int]
+    trace_state: list[int]
     n_dropped: list[int]  # attributes, events and links that the SDK dropped
     duration_ns: list[int | None]
     attributes: Attributes
@@ -44,6 +47,7 @@ class Scopes(Struct, frozen=True):
     name: list[int]
     version: list[int]
     resource: list[int]
+    attributes: Attributes
 
 
 class Events(Struct, frozen=True):
@@ -63,12 +67,24 @@ class Links(Struct, frozen=True):
 
 
 class LogRecords(Struct, frozen=True):
+    """`severity` is the sender's own `severity_text`, or else the name of the level.
+
+    Without a body, `body` is the `event_name`. `scope` is a number of these `scopes`.
+    """
+
     trace_id: list[int]
     span_id: list[int]
     time_us: list[int]
     severity: list[int]
     body: list[int]
     attributes: Attributes
+    service: list[int]
+    level: list[LogLevel | None]
+    severity_text: list[int]
+    event_name: list[int]
+    scope: list[int]
+    scopes: Scopes
+    resources: Attributes
 
 
 class Timing(Struct, frozen=True):
@@ -100,6 +116,23 @@ class HappensBefore(Struct, frozen=True):
     effect: list[int]
 
 
+class StackFrame(Struct, frozen=True):
+    """It begins in this `row` of its text. One frame of the application `is_innermost`."""
+
+    row: int
+    file: str
+    line: int
+    is_library: bool
+    is_innermost: bool
+
+
+class Stack(Struct, frozen=True):
+    """The frames that were recognised in the text of a stack trace."""
+
+    text: int
+    frames: list[StackFrame]
+
+
 class TraceHead(Struct, frozen=True):
     """`rows` are in reading order. If `is_logical`, times are Lamport's steps, not nanoseconds."""
 
@@ -117,6 +150,7 @@ class Traces(Struct, frozen=True):
 
     traces: list[TraceHead]
     texts: list[str]
+    encoded: list[int]  # the texts that spell a value of another type
     processes: list[tuple[str, str]]  # a service, and its instance or task
     spans: SpanColumns
     scopes: Scopes
@@ -129,3 +163,4 @@ class Traces(Struct, frozen=True):
     clock_notes: list[str]
     messages: Messages
     order: HappensBefore
+    stacks: list[Stack] = []

@@ -22,6 +22,7 @@ from spanproof.order.names import Names
 from spanproof.order.tree import reading_order
 from spanproof.page.documents import trace as documents
 from spanproof.page.documents.findings import Mark
+from spanproof.page.trace.logs import describe_logs
 from spanproof.page.trace.ordering import describe_messages, describe_order
 from spanproof.page.trace.texts import Texts
 from spanproof.recording import Recording
@@ -37,7 +38,6 @@ from spanproof.vocabulary.otlp import SpanKind
 NO_ID: Final = "(no id)"
 LOGS_MAX: Final = 50_000
 _START: Final = "start_time_unix_nano"
-_SEVERITIES: Final = ("", "TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL")  # four numbers each
 
 
 def describe_traces(
@@ -90,11 +90,7 @@ def describe_traces(
         traces=heads,
         processes=processes,
         spans=_describe_spans(recording, texts, walk, depth, process, axis),
-        scopes=documents.Scopes(
-            texts.add_column(table, "scopes", "name"),
-            texts.add_column(table, "scopes", "version"),
-            table.numbers("scopes", "resource").tolist(),
-        ),
+        scopes=texts.add_scopes(table),
         resources=texts.add_attributes(table, "resource"),
         events=documents.Events(
             owner.tolist(),
@@ -108,12 +104,13 @@ def describe_traces(
             texts.add_ids(table, "links", "span_id"),
             texts.add_attributes(table, "link"),
         ),
-        logs=_describe_logs(logs, texts),
+        logs=describe_logs(logs, texts),
         recorded=describe_timing(table, 0),
         corrected=describe_timing(moved, shift_ns) if shift_ns.any() else None,
         clock_notes=clock_notes,
         messages=describe_messages(events, process, axis.time, axis.timed),
         order=describe_order(events, clock, shift_ns),
+        encoded=texts.list_encoded(),
         texts=texts.to_list(),  # last, when all have been added
     )
 
@@ -192,7 +189,9 @@ def _describe_spans(
         kind=texts.add(each.name.lower() if each else "" for each in SpanKind)[kind].tolist(),
         name=texts.add_column(table, "spans", "name"),
         label=texts.add(labels.texts)[labels.code].tolist(),
+        status_code=table.numbers("spans", "status_code").tolist(),
         status_message=texts.add_column(table, "spans", "status_message"),
+        trace_state=texts.add_column(table, "spans", "trace_state"),
         attributes=texts.add_attributes(table, "span"),
         id=texts.add_ids(table, "spans", "span_id"),
         parent=identity.parent.tolist(),
@@ -204,21 +203,4 @@ def _describe_spans(
         failed=failed.astype(np.int8).tolist(),
         n_dropped=np.array(dropped, np.int64).sum(axis=0).tolist(),
         duration_ns=axis.measure(np.arange(len(table)), axis.points.end),
-    )
-
-
-def _describe_logs(logs: Logs, texts: Texts) -> documents.LogRecords:
-    time = logs.numbers("logs", "time_unix_nano")
-    time = np.where(time, time, logs.numbers("logs", "observed_time_unix_nano"))
-    level = (np.clip(logs.numbers("logs", "severity_number"), 0, 24) + 3) // 4
-    severity = texts.add_column(logs, "logs", "severity_text")
-    body = np.array(texts.add_column(logs, "logs", "event_name"), np.int32)
-    body[logs.numbers("bodies", "parent_id")] = texts.add_values(logs.bodies)
-    return documents.LogRecords(
-        trace_id=texts.add_ids(logs, "logs", "trace_id"),
-        span_id=texts.add_ids(logs, "logs", "span_id"),
-        time_us=(time // 1000).tolist(),
-        severity=np.where(severity, severity, texts.add(_SEVERITIES)[level]).tolist(),
-        body=body.tolist(),
-        attributes=texts.add_attributes(logs, "log"),
     )

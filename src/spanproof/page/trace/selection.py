@@ -21,15 +21,21 @@ from spanproof.table.parts import compacted, take, take_groups
 
 def find_spans(table: Table, column: str, ids: Sequence[str]) -> Mask:
     """The spans that have one of these ids, as `Names` spells them."""
-    own, wanted = _read_ids(table, "spans", column), set(ids)
-    digits = 2 * own.itemsize
-    plain = [one for one in wanted if len(one) == digits and not one.strip("0123456789abcdef")]
-    keys = np.frombuffer(bytes.fromhex("".join(plain)), own.dtype)
-    found = _match_ids(own, keys) & views.valid(table.spans.column(column))
+    found, wanted = find_records(table, column, ids), set(ids)
     if odd := list(raw_ids(table, "spans", column)):
         names = Names(table)
         found[odd] = [printable(names.id_of(row, column)) in wanted for row in odd]
     return found
+
+
+def find_records(table: Batches, column: str, ids: Sequence[str]) -> Mask:
+    """The spans or log records that have one of these ids, in hex."""
+    batch = table.signal.records
+    own = _read_ids(table, batch, column)
+    digits = 2 * own.itemsize
+    plain = [one for one in set(ids) if len(one) == digits and not one.strip("0123456789abcdef")]
+    keys = np.frombuffer(bytes.fromhex("".join(plain)), own.dtype)
+    return _match_ids(own, keys) & views.valid(getattr(table, batch).column(column))
 
 
 def select_traces(recording: Recording, chosen: Mask) -> tuple[Table, Logs]:

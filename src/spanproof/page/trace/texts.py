@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 import numpy as np
 import pyarrow as pa
@@ -14,7 +14,7 @@ from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.order.names import spelt
-from spanproof.page.documents.trace import Attributes
+from spanproof.page.documents.trace import Attributes, Scopes
 from spanproof.page.trace.hiding import hide_in_attributes, spell_nested
 from spanproof.table import Table, views
 from spanproof.table.batches import Batches, offsets
@@ -22,15 +22,16 @@ from spanproof.table.identity import raw_ids
 
 CHARACTERS_MAX: Final = 12_000_000
 _LIMITS: Final = (20_000, 2000, 200, 64)  # of one text: the first with which all of them fit
+_Spelling: TypeAlias = Callable[[Any], str | tuple[str]]
 
 
 class Texts:
-    """Numbers texts as they come. The empty one is 0."""
+    """Numbers texts as they come. The empty one is 0. The number 7 and the text "7" differ."""
 
     def __init__(self) -> None:
-        self._numbers = {"": 0}
+        self._numbers: dict[str | tuple[str], int] = {"": 0}  # a tuple if it is encoded
 
-    def add(self, texts: Iterable[str]) -> Int32:
+    def add(self, texts: Iterable[str | tuple[str]]) -> Int32:
         numbers = self._numbers
         return np.array([numbers.setdefault(text, len(numbers)) for text in texts], np.int32)
 
@@ -52,7 +53,7 @@ class Texts:
         return numbers
 
     def add_attributes(self, table: Batches, owner: str) -> Attributes:
-        """Those of each "span", "event", "link", "resource" or "log"."""
+        """Those of each "span", "event", "link", "scope", "resource" or "log"."""
         batch = f"{owner}_attributes"
         n_owners = getattr(table, f"{owner}s").num_rows
         return Attributes(
@@ -61,16 +62,29 @@ class Texts:
             self.add_values(hide_in_attributes(getattr(table, batch))).tolist(),
         )
 
+    def add_scopes(self, table: Batches) -> Scopes:
+        return Scopes(
+            self.add_column(table, "scopes", "name"),
+            self.add_column(table, "scopes", "version"),
+            table.numbers("scopes", "resource").tolist(),
+            self.add_attributes(table, "scope"),
+        )
+
+    def list_encoded(self) -> list[int]:
+        """Those that spell a number, a boolean, bytes, a list or a map."""
+        return [number for text, number in self._numbers.items() if isinstance(text, tuple)]
+
     def to_list(self) -> list[str]:
-        sizes = np.fromiter(map(len, self._numbers), np.int64)
+        texts = [text if isinstance(text, str) else text[0] for text in self._numbers]
+        sizes = np.fromiter(map(len, texts), np.int64)
         fitting = (n for n in _LIMITS if np.minimum(sizes, n).sum() <= CHARACTERS_MAX)
         limit = next(fitting, _LIMITS[-1])
         return [
             text if len(text) <= limit and text.isprintable() else _show(text, limit)
-            for text in map(hide_credentials, self._numbers)
+            for text in map(hide_credentials, texts)
         ]
 
-    def _add_array(self, array: pa.Array, spell: Callable[[Any], str]) -> Int32:
+    def _add_array(self, array: pa.Array, spell: _Spelling) -> Int32:
         if not pa.types.is_dictionary(array.type):
             array = views.computed("dictionary_encode", array)
         codes = views.values(array.indices, -1)
@@ -88,11 +102,11 @@ def _show(text: str, limit: int) -> str:
     return "\n".join(printable(line, 2 * limit) for line in lines) + rest
 
 
-_SPELLINGS: Final[dict[str, Callable[[Any], str]]] = {
-    "ser": spell_nested,  # first, because a scalar may have it too
+_SPELLINGS: Final[dict[str, _Spelling]] = {
+    "ser": lambda wire: (spell_nested(wire),),  # first, because a scalar may have it too
     "str": str,
-    "int": str,
-    "double": repr,
-    "bool": json.dumps,
-    "bytes": bytes.hex,
+    "int": lambda value: (str(value),),
+    "double": lambda value: (repr(value),),
+    "bool": lambda value: (json.dumps(value),),
+    "bytes": lambda value: (value.hex(),),
 }
