@@ -2,20 +2,24 @@
 
 import { parseDuration } from "../kit/format.js";
 import { findExtent } from "../kit/lists.js";
+import { describeSpan } from "./items.js";
+import { parseQuery } from "./language.js";
 import { compileOperation } from "./operations.js";
 import { hasTags } from "./tags.js";
+import { compileTerm, matchesId, readIdDigits } from "./terms.js";
 
 /** @import { Span, Trace } from "../trace/model.js" */
+/** @import { Term } from "./language.js" */
 
 /**
  * @param {Trace[]} traces
  * @param {URLSearchParams} query
- * @param {import("./tags.js").HiddenTags} hidden
- * @returns {Doc.Hit[]}
+ * @param {Map<string, unknown[]>} logs by the id of their trace
+ * @returns {Doc.Hit[]} newest first
  */
-export function findHits(traces, query, hidden) {
-  const [findMatches, finding] = [compileQuery(query, hidden), query.get("finding")];
-  return traces.flatMap((trace) => {
+export function findHits(traces, query, logs) {
+  const [findMatches, finding] = [compileQuery(traces, query), query.get("finding")];
+  const hits = traces.flatMap((trace) => {
     const findings = trace.head.marks.map((mark) => mark.finding);
     if (finding && !findings.includes(finding)) return [];
     return keepLongest(findMatches(trace)).map((span) => ({
@@ -27,28 +31,32 @@ export function findHits(traces, query, hidden) {
       duration_ns: trace.head.is_logical ? null : span.duration,
       failed: span.failed,
       findings,
-      summary: summarise(trace),
+      summary: summarise(trace, logs.get(trace.head.id)?.length ?? 0),
     }));
   });
+  return hits.sort((a, b) => (b.start_us ?? 0) - (a.start_us ?? 0));
 }
 
 /**
+ * @param {Trace[]} traces
  * @param {URLSearchParams} query
- * @param {import("./tags.js").HiddenTags} hidden
  * @returns {(trace: Trace) => Span[]}
  */
-function compileQuery(query, hidden) {
-  const { service, operation, match, status, ...bounds } = Object.fromEntries(query);
-  const [start, end] = [Number(bounds.start ?? 0), Number(bounds.end ?? Infinity)];
+function compileQuery(traces, query) {
+  const { q, service, operation, match, status, ...bounds } = Object.fromEntries(query);
+  const [start, end] = [Number(bounds.start || 0), Number(bounds.end || Infinity)];
   const least = bounds.min_duration ? parseDuration(bounds.min_duration) : 0;
   const most = bounds.max_duration ? parseDuration(bounds.max_duration) : Infinity;
   if (least > most) throw new Error("The minimum duration is greater than the maximum.");
   if (start > end) throw new Error("The time range ends before it starts.");
   if (status && !["error", "ok"].includes(status)) throw new Error("A status is error or ok.");
-  const tags = query.getAll("attribute");
+  const tags = query.getAll("attribute").filter(Boolean);
+  const terms = parseQuery(q ?? "", "traces");
+  const keepMatches = compileTerms(traces, terms);
   const limitsDuration = least > 0 || most < Infinity;
   const showsRoots =
-    !(service || operation || tags.length) && (status !== "error" || limitsDuration);
+    !(service || operation || tags.length || terms.length) &&
+    (status !== "error" || limitsDuration);
   const services = service === "unknown_service" ? [service, "(no service)"] : [service];
   const hasOperation = compileOperation(operation ?? "", match === "label");
   return (trace) => {
@@ -58,7 +66,7 @@ function compileQuery(query, hidden) {
       spans = trace.roots.some(isRoot) ? spans.filter(isRoot) : keepLongest(spans);
     }
     const hasError = showsRoots && trace.spans.some((span) => span.failed);
-    return spans.filter(
+    spans = spans.filter(
       (span) =>
         (!service || services.includes(span.service)) &&
         (!status || (status === "ok" ? !span.failed : span.failed || hasError)) &&
@@ -66,9 +74,45 @@ function compileQuery(query, hidden) {
           ? !limitsDuration && status !== "ok"
           : span.duration >= least && span.duration <= most) &&
         (!operation || hasOperation(trace, span)) &&
-        (!tags.length || hasTags(trace, span, tags, hidden)),
+        (!tags.length || hasTags(describeSpan(trace, span), tags)),
     );
+    return terms.length ? keepMatches(trace, spans) : spans;
   };
+}
+
+/**
+ * One span meets every comparison and has the longest word. Other words may be in any span.
+ * @param {Trace[]} traces
+ * @param {Term[]} terms
+ * @returns {(trace: Trace, spans: Span[]) => Span[]}
+ */
+function compileTerms(traces, terms) {
+  const words = terms
+    .filter((term) => !term.operator)
+    .sort((a, b) => b.value.length - a.value.length)
+    .map((word) => compileTerm(resolveId(traces, word)));
+  const own = [...terms.filter((term) => term.operator).map(compileTerm), ...words.splice(0, 1)];
+  return (trace, spans) => {
+    if (!spans.length) return spans;
+    const items = trace.spans.map((span) => describeSpan(trace, span));
+    if (!words.every((holds) => items.some(holds))) return [];
+    return spans.filter((span) => own.every((holds) => holds(items[span.index])));
+  };
+}
+
+/**
+ * A word of 8 or more hex digits that begins an id stands only for that id.
+ * @param {Trace[]} traces
+ * @param {Term} word
+ * @returns {Term}
+ */
+function resolveId(traces, word) {
+  const value = readIdDigits(word);
+  if (value.length < 8) return word;
+  const id = { ...word, value, operator: "=" };
+  if (traces.some(({ head }) => matchesId(value, head.id))) return { ...id, field: "trace" };
+  const isSpan = traces.some(({ spans }) => spans.some((span) => matchesId(value, span.id)));
+  return isSpan ? { ...id, field: "span" } : word;
 }
 
 /** @param {Span[]} spans */
@@ -78,9 +122,10 @@ function keepLongest(spans) {
 
 /**
  * @param {Trace} trace
+ * @param {number} nLogs
  * @returns {Doc.TraceSummary}
  */
-function summarise({ spans, head, data }) {
+function summarise({ spans, head, data }, nLogs) {
   const [first, last] = findExtent(
     spans.flatMap(({ row, duration }) => {
       const start = data.recorded.start_ns[row];
@@ -93,6 +138,6 @@ function summarise({ spans, head, data }) {
     n_errors: spans.filter((span) => span.failed).length,
     duration_ns: head.is_logical ? null : last - first,
     is_partial: head.is_cut,
-    n_logs: null,
+    n_logs: nLogs,
   };
 }

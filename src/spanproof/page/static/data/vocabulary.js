@@ -1,4 +1,4 @@
-// The names that a search knows. A test holds them equal to those of serve/query/language.py.
+// The names that a search knows. A test holds them equal to those in serve/query.
 
 /** @type {Record<string, string[]>} */
 export const FIELDS = {
@@ -96,3 +96,5 @@ export const GRPC_CODES = [
   "DATA_LOSS",
   "UNAUTHENTICATED",
 ];
+/** Of a resource. A word in a command line or in a runtime's name would match all its spans. */
+export const RUNTIME_KEYS = ["process.*", "telemetry.*", "os.*", "container.command*"];
