@@ -102,6 +102,20 @@ def test_calls_to_a_crashed_service_fail_and_a_message_counts_once():
     assert [edge.callee for edge in document.graph.wide.edges if edge.is_dashed] == ["mail"]
 
 
+def test_colour_is_health_also_as_callers_saw_it_and_findings_are_only_counted():
+    graph = describe(str(SHOP / "crash.jsonl.gz"), [Location("e", "error", ["mail"], [])]).graph
+    nodes = {node.service: node for node in graph.wide.nodes}
+    assert (nodes["mail"].tone, nodes["mail"].findings) == ("plain", ["e"])
+    assert ", 0 failed" in nodes["cart"].title  # by its own spans
+    assert (nodes["cart"].tone, nodes["cart"].lines[1]) == ("error", "50 % failed")
+    edges = {(edge.caller, edge.callee): edge for edge in graph.wide.edges}
+    assert (edges["web", "cart"].tone, edges["web", "cart"].lines) == ("error", ["50 % failed"])
+    assert (edges["web", "catalogue"].tone, edges["web", "catalogue"].lines) == ("plain", [])
+    assert edges["catalogue", "sqlite"].thickness > edges["checkout", "mail"].thickness
+    assert graph.wide.width <= WIDE.width
+    assert graph.wide.height <= WIDE.height
+
+
 def test_a_large_graph_keeps_the_findings_and_counts_the_rest(tmp_path):
     path = write(tmp_path, World(1, [f"service-{i}\x1b" for i in range(80)], 80).spans)
     plain = describe(path)
@@ -110,16 +124,12 @@ def test_a_large_graph_keeps_the_findings_and_counts_the_rest(tmp_path):
     graph = describe(path, locations).graph
     for layout, room in ((graph.wide, WIDE), (graph.narrow, NARROW)):
         [node] = [node for node in layout.nodes if node.findings]
-        assert (node.service, node.tone, node.findings) == (service, "error", ["e", "n"])
+        assert (node.service, node.findings) == (service, ["e", "n"])
         [edge] = [edge for edge in layout.edges if edge.findings]
-        assert ((edge.caller, edge.callee), edge.tone, edge.lines[-1]) == (
-            pair,
-            "note",
-            "1 finding",
-        )
+        assert (edge.caller, edge.callee) == pair
         assert f"{len(plain.services) - room.services} services" in layout.left_out
         assert f"{len(plain.calls) - len(layout.edges)} links" in layout.left_out
-        assert layout.width <= 1.1 * room.width
+    assert graph.narrow.width <= 1.1 * NARROW.width
     assert rb"\u001b" not in msgspec.json.encode(plain)
 
 
@@ -143,6 +153,6 @@ def test_a_span_without_times_service_or_peer_is_counted(tmp_path):
     assert describe_services(in_parts(path, 3).run(analyse_overview())) == document
 
 
-def test_a_rate_has_three_digits():
-    rates = [write_rate(each) for each in (1_234_567, 1.234, 0.05, 0.0001)]
+def test_a_rate_has_at_most_three_digits():
+    rates = [write_rate(each) for each in (1_234_567, 1.234, 0.0501, 0.0001)]
     assert rates == ["1,230,000/s", "1.23/s", "0.05/s", "< 0.001/s"]

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import random
 from dataclasses import replace
-from itertools import combinations, pairwise
+from itertools import combinations, pairwise, permutations
 
 import msgspec
 import pytest
+from tests.support.stored import SHOP
 
+import spanproof
 from spanproof.diagnosis.why.model import (
     Attribute,
     Diagnosis,
     Evidence,
     Example,
     Figures,
+    FindingLine,
     Frame,
     Histogram,
     Kind,
@@ -25,7 +28,7 @@ from spanproof.diagnosis.why.model import (
     Suspect,
     Symptom,
 )
-from spanproof.drawing.layers import Edge, Size, arrange
+from spanproof.drawing.layers import Edge, Size, arrange, arrange_sideways
 from spanproof.page.documents.why import Why
 from spanproof.page.figures import percent
 from spanproof.page.graph import NARROW, WIDE
@@ -85,6 +88,7 @@ def incident(t="") -> Diagnosis:
             Frame(0, shop, "order" + t, 10 * MS, 10 * MS),
             Frame(2, pay, "charge" + t, 5 * MS, 80 * MS),
         ),
+        appeared=(FindingLine("pattern.queue" + t, "calls wait" + t, "pool.py:3" + t),),
         notes=("logs were not compared" + t,),
     )
 
@@ -120,9 +124,14 @@ def test_a_card_shows_everything_about_its_suspect():
     for part in (
         *("pay · charge", "pay-7f9", '[0.94,"of the added time"]'),
         *('[0.25,"of the added failures"]', "the CPU is at its limit", "170 requests, p ≤ 1e-12"),
-        *("shop times out", '["shop","order"]', "region = eu in 97 % of the bad requests and 2 %"),
+        *(
+            "shop times out",
+            '["shop","order"]',
+            "region = eu in 97 % of the affected requests and 2 %",
+        ),
         *('900000000,"failed":true', "a" * 32, "c" * 32, "profile pay"),
         *("1 min from 2026-03-01 14:05:00 UTC", "logs were not compared"),
+        '"appeared","subject":"pattern.queue","text":"calls wait (at pool.py:3)"',
     ):
         assert part in text
 
@@ -140,7 +149,7 @@ def test_the_bytes_do_not_depend_on_the_order_of_links():
 
 @pytest.mark.parametrize(
     ("changed", "too_few", "expected"),
-    [(True, "", "error"), (False, "", "passed"), (False, "only 2", "unknown")],
+    [(True, "", "warning"), (False, "", "passed"), (False, "only 2", "unknown")],
 )
 def test_each_answer_renders_without_any_part(changed, too_few, expected):
     empty = Period("before", None, None, 0, 0, 0, 0, 0)
@@ -190,6 +199,64 @@ def test_only_none_and_all_read_as_0_and_100_percent():
     assert shown == ["0 %", "< 0.1 %", "2.5 %", "94 %", "99.9 %", "100 %"]
 
 
+# -- better and worse
+
+
+def compare(before, during):
+    paths = (str(SHOP / f"{name}.jsonl.gz") for name in (before, during))
+    return spanproof.why(before=next(paths), during=next(paths), names=False)
+
+
+def test_a_repaired_run_has_no_suspect_and_says_what_vanished():
+    why = describe_why(report := compare("demo", "healthy"))
+    assert (why.tone, why.suspects, why.worse) == ("passed", [], [])
+    assert [(each.tone, each.word, each.subject) for each in why.better] == [
+        ("passed", "repaired", "web · GET catalogue /products/<name>"),
+        ("passed", "vanished", "pattern.retry_storm"),
+        ("plain", "no failures", "Failed requests"),  # one failure before proves little
+        ("plain", "not seen", "pattern.n_plus_one"),  # nobody asked for /reviews again
+    ]
+    assert sum(note.startswith("not a suspect") for note in why.notes) == len(report.suspects)
+
+    # If the route makes more calls than the repair brought back, it stays a suspect.
+    [route] = report.routes
+    more = route._replace(during=route.during._replace(queries=20))
+    why = describe_why(replace(report, routes=(more,)))
+    assert (why.tone, [each.place for each in why.suspects]) == ("warning", ["web · GET /"])
+    assert [each.word for each in why.worse] == ["more calls"]
+
+
+def test_a_broken_run_says_what_appeared_and_is_red_only_where_requests_fail():
+    why = describe_why(compare("healthy", "demo"))
+    assert {each.subject: each.tone for each in why.worse} == {
+        "pattern.retry_storm": "error",
+        "pattern.n_plus_one": "warning",
+        "web · GET /": "warning",  # it makes fewer calls only because it loses its context
+    }
+    assert not why.better
+
+
+def test_a_slowdown_is_amber_and_its_end_green():
+    slower, faster = (describe_why(compare(*p)) for p in permutations(("healthy", "slow")))
+    assert (slower.tone, slower.suspects[0].tone, slower.better) == ("warning", "warning", [])
+    assert {each.tone for each in (*slower.graph.wide.nodes, *slower.graph.wide.edges)} == {
+        "plain",
+        "warning",
+    }
+    assert (faster.tone, faster.outcome) == ("passed", "It got better")
+    assert ("faster", "catalogue · ask price service") in [
+        (each.word, each.subject) for each in faster.better
+    ]
+    assert {edge.tone for edge in faster.graph.wide.edges} == {"plain", "passed"}
+
+
+def test_nothing_is_praised_as_faster_while_more_requests_fail():
+    why = describe_why(
+        replace(incident(), operations=(OperationRow("a", "b", SLOW, FAST, "faster"),))
+    )
+    assert (why.tone, why.suspects[0].tone, why.better) == ("error", "error", [])
+
+
 # -- the service graph
 
 
@@ -216,41 +283,45 @@ def test_an_edge_joins_its_boxes_and_passes_behind_no_other(seed):
     sizes = [Size(rng.randrange(50, 200), 40) for _ in range(rng.randrange(2, 10))]
     labels = [None, None, Size(90, 18)]
     edges = [Edge(*rng.sample(range(len(sizes)), 2), rng.choice(labels)) for _ in range(seed)]
-    layout = arrange(sizes, edges, 400)
+    layout = arrange_sideways(sizes, edges, 900, 300) if seed % 2 else arrange(sizes, edges, 400)
     obstacles = layout.boxes + [route.label for route in layout.routes if route.label]
     for edge, route in zip(edges, layout.routes, strict=True):
         for i, (x, y) in ((edge.source, route.points[0]), (edge.target, route.points[-1])):
             box = layout.boxes[i]
-            assert box.x < x < box.x + box.width
-            assert y in (box.y, box.y + box.height)
+            box, across, along = (box.mirror(), y, x) if seed % 2 else (box, x, y)
+            assert box.x < across < box.x + box.width
+            assert along in (box.y, box.y + box.height)
         for (x0, y0), (x1, y1) in pairwise(route.points):
             piece = type(box)(min(x0, x1), min(y0, y1), abs(x1 - x0), abs(y1 - y0))
             assert not any(overlap(piece, other) for other in obstacles if other != route.label)
 
 
-def test_the_path_points_down_even_in_a_cycle():
-    graph = describe_why(incident()).graph.wide
-    y = {node.service: node.box.y for node in graph.nodes}
+def test_the_path_points_ahead_even_in_a_cycle():
+    graph = describe_why(incident()).graph
+    x = {node.service: node.box.x for node in graph.wide.nodes}
+    y = {node.service: node.box.y for node in graph.narrow.nodes}
+    assert x["web"] < x["shop"] < x["pay"]
     assert y["web"] < y["shop"] < y["pay"]
 
 
 @pytest.mark.parametrize(
-    ("before", "during", "change", "lines"),
+    ("before", "during", "change", "label"),
     [
-        (FAST, SLOW, "slower", ("p50 10 ms → 100 ms",)),
-        (FAST, FAST._replace(p99_ns=90 * MS), "slower", ("p99 40 ms → 90 ms",)),
-        (FAST, FAILING, "more errors", ("errors 0 % → 25 %",)),
-        (NO_CALLS, FAST, "new", ("new: 200 calls",)),
-        (FAST, NO_CALLS, "gone", ("gone: 200 calls",)),
-        (FAST, SLOW._replace(calls=2), "", ()),
-        (FAILING, FAILING, "", ()),
-        (SLOW, FAST, "", ()),
+        (FAST, SLOW, "slower", "+90 ms"),
+        (FAST, FAST._replace(p99_ns=90 * MS), "slower", "p99 +50 ms"),
+        (FAST, FAILING, "more errors", "25 % failed"),
+        (NO_CALLS, FAILING, "more errors", "25 % failed"),
+        (NO_CALLS, FAST, "new", "new"),
+        (FAST, NO_CALLS, "gone", "gone"),
+        (FAST, SLOW._replace(calls=2), "", ""),
+        (FAILING, FAILING, "", ""),
+        (SLOW, FAST, "", ""),
     ],
 )
-def test_a_link_is_marked_with_its_figures_unless_nothing_changed(before, during, change, lines):
+def test_a_link_is_marked_with_its_figures_unless_nothing_changed(before, during, change, label):
     diagnosis = replace(incident(), links=(Link("a", "b", before, during),))
     [call] = rank_calls(diagnosis)
-    assert (call.change, call.lines) == (change, lines)
+    assert (call.change, call.label) == (change, label)
     assert not rank_calls(replace(diagnosis, changed=False))[0].change
 
 

@@ -1,7 +1,8 @@
-"""Lays out a small directed graph from top to bottom, after Sugiyama, Tagawa and Toda (1981).
+"""Lays out a small directed graph in layers, after Sugiyama, Tagawa and Toda (1981).
 
 Boxes and labels stand in rows, and an edge has a slot of its own in every row that it passes. So
 nothing overlaps, and no edge runs behind a box or a label. It knows sizes, not services.
+A layout from left to right is one from top to bottom, mirrored at the diagonal.
 """
 
 from __future__ import annotations
@@ -12,20 +13,24 @@ from itertools import combinations, pairwise
 from statistics import fmean
 from typing import Final, NamedTuple
 
-_MARGIN_PX: Final = 4
-_SPACE_PX: Final = 12  # between neighbours in a row
+_MARGIN_PX: Final = 12
+_SPACE_PX: Final = 14  # between neighbours in a row
 _ROW_GAP_PX: Final = 44
-_LABEL_GAP_PX: Final = 28
-_PORT_PX: Final = 16  # between edges that meet one box
+_LABEL_GAP_PX: Final = 20  # from a label to the box that its edge ends at
+_STRETCH_MAX_PX: Final = 56  # of a gap between rows
+_PORT_PX: Final = 12  # between edges that meet one box
 _SWEEPS: Final = 8
 
 
 class Size(NamedTuple):
-    """The room for a box or a label. `aside` stays free to the right of it."""
+    """The room for a box or a label. `aside` stays free after it in its row."""
 
     width: float
     height: float
     aside: float = 0
+
+    def mirror(self) -> Size:
+        return Size(self.height, self.width, self.aside)
 
 
 class Edge(NamedTuple):
@@ -43,6 +48,9 @@ class Box(NamedTuple):
     y: float
     width: float
     height: float
+
+    def mirror(self) -> Box:
+        return Box(self.y, self.x, self.height, self.width)
 
 
 class Route(NamedTuple):
@@ -77,10 +85,15 @@ class _Slot:
         return Box(round(self.x - width / 2, 1), self.y, width, height)
 
 
-def arrange(sizes: Sequence[Size], edges: Sequence[Edge], width: float) -> Layout:
-    """The layout, within `width` if every row fits. Of a cycle, the last edge points upwards."""
+def arrange(
+    sizes: Sequence[Size], edges: Sequence[Edge], width: float, height: float = 0
+) -> Layout:
+    """From top to bottom, within `width` if every row fits. A cycle's last edge points back.
+
+    The boxes of a row get the height of its tallest. Gaps grow somewhat to fill `height`.
+    """
     downwards = _without_cycles(len(sizes), edges)
-    layer = _layers(sizes, downwards, width)
+    layer = _layers(sizes, downwards, width - 2 * _MARGIN_PX + _SPACE_PX)
     # Even levels hold boxes, and odd ones the labels of the edges that end right below.
     labels = {
         i: (2 * layer[lower] - 1, edge.label)
@@ -101,15 +114,34 @@ def arrange(sizes: Sequence[Size], edges: Sequence[Edge], width: float) -> Layou
             second.above.append(first)
     slots = boxes + [slot for chain in chains for slot in chain[1:-1]]
     rows = _order([[slot for slot in slots if slot.row == row] for row in range(len(levels))])
-    used = _place_across(rows, width)
-    bands = _place_down(rows, levels)
+    for row, level in enumerate(levels):  # edges cross before their labels, where there is room
+        if level % 2:
+            rows[row] = [slot for box in rows[row + 1] for slot in rows[row] if box in slot.below]
+    used = _place_across(rows, levels, width)
+    bands = _place_down(rows, levels, height)
+    for slot in boxes:
+        slot.y, bottom = bands[slot.row]
+        slot.size = slot.size._replace(height=bottom - slot.y)
     routes = []
     for i, points in enumerate(_points(chains, bands)):
         upwards = downwards[i][0] != edges[i].source
         label = label_slots[i].box() if i in label_slots else None
         routes.append(Route(points[::-1] if upwards else points, label))
-    height = bands[-1][1] + _MARGIN_PX if bands else 0
-    return Layout(used, height, [slot.box() for slot in boxes], routes)
+    end = bands[-1][1] + _MARGIN_PX if bands else 0
+    return Layout(used, end, [slot.box() for slot in boxes], routes)
+
+
+def arrange_sideways(
+    sizes: Sequence[Size], edges: Sequence[Edge], width: float, height: float
+) -> Layout:
+    """As `arrange`, but from left to right: its rows become columns."""
+    mirrored = [edge._replace(label=edge.label.mirror()) if edge.label else edge for edge in edges]
+    layout = arrange([size.mirror() for size in sizes], mirrored, height, width)
+    routes = [
+        Route([(y, x) for x, y in points], label.mirror() if label else None)
+        for points, label in layout.routes
+    ]
+    return Layout(layout.height, layout.width, [box.mirror() for box in layout.boxes], routes)
 
 
 def _without_cycles(n_boxes: int, edges: Sequence[Edge]) -> list[tuple[int, int]]:
@@ -180,7 +212,7 @@ def _offsets(row: list[_Slot]) -> tuple[list[float], float]:
     return centres, at - _SPACE_PX
 
 
-def _place_across(rows: list[list[_Slot]], width: float) -> float:
+def _place_across(rows: list[list[_Slot]], levels: list[int], width: float) -> float:
     """Moves each slot towards its neighbours, and returns the width that is used."""
     if not rows:
         return 0
@@ -189,14 +221,19 @@ def _place_across(rows: list[list[_Slot]], width: float) -> float:
     for row, (centres, needed) in zip(rows, packed, strict=True):
         for slot, centre in zip(row, centres, strict=True):
             slot.x = centre + (width - needed) / 2
+
+    def move(i: int, wanted: list[float]) -> None:
+        centres, needed = packed[i]
+        shifts = _ascending([x - centre for x, centre in zip(wanted, centres, strict=True)])
+        for slot, centre, shift in zip(rows[i], centres, shifts, strict=True):
+            slot.x = centre + min(max(shift, 0), width - needed)
+
     for sweep in range(2 * _SWEEPS):
-        for row, (centres, needed) in list(zip(rows, packed, strict=True))[
-            :: -1 if sweep % 2 else 1
-        ]:
-            wanted = [fmean(n.x for n in slot.above + slot.below or [slot]) for slot in row]
-            shifts = _ascending([x - centre for x, centre in zip(wanted, centres, strict=True)])
-            for slot, centre, shift in zip(row, centres, shifts, strict=True):
-                slot.x = centre + min(max(shift, 0), width - needed)
+        for i in range(len(rows))[:: -1 if sweep % 2 else 1]:
+            move(i, [fmean(n.x for n in slot.above + slot.below or [slot]) for slot in rows[i]])
+    for i, level in enumerate(levels):  # an edge bends before its label, and not again after it
+        if level % 2:
+            move(i, [slot.below[0].x for slot in rows[i]])
     slots = [slot for row in rows for slot in row]
     left = min(slot.x - slot.size.width / 2 for slot in slots)
     for slot in slots:
@@ -214,19 +251,26 @@ def _ascending(values: list[float]) -> list[float]:
     return [mean for pool in pools for mean in [fmean(pool)] * len(pool)]
 
 
-def _place_down(rows: list[list[_Slot]], levels: list[int]) -> list[tuple[float, float]]:
+def _place_down(
+    rows: list[list[_Slot]], levels: list[int], height: float
+) -> list[tuple[float, float]]:
     """Sets each slot's `y`, and returns the top and bottom of each row."""
+    heights = [max(slot.size.height for slot in row) for row in rows]
+    gaps = [_MARGIN_PX]
+    for row, level in zip(rows[1:], levels, strict=False):
+        reach = max((abs(s.x - above.x) for s in row for above in s.above), default=0)
+        gap = _LABEL_GAP_PX if level % 2 else _ROW_GAP_PX
+        gaps.append(max(gap, round(reach / 7)))  # flat edges are hard to follow
+    stretching = [i + 1 for i, level in enumerate(levels[:-1]) if not level % 2]
+    spare = max(height - sum(heights) - sum(gaps) - _MARGIN_PX, 0)
+    for i in stretching:
+        gaps[i] += min(int(spare / len(stretching)), _STRETCH_MAX_PX)
     bands: list[tuple[float, float]] = []
-    top: float = _MARGIN_PX
-    for i, row in enumerate(rows):
-        if i:
-            gap = _LABEL_GAP_PX if levels[i] % 2 or levels[i - 1] % 2 else _ROW_GAP_PX
-            reach = max((abs(s.x - above.x) for s in row for above in s.above), default=0)
-            top = bands[-1][1] + max(gap, round(reach / 7))  # flat edges are hard to follow
-        height = max(slot.size.height for slot in row)
+    for row, gap, tallest in zip(rows, gaps, heights, strict=False):
+        top = gap + (bands[-1][1] if bands else 0)
         for slot in row:
-            slot.y = top + (height - slot.size.height) / 2
-        bands.append((top, top + height))
+            slot.y = top + (tallest - slot.size.height) / 2
+        bands.append((top, top + tallest))
     return bands
 
 
@@ -244,8 +288,8 @@ def _points(
     found = []
     for i, (first, *between, last) in enumerate(chains):
         start, end = port(i, 0, 1), port(i, -1, -2)
-        points = [(start, first.y + first.size.height), (start, bands[first.row][1])]
+        points = [(start, bands[first.row][1])]
         points += [(slot.x, y) for slot in between for y in bands[slot.row]]
-        points += [(end, bands[last.row][0]), (end, last.y)]
+        points += [(end, bands[last.row][0])]
         found.append(list(dict.fromkeys((round(x, 1), y) for x, y in points)))
     return found

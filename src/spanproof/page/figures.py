@@ -33,7 +33,8 @@ def signed(ns: int) -> str:
 
 def write_rate(per_second: float) -> str:
     """ "1,230/s", "0.05/s". One unit keeps the rates of a graph comparable."""
-    return "< 0.001/s" if per_second < 0.001 else f"{float(f'{per_second:.3g}'):,.12g}/s"
+    rounded = float(f"{per_second:.{2 if per_second < 1 else 3}g}")
+    return "< 0.001/s" if per_second < 0.001 else f"{rounded:,.12g}/s"
 
 
 def describe_traffic(calls: int, errors: int, p50_ns: int | None, p99_ns: int | None) -> str:
@@ -43,6 +44,11 @@ def describe_traffic(calls: int, errors: int, p50_ns: int | None, p99_ns: int | 
     quantiles = (("p50", p50_ns), ("p99", p99_ns))
     times = (f"{name} {roughly(ns)}" for name, ns in quantiles if ns is not None)
     return ", ".join([plural(calls, "call"), f"{errors:,} failed", *times])
+
+
+def write_failures(share: float) -> str:
+    """ "12 % failed", in whole percent unless that would read as none or all."""
+    return f"{percent(round(share, 2) if 0.01 <= share <= 0.99 else share)} failed"
 
 
 def describe_hidden_frames(n: int) -> str:

@@ -1,7 +1,8 @@
-"""Chooses the part of a service graph that fits, and draws callers above their callees."""
+"""Chooses the part of a service graph that fits, and lays it out from callers to callees."""
 
 from __future__ import annotations
 
+import math
 from collections import deque
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
@@ -10,7 +11,7 @@ from typing import Final, NamedTuple
 from rich.cells import cell_len
 
 from spanproof.drawing.characters import short
-from spanproof.drawing.layers import Box, Edge, Size, arrange
+from spanproof.drawing.layers import Box, Edge, Size, arrange, arrange_sideways
 from spanproof.drawing.names import service_name
 from spanproof.findings.durations import plural
 from spanproof.page.documents import pictures
@@ -22,33 +23,45 @@ from spanproof.page.documents.pictures import (
     Tone,
 )
 
-_NAME_PX: Final = 7.3  # a character of a monospaced font at 12 px
-_SMALL_PX: Final = 6.7  # and at 11 px
-_LINE_PX: Final = 14
-_LOOP_PX: Final = 22
-_ARROW_PX: Final = 8
-_EXCESS_MAX: Final = 1.1  # times the room's width, before labels are dropped
+_NAME_PX: Final = 13
+_SMALL_PX: Final = 12
+_CARD_PX: Final = 48  # its height
+_PADDING_PX: Final = 24  # on both sides of a card's text together
+_DOT_PX: Final = 14
+_LABEL_PX: Final = 16  # its height
+_LOOP_PX: Final = 18
+_ARROW_PX: Final = 7
+_THICKEST_PX: Final = 3.5
+_EXCESS_MAX: Final = 1.1  # times the room's width, before another layout is tried
+# Upper limits of widths in em in DejaVu Sans, the widest of the usual system fonts.
+_EMS: Final = {
+    **dict.fromkeys("ijlIJ.,:;' ·/", 0.34),
+    **dict.fromkeys("frt-()", 0.42),
+    **dict.fromkeys("abcdeghknopqsuvxyzµ_0123456789", 0.64),
+    **dict.fromkeys("ABCDEFGHKLNOPQRSTUVXYZw+−<>", 0.84),
+}
 
 
 class Room(NamedTuple):
-    """How much a drawing may hold."""
+    """How much a drawing may hold. With a `height`, it runs from left to right."""
 
     width: int
+    height: int | None
     services: int
     links: int
     labels: int
     characters: int  # of a name
 
 
-WIDE: Final = Room(width=1200, services=24, links=36, labels=20, characters=28)
-NARROW: Final = Room(width=440, services=10, links=13, labels=6, characters=19)
+WIDE: Final = Room(width=1150, height=420, services=24, links=36, labels=12, characters=28)
+NARROW: Final = Room(width=440, height=None, services=10, links=13, labels=6, characters=19)
 
 
 class Node(NamedTuple):
-    """A service by its raw name. `lines` stand below that. All other text is safe to show."""
+    """A service by its raw name. `figures` stand below that. All other text is safe to show."""
 
     service: str
-    lines: Sequence[str]
+    figures: str
     title: str
     tone: Tone
     findings: Sequence[str] = ()
@@ -59,7 +72,8 @@ class Arrow(NamedTuple):
     """`ends` are the raw names of two nodes: the caller and the callee."""
 
     ends: tuple[str, str]
-    lines: Sequence[str]
+    calls: int
+    label: str
     title: str
     tone: Tone
     findings: Sequence[str] = ()
@@ -68,14 +82,14 @@ class Arrow(NamedTuple):
 
     @property
     def is_marked(self) -> bool:
-        return self.is_on_path or self.tone != "plain"
+        return self.is_on_path or self.tone != "plain" or bool(self.label or self.findings)
 
 
 class Network(NamedTuple):
     """Each list has the most important first. The counts include what is not in the lists.
 
     - `anchors`: services that are chosen before any arrow.
-    - `entries`: services that belong at the top even if others call them.
+    - `entries`: services that come first even if others call them.
     """
 
     nodes: Sequence[Node]
@@ -108,11 +122,15 @@ def count_hops(starts: Iterable[str], pairs: Iterable[tuple[str, str]]) -> dict[
 
 
 def _fit(network: Network, room: Room) -> GraphLayout:
-    """Edges and labels take width too, so a layout that is too wide is tried with fewer."""
+    """A layout that is too wide is tried taller, and with fewer labels."""
     nodes, arrows = _choose(network, room)
     layouts = []
     for share in (1, 0.8, 0.6):
-        tighter = room._replace(width=int(share * room.width), labels=int(share * room.labels))
+        tighter = room._replace(labels=int(share * room.labels))
+        if room.height is None:
+            tighter = tighter._replace(width=int(share * room.width))
+        else:
+            tighter = tighter._replace(height=int(room.height / share))
         layouts.append(_lay_out(network, nodes, arrows, tighter))
         if layouts[-1].width <= _EXCESS_MAX * room.width:
             break
@@ -145,90 +163,113 @@ def _choose(network: Network, room: Room) -> tuple[list[Node], list[Arrow]]:
 def _add_hidden(node: Node, arrows: Sequence[Arrow], shown: set[str]) -> Node:
     """With the number of its neighbours that are not drawn."""
     hidden = {end for arrow in arrows if node.service in arrow.ends for end in arrow.ends} - shown
-    return node._replace(lines=[*node.lines, f"+{len(hidden):,}"]) if hidden else node
+    parts = [node.figures, f"+{len(hidden):,}" if hidden else ""]
+    return node._replace(figures=" · ".join(filter(None, parts)))
 
 
 def _lay_out(network: Network, nodes: list[Node], arrows: list[Arrow], room: Room) -> GraphLayout:
-    labelled = [arrow for arrow in arrows if arrow.lines][: room.labels]
-    labels = {arrow.ends: _measure_label(arrow.lines) for arrow in labelled}
+    is_sideways = room.height is not None
+    labelled = [arrow for arrow in arrows if arrow.label][: room.labels]
+    labels = {a.ends: Size(_measure_text(a.label, _SMALL_PX) + 8, _LABEL_PX) for a in labelled}
     loops = {arrow.ends[0]: arrow for arrow in arrows if len(set(arrow.ends)) == 1}
-    between = _sort_from_top([each for each in arrows if len(set(each.ends)) > 1], network.entries)
-    texts = [[short(service_name(node.service), room.characters), *node.lines] for node in nodes]
+    between = _sort_from_entries([a for a in arrows if len(set(a.ends)) > 1], network.entries)
+    names = [short(service_name(node.service), room.characters) for node in nodes]
     sizes = []
-    for node, (name, *lines) in zip(nodes, texts, strict=True):
-        width = max(cell_len(name) * _NAME_PX, 40, *(len(line) * _SMALL_PX for line in lines))
+    for node, name in zip(nodes, names, strict=True):
         label = labels.get((node.service, node.service), Size(0, 0))
-        height = max((len(lines) + 1) * _LINE_PX + 12, 40, label.height)
-        aside = _LOOP_PX + label.width if node.service in loops else 0
-        sizes.append(Size(round(width) + 16, height, aside))
+        texts = _DOT_PX + _measure_text(name, _NAME_PX), _measure_text(node.figures, _SMALL_PX)
+        width = max(max(texts) + _PADDING_PX, label.width)
+        aside = _LOOP_PX + (label.height if is_sideways else label.width)
+        sizes.append(Size(width, _CARD_PX, aside if node.service in loops else 0))
     place = {node.service: i for i, node in enumerate(nodes)}
     edges = [Edge(place[a.ends[0]], place[a.ends[1]], labels.get(a.ends)) for a in between]
-    layout = arrange(sizes, edges, room.width)
+    layout = (arrange_sideways if is_sideways else arrange)(
+        sizes, edges, room.width, room.height or 0
+    )
+    pen, most_calls = _Pen(is_sideways), max((arrow.calls for arrow in arrows), default=0)
     drawn = [
-        _make_edge(arrow, *_draw_curve(route.points), route.label)
+        _make_edge(arrow, most_calls, *pen.draw_curve(route.points), route.label)
         for arrow, route in zip(between, layout.routes, strict=True)
     ]
     for service, arrow in loops.items():
-        box = layout.boxes[place[service]]
-        drawn.append(_make_edge(arrow, *_draw_loop(box, labels.get(arrow.ends))))
+        loop = pen.draw_loop(layout.boxes[place[service]], labels.get(arrow.ends))
+        drawn.append(_make_edge(arrow, most_calls, *loop))
     return GraphLayout(
         layout.width,
         layout.height,
-        [*map(_make_node, nodes, layout.boxes, texts)],
+        [*map(_make_node, nodes, layout.boxes, names)],
         sorted(drawn, key=lambda edge: edge.is_on_path or edge.tone != "plain"),  # those lie on top
         _describe_left_out(network.n_services - len(nodes), network.n_links - len(arrows)),
     )
 
 
-def _sort_from_top(arrows: list[Arrow], entries: Sequence[str]) -> list[Arrow]:
-    """The path, then the arrows nearest to where requests enter: these point down in a cycle."""
+def _sort_from_entries(arrows: list[Arrow], entries: Sequence[str]) -> list[Arrow]:
+    """The path, then the arrows nearest to where requests enter: in a cycle, these point ahead."""
     pairs = [arrow.ends for arrow in arrows]
     uncalled = {caller for caller, _ in pairs} - {callee for _, callee in pairs}
     hops = count_hops(sorted(uncalled.union(entries)), pairs)
     return sorted(arrows, key=lambda each: (not each.is_on_path, hops.get(each.ends[0], len(hops))))
 
 
-def _measure_label(lines: Sequence[str]) -> Size:
-    return Size(round(max(map(len, lines)) * _SMALL_PX) + 8, len(lines) * _LINE_PX + 4)
+def _measure_text(text: str, size_px: int) -> int:
+    return math.ceil(size_px * sum(_EMS.get(each, 1 + cell_len(each) // 2 / 4) for each in text))
 
 
-def _make_node(node: Node, box: Box, lines: list[str]) -> GraphNode:
+def _make_node(node: Node, box: Box, name: str) -> GraphNode:
     return GraphNode(
-        service_name(node.service), pictures.Box(*box), lines, node.title, node.tone,
-        list(node.findings), is_inferred=node.is_inferred,
+        service_name(node.service), pictures.Box(*box), [*filter(None, (name, node.figures))],
+        node.title, node.tone, list(node.findings), is_inferred=node.is_inferred,
     )  # fmt: skip
 
 
-def _make_edge(arrow: Arrow, line: str, head: str, label: Box | None) -> GraphEdge:
+def _make_edge(arrow: Arrow, most_calls: int, line: str, head: str, label: Box | None) -> GraphEdge:
     caller, callee = map(service_name, arrow.ends)
+    thickness = 1 + (_THICKEST_PX - 1) * arrow.calls / max(most_calls, 1)
     return GraphEdge(
         caller, callee, line, head, pictures.Box(*label) if label else None,
-        list(arrow.lines) if label else [], arrow.title, arrow.tone, list(arrow.findings),
-        is_dashed=arrow.is_dashed, is_on_path=arrow.is_on_path,
+        [arrow.label] if label else [], arrow.title, arrow.tone, list(arrow.findings),
+        is_dashed=arrow.is_dashed, is_on_path=arrow.is_on_path, thickness=round(thickness, 1),
     )  # fmt: skip
 
 
-def _draw_curve(points: list[tuple[float, float]]) -> tuple[str, str]:
-    """(a smooth line through the points, the arrowhead at its end)."""
-    tip_x, tip_y = points[-1]
-    base_y = tip_y - (_ARROW_PX if tip_y > points[0][1] else -_ARROW_PX)
-    line = f"M{points[0][0]:g} {points[0][1]:g}"
-    for (x0, y0), (x1, y1) in pairwise([*points[:-1], (tip_x, base_y)]):
-        middle = (y0 + y1) / 2
-        line += f"V{y1:g}" if x0 == x1 else f"C{x0:g} {middle:g} {x1:g} {middle:g} {x1:g} {y1:g}"
-    return line, f"M{tip_x:g} {tip_y:g}L{tip_x - 4.5:g} {base_y:g}h9z"
+class _Pen(NamedTuple):
+    """Writes SVG paths. It reckons from top to bottom, and mirrors them if `is_sideways`."""
 
+    is_sideways: bool
 
-def _draw_loop(box: Box, label: Size | None) -> tuple[str, str, Box | None]:
-    """(line, arrowhead, label) of a service's calls to itself, to the right of its box."""
-    x, y = round(box.x + box.width, 1), box.y + box.height / 2
-    place = Box(x + _LOOP_PX, y - label.height / 2, label.width, label.height) if label else None
-    return f"M{x:g} {y - 9:g}h8a9 9 0 0 1 0 18", f"M{x:g} {y + 9:g}l8 -4.5v9z", place
+    def draw_curve(self, points: list[tuple[float, float]]) -> tuple[str, str]:
+        """(a smooth line through the points, the arrowhead at its end)."""
+        *points, (tip_x, tip_y) = ((y, x) if self.is_sideways else (x, y) for x, y in points)
+        base_y = tip_y - (_ARROW_PX if tip_y > points[0][1] else -_ARROW_PX)
+        line = self._write("M", points[0])
+        for (x0, y0), (x1, y1) in pairwise([*points, (tip_x, base_y)]):
+            middle = (y0 + y1) / 2
+            line += self._write("C", (x0, middle), (x1, middle), (x1, y1))
+        head = self._write("M", (tip_x, tip_y), (tip_x - 4, base_y), (tip_x + 4, base_y))
+        return line, head + "z"
+
+    def draw_loop(self, card: Box, label: Size | None) -> tuple[str, str, Box | None]:
+        """(line, arrowhead, label) of a service's calls to itself, after its card in the row."""
+        box = card.mirror() if self.is_sideways else card
+        x, y = box.x + box.width, box.y + box.height / 2
+        base, far = x + _ARROW_PX, x + _LOOP_PX + 2
+        line = self._write("M", (x, y - 9))
+        line += self._write("C", (far, y - 9), (far, y + 9), (base, y + 9))
+        head = self._write("M", (x, y + 9), (base, y + 5), (base, y + 13)) + "z"
+        if label is None:
+            return line, head, None
+        width, height, _ = label.mirror() if self.is_sideways else label
+        place = Box(x + _LOOP_PX, y - height / 2, width, height)
+        return line, head, place.mirror() if self.is_sideways else place
+
+    def _write(self, command: str, *points: tuple[float, float]) -> str:
+        pairs = (point[::-1] if self.is_sideways else point for point in points)
+        return command + " ".join(f"{x:g} {y:g}" for x, y in pairs)
 
 
 def _describe_left_out(n_services: int, n_links: int) -> str:
     parts = [plural(n, noun) for n, noun in ((n_services, "service"), (n_links, "link")) if n]
     if not parts:
         return ""
-    hint = " “+N” in a box counts its neighbours that are not drawn." if n_services else ""
+    hint = " “+N” on a card counts its neighbours that are not drawn." if n_services else ""
     return f"Not drawn: {' and '.join(parts)}.{hint}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final, get_args
 
@@ -9,7 +10,7 @@ from spanproof.drawing.names import service_name, span_name
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import Level, Location
-from spanproof.page.documents.pictures import Flame, FlameFrame, Graph, Tone
+from spanproof.page.documents.pictures import Flame, FlameFrame, Graph
 from spanproof.page.documents.services import (
     CallRow,
     OperationRow,
@@ -23,6 +24,7 @@ from spanproof.page.figures import (
     operation_name,
     percent,
     place_name,
+    write_failures,
     write_rate,
 )
 from spanproof.page.graph import Arrow, Network, Node, draw_graph
@@ -31,7 +33,9 @@ from spanproof.topics.speed.critical.traffic import Flow, Flows
 
 _SECOND_NS: Final = 10**9
 _LABEL_MAX: Final = 1000
-_TONES: Final = (*get_args(Level), "plain")  # worst first
+_LEVELS: Final = get_args(Level)  # worst first
+_FAILING_SHARE: Final = 0.01  # of the calls, from which a service or a link is red
+_FAILING_FIRST: Final = 5  # services that are drawn before those with findings
 
 
 def describe_services(
@@ -99,58 +103,82 @@ class _Figures:
         self, overview: Overview, locations: Sequence[Location], n_traces: int | None
     ) -> None:
         self._seconds = measure_seconds(overview.period_ns, n_traces or overview.n_traces)
-        self._findings: dict[tuple[str, ...], dict[str, Tone]] = {}
-        for location in sorted(locations, key=lambda each: _TONES.index(each.severity)):
+        self._findings: dict[tuple[str, ...], dict[str, None]] = {}
+        for location in sorted(locations, key=lambda each: _LEVELS.index(each.severity)):
             for ends in (*((service,) for service in location.services), *location.calls):
                 findings = self._findings.setdefault(tuple(map(service_name, ends)), {})
-                findings.setdefault(location.finding, location.severity)
+                findings[location.finding] = None
 
     def measure(self, calls: int, errors: int, quantiles_ns: tuple[int, ...]) -> Traffic:
         return measure_traffic(calls, errors, quantiles_ns, self._seconds)
 
     def describe(self, flow: Flow) -> tuple[Traffic, list[str]]:
-        return self.measure(flow.calls, flow.errors, flow.quantiles_ns), [*self._look_up(flow)]
+        findings = self._findings.get(tuple(map(service_name, flow.ends)), {})
+        return self.measure(flow.calls, flow.errors, flow.quantiles_ns), [*findings]
 
     def draw(self, flows: Flows) -> Graph | None:
-        services, pairs = (
-            sorted(some, key=lambda flow: _TONES.index(self._find_tone(flow)))
-            for some in (flows.services, flows.pairs)
-        )
-        listed = {flow.ends[0] for flow in services}
-        arrows = [self._make_arrow(flow) for flow in pairs if listed.issuperset(flow.ends)]
-        anchors = [flow.ends[0] for flow in services if self._look_up(flow)]
+        """What fails is chosen first, then what has findings."""
+        calls, errors = Counter[str](), Counter[str]()
+        for pair in flows.pairs:
+            calls[pair.ends[1]] += pair.calls
+            errors[pair.ends[1]] += pair.errors
+        nodes = [
+            self._make_node(flow, calls[flow.ends[0]], errors[flow.ends[0]])
+            for flow in flows.services
+        ]
+        listed = {node.service for node in nodes}
+        arrows = [
+            self._make_arrow(flow, calls[flow.ends[1]])
+            for flow in flows.pairs
+            if listed.issuperset(flow.ends)
+        ]
+        arrows.sort(key=lambda arrow: (not arrow.findings, arrow.tone == "plain"))
+        anchors = [node.service for node in nodes if node.tone != "plain"][:_FAILING_FIRST]
+        anchors += (node.service for node in nodes if node.findings)
         anchors += (end for arrow in arrows if arrow.findings for end in arrow.ends)
-        anchors += (flow.ends[0] for flow in services if flow.errors)
-        nodes = [*map(self._make_node, services)]
+        anchors += (node.service for node in nodes if node.tone != "plain")
         return draw_graph(Network(nodes, arrows, anchors, flows.n_services, flows.n_pairs))
 
-    def _look_up(self, flow: Flow) -> dict[str, Tone]:
-        return self._findings.get(tuple(map(service_name, flow.ends)), {})
+    def _make_node(self, flow: Flow, n_called: int, n_failed: int) -> Node:
+        """A service that is down sends no spans, so the failures that its callers saw count too."""
+        traffic, findings = self.describe(flow)
+        own, seen = flow.errors / max(flow.calls, 1), n_failed / max(n_called, 1)
+        remark = ""
+        if flow.is_inferred:
+            remark = "It has no spans; these are its callers' figures."
+        elif seen > own:
+            remark = f"Its callers saw {n_failed:,} of {plural(n_called, 'call')} fail."
+        figures = [write_rate(traffic.rate) if traffic.rate else plural(traffic.calls, "call")]
+        figures += [] if traffic.p99_ns is None else [f"p99 {roughly(traffic.p99_ns)}"]
+        failure = _describe_failure(max(own, seen))
+        return Node(
+            flow.ends[0], failure or " · ".join(figures), self._write_title(flow, remark),
+            "error" if failure else "plain", findings, is_inferred=flow.is_inferred,
+        )  # fmt: skip
 
-    def _find_tone(self, flow: Flow) -> Tone:
-        return next(iter(self._look_up(flow).values()), "plain")
-
-    def _make_node(self, flow: Flow) -> Node:
-        remark = "It has no spans; these are its callers' figures." if flow.is_inferred else ""
-        return Node(flow.ends[0], *self._label(flow, remark), is_inferred=flow.is_inferred)
-
-    def _make_arrow(self, flow: Flow) -> Arrow:
+    def _make_arrow(self, flow: Flow, n_called: int) -> Arrow:
+        """The only link to a service needs no label, since that service's card has the figure."""
         remark = (
             "Messages or links; the figures are the receiver's." if flow.is_asynchronous else ""
         )
-        label = self._label(flow, remark)
-        return Arrow((flow.ends[0], flow.ends[1]), *label, is_dashed=flow.is_asynchronous)
+        failure = _describe_failure(flow.errors / max(flow.calls, 1))
+        label = failure if flow.calls < n_called else ""
+        return Arrow(
+            (flow.ends[0], flow.ends[1]), flow.calls, label, self._write_title(flow, remark),
+            "error" if failure else "plain", self.describe(flow)[1], is_dashed=flow.is_asynchronous,
+        )  # fmt: skip
 
-    def _label(self, flow: Flow, remark: str) -> tuple[list[str], str, Tone, list[str]]:
-        """(lines, title, tone, findings)."""
+    def _write_title(self, flow: Flow, remark: str) -> str:
         traffic, findings = self.describe(flow)
-        lines = [write_rate(traffic.rate) if traffic.rate else plural(traffic.calls, "call")]
-        lines += [] if traffic.p99_ns is None else [f"p99 {roughly(traffic.p99_ns)}"]
-        lines += [f"{percent(flow.errors / flow.calls)} failed"] if flow.errors else []
-        marks = [plural(len(findings), "finding")] if findings else []
         figures = describe_traffic(traffic.calls, traffic.errors, traffic.p50_ns, traffic.p99_ns)
-        title = [" → ".join(map(service_name, flow.ends)), figures, *marks, remark]
-        return lines + marks, "\n".join(filter(None, title)), self._find_tone(flow), findings
+        figures += f", {write_rate(traffic.rate)}" if traffic.rate else ""
+        count = plural(len(findings), "finding") if findings else ""
+        lines = [" → ".join(map(service_name, flow.ends)), figures, remark, count]
+        return "\n".join(filter(None, lines))
+
+
+def _describe_failure(share: float) -> str:
+    return write_failures(share) if share >= _FAILING_SHARE else ""
 
 
 def _draw_flame(overview: Overview) -> Flame | None:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from spanproof.diagnosis.why.headline import state_finding
+from msgspec.structs import replace
+
 from spanproof.diagnosis.why.model import (
     Attribute,
     Diagnosis,
@@ -23,6 +24,7 @@ from spanproof.findings.printable import printable
 from spanproof.page.documents.pictures import Tone
 from spanproof.page.documents.why import (
     ComparedRow,
+    Difference,
     Durations,
     ExampleRequest,
     PeriodFigures,
@@ -31,6 +33,13 @@ from spanproof.page.documents.why import (
     Why,
 )
 from spanproof.page.figures import operation_name, percent, place_name
+from spanproof.page.why_changes import (
+    discount_repairs,
+    fails_more,
+    find_tone,
+    list_better,
+    list_worse,
+)
 from spanproof.page.why_flames import compare_flames
 from spanproof.page.why_graph import TONES, draw_calls, rank_calls, write_caption
 
@@ -52,13 +61,14 @@ _KINDS: Final = {
 
 
 def describe_why(diagnosis: Diagnosis) -> Why:
-    tone, outcome = _find_outcome(diagnosis)
+    diagnosis, repairs = discount_repairs(diagnosis)
+    better, worse = [*repairs, *list_better(diagnosis)], [*list_worse(diagnosis)]
+    tone, outcome = _find_outcome(diagnosis, better)
     calls, operations = rank_calls(diagnosis), diagnosis.operations
     headline, too_few = _clean(diagnosis.headline), _clean(diagnosis.too_few)
-    notes = [f"{each.service} · {each.route}: {each.text}" for each in diagnosis.routes[:ROWS_MAX]]
-    notes += (f"appeared: {state_finding(each)}" for each in diagnosis.appeared[:ROWS_MAX])
-    notes += (f"vanished: {state_finding(each)}" for each in diagnosis.vanished[:ROWS_MAX])
-    notes = [_clean(note) for note in (*notes, *diagnosis.notes)]
+    notes = [_clean(note) for note in diagnosis.notes]
+    if n := len(better[ROWS_MAX:]) + len(worse[ROWS_MAX:]):
+        notes.append(f"not listed: {plural(n, 'change')} for the better or worse")
     notes += _count_unlisted([row.change for row in operations[ROWS_MAX:]], "operation")
     notes += _count_unlisted([call.change for call in calls[ROWS_MAX:]], "link")
     if diagnosis.moment_ns is not None:
@@ -81,15 +91,26 @@ def describe_why(diagnosis: Diagnosis) -> Why:
         flames=compare_flames(diagnosis),
         operations=[_make_row(*row) for row in operations[:ROWS_MAX]],
         notes=notes,
+        better=[*map(_clean_difference, better[:ROWS_MAX])],
+        worse=[*map(_clean_difference, worse[:ROWS_MAX])],
     )
 
 
-def _find_outcome(diagnosis: Diagnosis) -> tuple[Tone, str]:
+def _find_outcome(diagnosis: Diagnosis, better: list[Difference]) -> tuple[Tone, str]:
     if diagnosis.changed:
-        return "error", "Changed"
+        suspects = diagnosis.suspects
+        if fails_more(diagnosis):
+            return "error", "More requests fail"
+        is_slower = not suspects or any(suspect.time_share > 0 for suspect in suspects)
+        return "warning", "Requests are slower" if is_slower else "Requests behave differently"
     if diagnosis.too_few:
         return "unknown", "Too few requests"
-    return "passed", "Nothing changed"
+    has_improved = any(each.tone == "passed" for each in better)
+    return "passed", "It got better" if has_improved else "Nothing got worse"
+
+
+def _clean_difference(difference: Difference) -> Difference:
+    return replace(difference, subject=_clean(difference.subject), text=_clean(difference.text))
 
 
 def _clean(text: str) -> str:
@@ -133,6 +154,7 @@ def _describe_suspect(suspect: Suspect) -> SuspectCard:
         bad=_describe_example(suspect.bad) if suspect.bad else None,
         good=_describe_example(suspect.good) if suspect.good else None,
         advice=_clean(suspect.advice),
+        tone=find_tone(suspect),
     )
 
 
@@ -149,8 +171,8 @@ def _describe_support(evidence: Evidence) -> str:
 def _describe_attribute(attribute: Attribute) -> str:
     return (
         f"{printable(attribute.key)} = {printable(attribute.value)} in "
-        f"{percent(attribute.share_of_bad)} of the bad requests and "
-        f"{percent(attribute.share_of_good)} of the good ones"
+        f"{percent(attribute.share_of_bad)} of the affected requests and "
+        f"{percent(attribute.share_of_good)} of the others"
     )
 
 

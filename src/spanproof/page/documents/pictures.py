@@ -36,7 +36,10 @@ class Box(Struct, frozen=True):
 
 
 class GraphNode(Struct, frozen=True):
-    """A service. `lines` are its name at 12 px, then figures at 11 px; monospaced, 14 px apart."""
+    """A service. `lines` are its name at 13 px, and perhaps its figures at 12 px.
+
+    `tone` is its health, or in a comparison its part in the change. Findings do not affect it.
+    """
 
     service: str
     box: Box
@@ -48,7 +51,10 @@ class GraphNode(Struct, frozen=True):
 
 
 class GraphEdge(Struct, frozen=True):
-    """Calls from one service to another. `line` and `head` are SVG path data."""
+    """Calls from one service to another. `line` and `head` are SVG path data.
+
+    `lines` has its label at 12 px, if that is drawn. `thickness` grows with its calls, in pixels.
+    """
 
     caller: str
     callee: str
@@ -61,6 +67,7 @@ class GraphEdge(Struct, frozen=True):
     findings: list[str]
     is_dashed: bool = False
     is_on_path: bool = False
+    thickness: float = 1
 
 
 class GraphLayout(Struct, frozen=True):
@@ -72,7 +79,7 @@ class GraphLayout(Struct, frozen=True):
 
 
 class Graph(Struct, frozen=True):
-    """Callers above their callees."""
+    """Callers stand left of their callees in `wide`, and above them in `narrow`."""
 
     wide: GraphLayout
     narrow: GraphLayout

@@ -21,7 +21,7 @@ class ExampleRequest(Struct, frozen=True):
 
 
 class SuspectCard(Struct, frozen=True):
-    """`shares` are from 0 to 1, each with what it is a share of."""
+    """`shares` are from 0 to 1, each with what it is a share of. `tone` is red if requests fail."""
 
     place: str
     instance: str
@@ -32,10 +32,20 @@ class SuspectCard(Struct, frozen=True):
     evidence: list[tuple[str, str]]  # a sentence, and its kind and support
     consequences: list[str]
     path: list[tuple[str, str]]  # services and operations
-    attribute: str  # a sentence on what sets the bad requests apart
+    attribute: str  # a sentence on what sets the affected requests apart
     bad: ExampleRequest | None
     good: ExampleRequest | None
     advice: str
+    tone: Tone = "warning"
+
+
+class Difference(Struct, frozen=True):
+    """Something that got better or worse. `word` says how, and `subject` is a code or a place."""
+
+    tone: Tone
+    word: str
+    subject: str
+    text: str
 
 
 class PeriodFigures(Struct, frozen=True):
@@ -85,7 +95,7 @@ class ComparedFlames(Struct, frozen=True):
 
 
 class Why(Struct, frozen=True):
-    """`notes` name what was not compared or is not listed."""
+    """`outcome` is a short title. `notes` name what was not compared or is not listed."""
 
     tone: Tone
     outcome: str
@@ -101,3 +111,5 @@ class Why(Struct, frozen=True):
     flames: ComparedFlames | None
     operations: list[ComparedRow]
     notes: list[str]
+    better: list[Difference] = []
+    worse: list[Difference] = []

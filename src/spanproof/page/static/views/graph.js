@@ -3,15 +3,18 @@
 import { addressOf } from "../kit/address.js";
 import { colourOf } from "../kit/charts.js";
 import { bindKeys, classes, fill, h, svg } from "../kit/dom.js";
+import { plural } from "../kit/format.js";
 import { clamp, findExtent } from "../kit/lists.js";
 import { drawNotes } from "../kit/parts.js";
 
-const LINE_PX = 14;
+/** @import { Children } from "../kit/dom.js" */
+
+const FLAG = "M0 9V0h7L5 2.5 7 5H0";
 
 /**
- * A node or edge leads to its findings, or else a node to its traces.
+ * A service leads to its endpoints, its count to its findings, and a link to the caller's requests.
  * @param {Doc.Graph} graph
- * @param {boolean} hasTraces
+ * @param {boolean} hasTraces whether there are endpoints and requests to lead to
  */
 export function drawGraph({ wide, narrow }, hasTraces = true) {
   return h(
@@ -27,50 +30,91 @@ export function drawGraph({ wide, narrow }, hasTraces = true) {
  * @param {boolean} hasTraces
  */
 function drawLayout({ width, height, nodes, edges, left_out }, hasTraces) {
-  const locate = (/** @type {string[]} */ ids) =>
-    ids.length > 0 && addressOf("findings", { id: ids.join() });
-  const arrows = edges.map((edge) => {
-    const href = locate(edge.findings);
-    return svg(
-      href ? "a" : "g",
-      { href, class: classes("edge", edge.tone, edge.is_dashed && "dashed") },
-      svg("title", "", edge.title),
-      edge.is_on_path && svg("path", { class: "band", d: edge.line }),
-      svg("path", { class: "line", d: edge.line }),
-      svg("path", { class: "tip", d: edge.head }),
-      edge.label && drawBox(edge.label, edge.lines),
-    );
-  });
-  const boxes = nodes.map(({ service, box, lines, title, tone, findings, is_inferred }) => {
-    const href =
-      locate(findings) || (hasTraces && !is_inferred && addressOf("search", { service }));
-    return svg(
-      href ? "a" : "g",
-      { href, class: classes("node", tone, is_inferred && "dashed") },
-      svg("title", "", title),
-      drawBox(box, lines),
-    );
-  });
-  const frame = { role: "group", "aria-label": "Call graph", viewBox: `0 0 ${width} ${height}` };
-  return [
-    svg("svg", { ...frame, style: { "--width": `${width}px` } }, arrows, boxes),
-    drawNotes([left_out]),
-  ];
+  const inOrder = [...nodes].sort((a, b) => a.box.x - b.box.x || a.box.y - b.box.y);
+  const picture = svg(
+    "svg",
+    { role: "none", viewBox: `0 0 ${width} ${height}`, style: { "--width": `${width}px` } },
+    inOrder.map((node) => [drawService(node, hasTraces), drawCount(node)]),
+    edges.map((edge) => drawLink(edge, hasTraces)),
+  );
+  // It may scroll, so the keyboard must reach it even if it has no links.
+  const frame = { role: "group", "aria-label": "Call graph", tabindex: !hasTraces && 0 };
+  return [h("div", frame, picture), drawNotes([left_out])];
 }
 
 /**
- * @param {Doc.Box} box
- * @param {string[]} lines
+ * A link, or without an address a picture. `title` is its tooltip and its name.
+ * @param {string | false} href
+ * @param {string} names its classes
+ * @param {string} title
+ * @param {Children[]} parts
  */
-function drawBox(box, lines) {
-  const [x, top] = [box.x + box.width / 2, box.y + (box.height - lines.length * LINE_PX) / 2 - 3];
-  const texts = lines.map((line, i) => svg("text", { x, y: top + (i + 1) * LINE_PX }, line));
-  return [svg("rect", { ...box, rx: 6 }), ...texts];
+function drawItem(href, names, title, ...parts) {
+  const properties = { href, class: names, role: !href && "img" };
+  return svg(href ? "a" : "g", properties, svg("title", "", title), ...parts);
+}
+
+/**
+ * @param {Doc.GraphNode} node
+ * @param {boolean} hasTraces
+ */
+function drawService(
+  { service, box, lines: [name, figures], title, tone, is_inferred },
+  hasTraces,
+) {
+  const [x, y] = [box.x + 12, box.y + box.height / 2 - (figures ? 9 : 0)];
+  return drawItem(
+    hasTraces && !is_inferred && addressOf("endpoints", { service }),
+    classes("node", tone, is_inferred && "dashed"),
+    title,
+    svg("rect", { ...box, rx: 8 }),
+    svg("circle", { class: colourOf(service), cx: x + 4, cy: y, r: 4 }),
+    svg("text", { class: "service", x: x + 14, y: y + 4.5 }, name),
+    figures && svg("text", { x, y: y + 22 }, figures),
+  );
+}
+
+/** The number of a service's findings, on the upper edge of its card. @param {Doc.GraphNode} node */
+function drawCount({ service, box, findings }) {
+  const count = String(findings.length);
+  const width = 24 + 8 * count.length;
+  const [x, y] = [box.x + box.width - width + 4, box.y - 10];
+  return (
+    findings.length > 0 &&
+    drawItem(
+      addressOf("findings", { id: findings.join() }),
+      "tally",
+      `${plural(findings.length, "finding")} in ${service}`,
+      svg("rect", { x, y, width, height: 17, rx: 8.5 }),
+      svg("path", { d: FLAG, transform: `translate(${x + 8} ${y + 4})` }),
+      svg("text", { x: x + 18, y: y + 13 }, count),
+    )
+  );
+}
+
+/**
+ * @param {Doc.GraphEdge} edge
+ * @param {boolean} hasTraces
+ */
+function drawLink(edge, hasTraces) {
+  const { caller, line, label, tone } = edge;
+  return drawItem(
+    hasTraces && addressOf("requests", { service: caller, status: tone === "error" && "error" }),
+    classes("edge", tone, edge.is_dashed && "dashed", edge.is_on_path && "on-path"),
+    edge.title,
+    svg("path", { class: "band", d: line }),
+    svg("path", { class: "line", d: line, "stroke-width": edge.thickness }),
+    svg("path", { class: "tip", d: edge.head }),
+    label && [
+      svg("rect", { ...label, rx: 4 }),
+      svg("text", { x: label.x + label.width / 2, y: label.y + 12 }, edge.lines),
+    ],
+  );
 }
 
 /** The classes of a change in a frame's time. @param {number} shade */
 export function shadeOf(shade) {
-  return `shade-${Math.abs(shade)} ${shade > 0 ? "error" : "note"}`;
+  return `shade-${Math.abs(shade)} ${shade > 0 ? "warning" : "passed"}`;
 }
 
 /** A click or Enter zooms to a frame, and again back. Arrow keys move. @param {Doc.Flame} flame */

@@ -20,6 +20,11 @@ import { drawFlame, drawGraph, shadeOf } from "./graph.js";
 /** @import { Column } from "../kit/table.js" */
 /** @import { Content } from "../kit/dom.js" */
 
+/** @type {Partial<Record<Doc.Tone, string>>} */
+const VERDICTS = { error: "failing", warning: "worse", passed: "passed" };
+const UNFOLDED_MAX = 6;
+const SLOW_FACTOR = 1.2;
+
 /** So that Back from an example need not wait. @type {{ question: string, why: Doc.Why } | null} */
 let last = null;
 
@@ -32,23 +37,31 @@ export async function showWhy({ source, parameters, root, signal, isReturn }) {
   last = { question: String(asked), why };
   const { before, during, graph, durations, flames } = why;
   const direction = `${before.name} → ${during.name}`;
-  const periods = [before, during].map(({ name, times, counts }) =>
-    h("p", "small", h("b", "", name), ` ${counts} `, h("span", "soft", times)),
-  );
+  const periods = [before, during].map(({ name, times, counts }) => [
+    h("dt", "", name),
+    h("dd", "", counts, " ", h("span", "soft", times)),
+  ]);
+  const better = drawDifferences("What got better", why.better);
+  // In an incident, an operation that happens to be faster must not push the cause down.
+  const leadsWithBetter =
+    !why.suspects.length ||
+    why.better.some((one) => one.tone === "passed" && one.word !== "faster");
   const links =
     why.links.length > 0 && drawDisclosure("As a table", drawCompared("call", why.links));
   fill(
     root,
     h(
       "div",
-      `banner ${why.tone}`,
-      drawChip(why.tone, why.outcome),
-      h("h1", "", why.headline || why.outcome),
-      why.too_few && h("p", "", why.too_few),
-      periods,
+      "why-head",
+      h("div", "", h("h1", "", why.outcome), drawChip(why.tone, VERDICTS[why.tone] ?? "undecided")),
+      [why.headline, why.too_few].map((text) => text && h("p", "", text)),
+      h("dl", "", periods),
     ),
-    why.suspects.map(drawSuspect),
-    why.notes.length > 0 && h("div", "more", drawNotes(why.notes)),
+    leadsWithBetter && better,
+    why.suspects.length > 0 &&
+      h("section", "", h("h2", "", "Suspects"), why.suspects.map(drawSuspect)),
+    drawDifferences("What got worse", why.worse),
+    !leadsWithBetter && better,
     graph &&
       drawSection(
         "Calls",
@@ -64,12 +77,33 @@ export async function showWhy({ source, parameters, root, signal, isReturn }) {
         h(
           "div",
           "pad",
-          [before, during].map(({ name }, side) => drawHistogram(name, durations, side)),
+          [before, during].map(({ name }, side) => drawHistogram(name, durations, side, why.tone)),
         ),
       ),
     flames && drawFlames(flames),
     why.operations.length > 0 &&
       drawSection("Operations", direction, drawCompared("operation", why.operations)),
+    why.notes.length > 0 && h("section", "", h("h2", "", "Caveats"), drawNotes(why.notes)),
+  );
+}
+
+/**
+ * @param {string} title
+ * @param {Doc.Difference[]} differences
+ */
+function drawDifferences(title, differences) {
+  const items = differences.map(({ tone, word, subject, text }) =>
+    h("li", "", drawChip(tone, word), h("div", "", h("b", "", subject), " ", h("span", "", text))),
+  );
+  const rest = items.length > UNFOLDED_MAX + 1 ? items.splice(UNFOLDED_MAX) : [];
+  return (
+    items.length > 0 &&
+    drawSection(
+      title,
+      "",
+      h("ul", "differences", items),
+      rest.length > 0 && drawDisclosure(`${rest.length} more`, h("ul", "differences", rest)),
+    )
   );
 }
 
@@ -78,34 +112,40 @@ export async function showWhy({ source, parameters, root, signal, isReturn }) {
  * @param {number} rank
  */
 function drawSuspect(suspect, rank) {
-  const { bad, good, evidence } = suspect;
-  const tone = rank ? "warning" : "error";
+  const { tone, evidence } = suspect;
   /** @type {(title: string, tag: "ul" | "ol", items: (Content | Content[])[]) => Content | Content[]} */
   const drawList = (title, tag, items) =>
     items.length > 0 && [
-      h("h3", "", title),
+      h("h4", "", title),
       h(
         tag,
         "",
         items.map((item) => h("li", "", item)),
       ),
     ];
-  const harm = suspect.shares.map(([share, of]) => `${formatShare(share)} ${of}`);
-  if (suspect.n_requests) harm.push(`${plural(suspect.n_requests, "request")} affected`);
+  const harm = suspect.shares.map(([share, of]) => [formatShare(share), of]);
+  if (suspect.n_requests) {
+    const noun = suspect.n_requests === 1 ? "request" : "requests";
+    harm.push([formatCount(suspect.n_requests), `${noun} affected`]);
+  }
+  const name = h(
+    "div",
+    "suspect-name",
+    h("div", "", drawChip(tone, `suspect ${rank + 1}`), " ", drawChip("plain", suspect.kind)),
+    h("h3", "", suspect.place, suspect.instance && h("span", "soft", ` on ${suspect.instance}`)),
+  );
+  const figures = harm.map(([figure, of]) => h("p", "harm", h("b", "", figure), " ", of));
   const text = h(
     "div",
     "",
-    h("div", "", drawChip(tone, `suspect ${rank + 1}`), " ", drawChip("plain", suspect.kind)),
-    h("h2", "", suspect.place, suspect.instance && h("span", "soft", ` on ${suspect.instance}`)),
-    h("p", "", harm.join(" · ")),
     !evidence.length && h("p", "", suspect.summary),
     drawList(
       "Evidence",
       "ul",
-      evidence.map(([sentence, support]) => [sentence, h("span", "soft small", ` (${support})`)]),
+      evidence.map(([sentence, support]) => [sentence, " ", h("small", "soft", support)]),
     ),
     drawList("Consequences", "ul", suspect.consequences),
-    suspect.advice && h("p", "", h("b", "", "help: "), suspect.advice),
+    drawList("What to do", "ul", suspect.advice ? [suspect.advice] : []),
   );
   const side = h(
     "div",
@@ -115,36 +155,37 @@ function drawSuspect(suspect, rank) {
       "ol",
       suspect.path.map((step) => drawName(...step)),
     ),
-    suspect.attribute && [
-      h("h3", "", "What sets the bad requests apart"),
-      h("p", "", suspect.attribute),
-    ],
-  );
-  /** @type {(word: string, example: Doc.ExampleRequest, name: string) => HTMLElement} */
-  const drawExample = (word, example, name) =>
-    h(
-      "a",
-      { class: name, href: addressOfSpan(example) },
-      `A ${word} request: ${formatDuration(example.duration_ns)}${example.failed ? ", failed" : ""}`,
-    );
-  const actions = h(
-    "div",
-    "actions",
-    bad && drawExample("bad", bad, "button primary"),
-    good && drawExample("good", good, "button"),
-    bad &&
-      good &&
-      h(
-        "a",
-        { class: "button", href: addressOf("compare", { a: good.trace_id, b: bad.trace_id }) },
-        "Both side by side",
-      ),
+    drawList("What sets these requests apart", "ul", suspect.attribute ? [suspect.attribute] : []),
   );
   return h(
     "article",
-    `card finding ${tone}`,
-    h("div", "pad halves", text, side),
-    (bad || good) && actions,
+    "card suspect",
+    h("div", "suspect-head", name, figures),
+    h("div", "suspect-body", text, side),
+    drawExamples(suspect),
+  );
+}
+
+/** @param {Doc.SuspectCard} suspect */
+function drawExamples({ bad, good }) {
+  const isSlow = bad && (!good || bad.duration_ns > SLOW_FACTOR * good.duration_ns);
+  /** @type {(word: string, example: Doc.ExampleRequest, names: string) => HTMLElement} */
+  const drawExample = (word, example, names) =>
+    h(
+      "a",
+      { class: names, href: addressOfSpan(example) },
+      `A ${example.failed ? "failed" : word} request: ${formatDuration(example.duration_ns)}`,
+    );
+  const both = bad && good && addressOf("compare", { a: good.trace_id, b: bad.trace_id });
+  return (
+    (bad || good) &&
+    h(
+      "div",
+      "suspect-examples",
+      bad && drawExample(isSlow ? "slow" : "changed", bad, "button primary"),
+      good && drawExample("normal", good, "button"),
+      both && h("a", { class: "button", href: both }, "Both side by side"),
+    )
   );
 }
 
@@ -153,8 +194,9 @@ function drawSuspect(suspect, rank) {
  * @param {string} name
  * @param {Doc.Durations} durations
  * @param {number} side
+ * @param {Doc.Tone} outcome
  */
-function drawHistogram(name, { bounds_ns: bounds, counts, figures }, side) {
+function drawHistogram(name, { bounds_ns: bounds, counts, figures }, side, outcome) {
   const shares = counts.map((own) => {
     const total = own.reduce((a, b) => a + b, 0) || 1;
     return own.map((n) => n / total);
@@ -164,7 +206,9 @@ function drawHistogram(name, { bounds_ns: bounds, counts, figures }, side) {
   const high = Math.max(bounds[bounds.length - 1], 1.01 * low);
   const { calls, p50_ns, p99_ns } = figures[side];
   const about = `${plural(calls, "request")}, p50 ${formatDuration(p50_ns)}, p99 ${formatDuration(p99_ns)}`;
-  const chart = h("div", "histogram");
+  const isFaster = SLOW_FACTOR * (p50_ns ?? Infinity) < (figures[0].p50_ns ?? 0);
+  const isToned = side && (outcome === "passed" ? isFaster : outcome !== "unknown");
+  const chart = h("div", `histogram ${isToned ? outcome : "plain"}`);
   watchWidth(chart, (width) => {
     const x = logScale([low, high], [0, width]);
     const bars = shares[side].map((share, i) => {
@@ -176,7 +220,7 @@ function drawHistogram(name, { bounds_ns: bounds, counts, figures }, side) {
         height,
       };
       const title = `${formatDuration(bounds[i])} to ${formatDuration(bounds[i + 1])}: ${formatShare(share)}`;
-      return share > 0 && svg("rect", { class: `bar c${side}`, ...box }, svg("title", "", title));
+      return share > 0 && svg("rect", { class: "bucket", ...box }, svg("title", "", title));
     });
     const ticks = drawTicks(listLogTicks([low, high], width / 70), x, {
       top: 0,
@@ -219,7 +263,7 @@ function drawFlames({ before, during, legend, changes }) {
           name,
           caller && h("span", "soft", ` under ${caller}`),
         ),
-        state && drawChip("note", state),
+        state && drawChip("plain", state),
       ],
     },
     {
