@@ -15,6 +15,7 @@ from typing import Any, Final, TypeAlias
 from urllib.parse import parse_qs
 
 from spanproof.serve.access import Access
+from spanproof.serve.encoding import encode_response
 from spanproof.serve.limits import Reservation
 from spanproof.serve.protocol import Receiver, Reply
 from spanproof.serve.replies import JSON, MEDIA_TYPES, PROTOBUF, RETRY_SECONDS, Reason, RefusalError
@@ -119,7 +120,7 @@ class Application:
             return
         except Exception as error:  # noqa: BLE001 - one request must not end the server
             response = error_response(500, self._receiver.report_failure(error))
-        added = [("content-length", str(len(response.body)))]
+        added = [] if response.status == 304 else [("content-length", str(len(response.body)))]
         if response.status != 200 or scope["path"] not in _SIGNALS:  # not on the hot path
             own = dict(response.headers)  # a browser would enforce both of two policies
             added += [header for header in _SAFETY_HEADERS if header[0] not in own]
@@ -287,7 +288,8 @@ class Application:
         """The server leaves out the body of an answer to HEAD."""
         method = "GET" if scope["method"] == "HEAD" else scope["method"]
         query = parse_qs(scope["query_string"].decode(errors="replace"), keep_blank_values=True)
-        return self._site.answer(Request(method, path, query, body))
+        response = self._site.answer(Request(method, path, query, body))
+        return encode_response(response, _read_headers(scope))
 
 
 def _check_export(method: str, media_type: str) -> None:

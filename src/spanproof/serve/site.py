@@ -150,12 +150,16 @@ def _render_page(_request: Request) -> Response:
     head += [f'<link rel="modulepreload" href="static/{path}">' for path in assets.read_modules()]
     script = f'<script type="module" src="static/{assets.ENTRY}"></script>'
     page = assets.fill_frame("spanproof", _WITHOUT_SCRIPT, "\n".join(head), script)
-    return Response(200, "text/html; charset=utf-8", page.encode())
+    return _make_static("text/html", page)
 
 
 def _read_style(_request: Request) -> Response:
-    return Response(200, "text/css; charset=utf-8", assets.read_style().encode())
+    return _make_static("text/css", assets.read_style())
 
 
 def _read_module(path: str, _request: Request) -> Response:
-    return Response(200, "text/javascript; charset=utf-8", assets.read_modules()[path].encode())
+    return _make_static("text/javascript", assets.read_modules()[path])
+
+
+def _make_static(media_type: str, text: str) -> Response:
+    return Response(200, f"{media_type}; charset=utf-8", text.encode(), is_static=True)

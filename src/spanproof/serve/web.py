@@ -24,10 +24,13 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class Response:
+    """A body that `is_static` is the same for as long as the server runs."""
+
     status: int
     content_type: str
     body: bytes
     headers: tuple[tuple[str, str], ...] = ()
+    is_static: bool = False
 
 
 def json_response(value: object, status: int = 200) -> Response:
