@@ -7,6 +7,7 @@ from tests.support.queries import NOW, id_of, join, make_span, open_store
 import spanproof
 from spanproof.errors import UsageError
 from spanproof.page.documents.trace import Traces
+from spanproof.serve.query.spans import StoredSpans
 from spanproof.serve.routing import Site
 from spanproof.serve.views import trace
 from spanproof.serve.web import Request
@@ -24,7 +25,7 @@ def ask(tmp_path):
 
         def answer(path, find_marks=lambda _id: [], quiet=0):
             task = Task(directory=tmp_path, names=False, quiet=quiet)
-            route = trace.TraceRoute(store.reader, task, None, find_marks)
+            route = trace.TraceRoute(StoredSpans(store.reader, store.index), task, None, find_marks)
             return Site(route.list_routes()).answer(Request("GET", f"/api/view/traces/{path}"))
 
         yield answer
@@ -45,6 +46,27 @@ def test_it_says_why_findings_may_be_missing(ask):
 
     assert b"cannot read the stored findings" in ask(ID, fail).body
     assert b"has just arrived" in ask(ID, quiet=10**6).body
+
+
+def test_first_digits_give_the_one_trace_that_they_begin(tmp_path):
+    ids = ["abcdef0123" + "1" * 22, "abcdef0145" + "1" * 22, "12345678" * 4, "12345678".zfill(32)]
+    with open_store(tmp_path) as store:
+        for each in ids:
+            request = make_span("web", 1, 1)
+            request.resource_spans[0].scope_spans[0].spans[0].trace_id = bytes.fromhex(each)
+            store.send(request)
+        stored, task = StoredSpans(store.reader, store.index), Task(directory=tmp_path, names=False)
+        store.site = Site(trace.TraceRoute(stored, task, None, lambda _id: []).list_routes())
+        for digits, whole in (("ABCDEF012", 0), ("123456781", 2), ("12345678", 3)):
+            assert store.get(f"/api/view/traces/{digits}")[1]["traces"][0]["id"] == ids[whole]
+        assert ids[1].encode() in store.ask("/api/view/traces/abcdef0145/otlp").body
+        for digits, status, words in (
+            ("abcdef01", 400, b"2 trace ids begin with abcdef01"),
+            ("abcdef02", 404, b"begins with abcdef02"),
+            ("1234567", 404, b"is not stored"),
+        ):
+            answer = store.ask(f"/api/view/traces/{digits}")
+            assert (answer.status, words in answer.body) == (status, True)
 
 
 def test_a_wrong_id_and_a_huge_trace_are_refused(ask, monkeypatch):

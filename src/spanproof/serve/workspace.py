@@ -140,7 +140,7 @@ class Workspace:
             *search.SearchRoute(stored, faults).list_routes(),
             *LiveRoute(stored, faults).list_routes(),
             *list_summary_routes(reader),
-            *TraceRoute(reader, task, plan, faults.find_marks).list_routes(),
+            *TraceRoute(stored, task, plan, faults.find_marks).list_routes(),
             *LogsRoute(signals).list_routes(),
             *MetricRoutes(signals).list_routes(),
             *SuggestionsRoute(signals).list_routes(),

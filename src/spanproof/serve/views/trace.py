@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -10,10 +11,11 @@ from functools import partial
 from threading import Semaphore
 from typing import TYPE_CHECKING, Final
 
+import numpy as np
+
 from spanproof.errors import LimitError, UsageError
 from spanproof.findings.durations import unread
 from spanproof.formats.otlp.json_writer import write_json
-from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.findings import Mark
 from spanproof.page.documents.trace import Traces
 from spanproof.recording import Recording
@@ -23,6 +25,9 @@ from spanproof.serve.api.schemas import (
 )
 from spanproof.serve.api.traces import FETCH_BYTES_MAX
 from spanproof.serve.decoding import decode_messages, explain_failure
+from spanproof.serve.query.comparing import match_ids
+from spanproof.serve.query.language import Term
+from spanproof.serve.query.spans import StoredSpans
 from spanproof.serve.query.traces import fetch_traces
 from spanproof.serve.routing import (
     Answer,
@@ -40,6 +45,10 @@ if TYPE_CHECKING:
 ITEMS_MAX: Final = 500_000  # more rows make an element higher than browsers allow
 _LINES: Final = "application/x-ndjson"
 _AT_ONCE: Final = 2  # which bounds the memory
+_FIRST_DIGITS: Final = re.compile(r"[0-9a-fA-F]{8,31}")
+_ID: Final = Parameter(
+    "trace_id", TRACE_ID, "The id, or 8 or more digits that begin only this one."
+)
 
 
 class TraceRoute:
@@ -47,12 +56,13 @@ class TraceRoute:
 
     def __init__(
         self,
-        reader: StoreReader,
+        stored: StoredSpans,
         task: Task,
         plan: Plan | None,
         find_marks: Callable[[str], list[Mark]],
     ) -> None:
-        self._reader, self._task, self._plan, self._find_marks = reader, task, plan, find_marks
+        self._stored, self._reader = stored, stored.reader
+        self._task, self._plan, self._find_marks = task, plan, find_marks
         self._turns = Semaphore(_AT_ONCE)
 
     def list_routes(self) -> list[Route]:
@@ -61,7 +71,7 @@ class TraceRoute:
             partial(self._answer, is_download=False),
             "One trace, with its order, clocks, findings and log records",
             Answer("The trace.", Traces),
-            parameters=[Parameter("trace_id", TRACE_ID)],
+            parameters=[_ID],
             errors=describe_errors(400, 404, 413, 500, 503),
             unknown_parameters="ignored",
         )
@@ -75,18 +85,38 @@ class TraceRoute:
         return [view, download]
 
     def _answer(self, request: Request, *, is_download: bool) -> Response:
-        trace_id = parse_trace_id(request.parts["trace_id"])
+        trace_id = self._resolve_id(given := request.parts["trace_id"])
         try:
             with self._turns:
                 messages, arrivals = self._fetch(trace_id)
                 recording, n_unread = decode_messages(messages, self._task, is_partial=False)
                 if not len(recording.spans):  # log records can announce spans too
-                    return error_response(404, self._explain_absence(trace_id))
+                    return error_response(404, self._explain_absence(given))
                 if is_download:
                     return _download(recording, trace_id)
                 return self._describe(recording, trace_id, self._list_doubts(arrivals, n_unread))
         except UsageError as error:
             return explain_failure(error)
+
+    def _resolve_id(self, text: str) -> bytes:
+        """An id that is stored without its leading zeros stands for itself. Raises UsageError."""
+        padded = parse_trace_id(text)
+        if not _FIRST_DIGITS.fullmatch(text) or any(
+            fetch_traces(self._reader, [padded], with_logs=True)
+        ):
+            return padded
+        found = self._stored.index.retry(partial(self._find_ids, text.lower()))
+        if len(found) > 1:
+            raise UsageError(f"{len(found):,} trace ids begin with {text}; give more digits")
+        return found.pop() if found else padded
+
+    def _find_ids(self, digits: str) -> set[bytes]:
+        """As the search for `trace=DIGITS`."""
+        term, found = Term(digits, "=", "trace"), set()
+        for file in self._stored.read_files():
+            ids = file.trace_ids
+            found.update(ids[match_ids(term, ids.view(np.uint8).reshape(-1, 16))].tolist())
+        return found
 
     def _fetch(self, trace_id: bytes) -> tuple[list[tuple[str, bytes]], list[int]]:
         """(its items as messages with their signals, when they arrived). Raises LimitError."""
@@ -108,10 +138,14 @@ class TraceRoute:
             ) from None
         return messages, arrivals
 
-    def _explain_absence(self, trace_id: bytes) -> str:
+    def _explain_absence(self, given: str) -> str:
         has_evicted = self._reader.usage().evicted_until is not None
         reason = "retention may have deleted it" if has_evicted else "is that its whole id?"
-        return f"the trace {trace_id.hex()} is not stored; {reason}"
+        if _FIRST_DIGITS.fullmatch(given):
+            return (
+                f"no stored trace has an id that begins with {given}" + f"; {reason}" * has_evicted
+            )
+        return f"the trace {parse_trace_id(given).hex()} is not stored; {reason}"
 
     def _list_doubts(self, arrivals: list[int], n_unread: int) -> list[str]:
         notes = [unread(n_unread)] if n_unread else []
