@@ -6,8 +6,8 @@ import pytest
 from tests.support.queries import open_store
 from tests.support.signal_views import make_metric, open_views, to_us
 
+from spanproof.page.metrics import chart
 from spanproof.serve.query import signals
-from spanproof.serve.views.metrics import chart
 
 CUMULATIVE, DELTA = {"aggregation_temporality": 2}, {"aggregation_temporality": 1}
 COUNTER = CUMULATIVE | {"is_monotonic": True}

@@ -7,7 +7,7 @@ import numpy as np
 from spanproof.arrays import Int32, Mask
 from spanproof.calls.paths import paths_below
 from spanproof.calls.trees import Calls
-from spanproof.calls.waits import waits_of
+from spanproof.calls.waits import Waits, waits_of
 from spanproof.drawing.names import service_name
 from spanproof.page.documents.endpoints import OutgoingCall, TimeShare
 from spanproof.page.services import write_label
@@ -17,10 +17,12 @@ from spanproof.topics.speed.critical.totals import totals_of
 from spanproof.vocabulary.otlp import SpanKind
 
 
-def share_time(recording: Recording, calls: Calls, requests: Int32) -> list[TimeShare]:
+def share_time(
+    recording: Recording, calls: Calls, requests: Int32, waits: Waits | None = None
+) -> list[TimeShare]:
     """On the critical path of each request, as if it were its trace's root. Most time first."""
     timed = requests[calls.usable[requests]]
-    totals = totals_of(paths_below(waits_of(calls).calls, timed), recording.labels)
+    totals = totals_of(paths_below((waits or waits_of(calls)).calls, timed), recording.labels)
     ranked = sorted(zip(totals.exclusive_ns, totals.operations, strict=True), key=_most_first)
     return [
         TimeShare(

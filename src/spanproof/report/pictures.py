@@ -37,7 +37,7 @@ def draw_recording(
     if any(finding.check in of_threads for finding in findings):
         report = replace(report, threads=drawings_of(recording.executions, findings))
     report = add_overview(recording, report)
-    report = replace(report, documents=describe_report(report, recording))
+    report = replace(report, documents=describe_report(report, recording, is_whole=True))
     return _draw_traces(recording, findings, report) if with_drawings else report
 
 

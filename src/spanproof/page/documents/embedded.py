@@ -46,11 +46,16 @@ class OtherLogs(Struct, frozen=True):
     notes: list[str]
 
 
+class ServiceChart(Struct, frozen=True):
+    service: str  # "" for all
+    chart: MetricChart
+
+
 class Details(Struct, frozen=True):
     """The first endpoints and metrics of the lists, one by one."""
 
     endpoints: list[Endpoint]
-    charts: list[MetricChart]
+    charts: list[ServiceChart]
 
 
 class Embedded(Struct, frozen=True):

@@ -65,7 +65,7 @@ export class Report {
     const row = expect(this.documents.endpoints).endpoints.find(isWanted);
     if (!row) throw new Error("This report has no request of this service and operation.");
     const { endpoints } = await this.readDetails();
-    const notes = [this.explainLimit(plural(endpoints.length, "endpoint"))];
+    const notes = [this.explainLimit("endpoints")];
     const bare = {
       endpoint: row,
       steps: [],
@@ -91,7 +91,7 @@ export class Report {
   readMetric = async ({ name, service }) => {
     const isListed = expect(this.documents.metrics).metrics.some((one) => one.name === name);
     const { charts } = await this.readDetails();
-    const notes = isListed ? [this.explainLimit(plural(charts.length, "metric"))] : [];
+    const notes = isListed ? [this.explainLimit("metrics")] : [];
     const bare = {
       name: `${name}`,
       start_us: null,
@@ -101,7 +101,8 @@ export class Report {
       keys: [],
       notes,
     };
-    const chart = charts.find((one) => one.name === name) ?? bare;
+    const own = charts.filter((one) => one.chart.name === name);
+    const chart = (own.find((one) => one.service === service) ?? own[0])?.chart ?? bare;
     const isWanted = (/** @type {Doc.MetricLine} */ { labels }) =>
       !service || service === (new Map(labels).get("service.name") || "unknown_service");
     return { ...chart, lines: chart.lines.filter(isWanted) };
@@ -137,9 +138,9 @@ export class Report {
     return this.details;
   }
 
-  /** @param {string} held */
-  explainLimit(held) {
-    return `This report has the details of only ${held}. For the others, drop the input on the page of spanproof serve.`;
+  /** @param {string} noun */
+  explainLimit(noun) {
+    return `This report has no room for the details of all ${noun}. To see this one, drop the input on the page of spanproof serve.`;
   }
 
   /** By its id, or by digits with which only its id begins, leading zeros aside. @param {string} id */

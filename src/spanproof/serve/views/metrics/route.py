@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable
+from functools import partial
 from itertools import compress
 from typing import Final
 
@@ -19,23 +20,23 @@ from spanproof.findings.credentials import HIDDEN
 from spanproof.findings.durations import moment
 from spanproof.findings.printable import printable
 from spanproof.page.documents.metrics import MetricChart, MetricList
+from spanproof.page.metrics.chart import STEPS_DEFAULT, Choices, draw_chart
+from spanproof.page.metrics.listing import list_metrics
 from spanproof.serve.api import parameters
 from spanproof.serve.api.budget import Deadline
 from spanproof.serve.api.schemas import INTEGER, PERIOD, TEXT, list_of
-from spanproof.serve.query.language import parse_query
+from spanproof.serve.query.language import find_field, parse_query
 from spanproof.serve.query.signals import ALL_TIME, SignalReader, read_metrics
-from spanproof.serve.query.terms import match_service
+from spanproof.serve.query.terms import match_points, match_service
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
-from spanproof.serve.views.metrics.chart import Choices, draw_chart
-from spanproof.serve.views.metrics.listing import list_metrics
 from spanproof.serve.web import Request, Response, json_response
 from spanproof.table import views
 from spanproof.table.metrics import POINTS, Metrics
+from spanproof.vocabulary.attributes import SERVICE_NAME
 
 LIST_SECONDS: Final = 0.25
 CHART_SECONDS: Final = 0.5
 POINTS_MAX: Final = 100_000
-STEPS_DEFAULT: Final = 60
 STEPS_MAX: Final = 120
 KEYS_MAX: Final = 10
 _MARGIN_NS: Final = 5 * 60 * 10**9  # for late requests, and for the point before a period's first
@@ -96,10 +97,11 @@ class MetricRoutes:
             raise UsageError("the parameter name is required")
         if len(given.get("by", ())) > KEYS_MAX:
             raise UsageError(f"give the parameter by at most {KEYS_MAX} times")
+        keys = [SERVICE_NAME if find_field(key, "metrics") else key for key in given.get("by", ())]
         choices = Choices(
             parameters.read_period(given),
-            parse_query(parameters.read_text(given, "q"), "metrics"),
-            [key for key in given["by"] if key] if "by" in given else None,
+            partial(match_points, parse_query(parameters.read_text(given, "q"), "metrics")),
+            [key for key in keys if key] if "by" in given else None,
             parameters.read_count(given, "steps", STEPS_DEFAULT, range(1, STEPS_MAX + 1)),
         )
         service = parameters.read_text(given, "service")

@@ -10,7 +10,7 @@ import numpy as np
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.page.documents.metrics import Metric, MetricList
-from spanproof.serve.query.terms import read_services
+from spanproof.page.signals import read_services
 from spanproof.table import views
 from spanproof.table.metrics import POINTS, Metrics
 from spanproof.table.series import series_of

@@ -5,17 +5,18 @@ from __future__ import annotations
 import json
 import math
 from collections import Counter
+from collections.abc import Callable
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
 
 import numpy as np
+from msgspec import structs
 
 from spanproof.arrays import Float64, Int64, Mask
 from spanproof.findings.credentials import hide_value
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.page.documents.metrics import MetricChart, MetricLine
-from spanproof.serve.query.language import Term, find_field
-from spanproof.serve.query.terms import match_points, spell_value
+from spanproof.page.signals import spell_value
 from spanproof.table import views
 from spanproof.table.metrics import Metrics
 from spanproof.topics.metrics.distributions import Histograms
@@ -25,21 +26,22 @@ from spanproof.topics.metrics.steps import Steps, choose_period, is_counting
 from spanproof.topics.metrics.streams import Stream, streams
 from spanproof.topics.metrics.summaries import QUANTILES, name_kind
 from spanproof.topics.metrics.temporality import DELTA
-from spanproof.vocabulary.attributes import SERVICE_NAME
 from spanproof.vocabulary.metrics import Data
 
+STEPS_DEFAULT: Final = 60
 LINES_MAX: Final = 12
 GROUPS_MAX: Final = 2000  # lines that are computed, to choose the largest
 KEYS_MAX: Final = 100
+NARROW_DOWN: Final = "; filter or group the series"
 _HISTOGRAMS: Final = (Data.HISTOGRAM, Data.EXPONENTIAL_HISTOGRAM)
 _Measure: TypeAlias = Literal["rate", "mean", "sum", "change"]
 
 
 class Choices(NamedTuple):
-    period: tuple[int, int]
-    terms: list[Term]
-    by: list[str] | None  # None: by the service, container, host and all attributes of the point
-    steps_max: int
+    period: tuple[int, int] = (0, 2**64)
+    match: Callable[[Metrics, str], Mask] | None = None  # the wanted rows of a batch of points
+    by: list[str] | None = None  # None: the service, container, host and the point's attributes
+    steps_max: int = STEPS_DEFAULT
 
 
 class _Groups(NamedTuple):
@@ -52,13 +54,25 @@ class _Groups(NamedTuple):
 
 
 def draw_chart(name: str, metrics: Metrics, choices: Choices, notes: list[str]) -> MetricChart:
-    labels = Labels(metrics)
-    every = [_group(metrics, labels, stream, choices) for stream in streams(metrics)]
-    keys = sorted({key for groups in every for key in _list_keys(metrics, groups.stream)})
-    keys = [printable(key) for key in keys[:KEYS_MAX]]
+    own = list(streams(metrics))
+    keys = sorted({key for stream in own for key in _list_keys(metrics, stream)})
+    chart = draw_streams(name, metrics, Labels(metrics), own, choices, notes)
+    return structs.replace(chart, keys=[printable(key) for key in keys[:KEYS_MAX]])
+
+
+def draw_streams(
+    name: str,
+    metrics: Metrics,
+    labels: Labels,
+    own: list[Stream],
+    choices: Choices,
+    notes: list[str],
+) -> MetricChart:
+    """Of some series of the table, without its keys."""
+    every = [_group(metrics, labels, stream, choices) for stream in own]
     every = [groups for groups in every if groups.names]
     if not every:
-        return MetricChart(name, None, None, 0, [], keys, notes)
+        return MetricChart(name, None, None, 0, [], [], notes)
     chosen = [(groups.stream, groups.of_point >= 0) for groups in every]
     over = choose_period(chosen, *choices.period, choices.steps_max)
     with np.errstate(all="ignore"):  # an infinite point gives an unknown value
@@ -70,19 +84,19 @@ def draw_chart(name: str, metrics: Metrics, choices: Choices, notes: list[str]) 
         largest = [(number, group) for *_, number, group in sorted(sizes)[:LINES_MAX]]
         lines, omissions = dict[tuple[int, int], MetricLine](), Counter[str]()
         for number, groups in enumerate(every):
-            if own := [group for of, group in largest if of == number]:
-                drawn = _draw_lines(metrics, groups, own, over, omissions)
-                lines |= {(number, group): line for group, line in zip(own, drawn, strict=True)}
+            if shown := [group for of, group in largest if of == number]:
+                drawn = _draw_lines(metrics, groups, shown, over, omissions)
+                lines |= {(number, group): line for group, line in zip(shown, drawn, strict=True)}
     notes = [*notes, *(text.format(f"{n:,}") for text, n in omissions.items() if n)]
     if (n_more := len(sizes) - len(largest)) > 0:
-        notes.append(f"not shown: {plural(n_more, 'smaller line')}; filter or group the series")
+        notes.append(f"not shown: {plural(n_more, 'smaller line')}{NARROW_DOWN}")
     if n_more := sum(groups.n_left_out for groups in every):
-        notes.append(f"not compared: {n_more:,} more series; filter or group the series")
+        notes.append(f"not compared: {n_more:,} more series{NARROW_DOWN}")
     if any(groups.stream.data == Data.SUMMARY for groups in every):
         notes.append("not shown: the quantiles of a summary, which cannot be combined")
     start_us, end_us = over.begin_ns // 1000, over.end_ns // 1000
     return MetricChart(
-        name, start_us, end_us, over.steps, [*map(lines.__getitem__, largest)], keys, notes
+        name, start_us, end_us, over.steps, [*map(lines.__getitem__, largest)], [], notes
     )
 
 
@@ -91,16 +105,16 @@ def _group(metrics: Metrics, labels: Labels, stream: Stream, choices: Choices) -
     points, batch = stream.points, stream.batch
     series, rows = np.cumsum(points.first) - 1, stream.ordered[points.first]
     is_inside = (points.time >= max(choices.period[0], 1)) & (points.time < choices.period[1])
-    is_chosen: Mask = match_points(choices.terms, metrics, batch)[rows]
-    is_chosen &= np.bincount(series[is_inside], minlength=rows.size) > 0
-    keys = [SERVICE_NAME if find_field(key, "metrics") else key for key in choices.by or ()]
+    is_chosen: Mask = np.bincount(series[is_inside], minlength=rows.size) > 0
+    if choices.match:
+        is_chosen &= choices.match(metrics, batch)[rows]
     of_series, numbers = np.full(rows.size, -1), dict[Any, int]()
     for number in np.flatnonzero(is_chosen).tolist():
         row = int(rows[number])
         if choices.by is None:
             values = labels.source(batch, row) | labels.series(batch, row)
         else:
-            values = {key: labels.value(batch, row, key) for key in keys}
+            values = {key: labels.value(batch, row, key) for key in choices.by}
         spelled = sorted((key, _spell(value)) for key, value in values.items() if value is not None)
         name = labels.metric(batch, row)[1], tuple(spelled)
         if name in numbers or len(numbers) < GROUPS_MAX:

@@ -1,0 +1,1 @@
+"""Metrics → the list of them, and their charts."""
