@@ -31,7 +31,7 @@ _DOT_PX: Final = 14
 _LABEL_PX: Final = 16  # its height
 _LOOP_PX: Final = 18
 _ARROW_PX: Final = 7
-_THICKEST_PX: Final = 3.5
+_THICKEST_PX: Final = 3
 _EXCESS_MAX: Final = 1.1  # times the room's width, before another layout is tried
 # Upper limits of widths in em in DejaVu Sans, the widest of the usual system fonts.
 _EMS: Final = {
