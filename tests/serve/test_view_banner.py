@@ -4,16 +4,18 @@ from msgspec.structs import replace
 from tests.support.paths import ROOT
 
 import spanproof
+from spanproof.findings.printable import printable
+from spanproof.order.runs import UNCONFIRMED
 from spanproof.serve.faults.outcome import Listing, describe_outcome
-from spanproof.serve.status import Checking, Received, Status, Stored
+from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
 
 
-def describe(*cards, gaps=()):
+def describe(*cards, gaps=(), unchecked=()):
     received, stored = (
         Received({"traces": 9}, {}, {}, [*gaps]),
         Stored(1, 1, 0, 0, 0, None, [], None),
     )
-    status = Status(received, stored, Checking(True, 0, 0.0, 9, 0, []))
+    status = Status(received, stored, Checking(True, 0, 0.0, 9, 0, [*unchecked]))
     return describe_outcome(Listing([*cards], len(cards)), status)
 
 
@@ -33,3 +35,17 @@ def test_an_incomplete_import_is_no_pass():
         "passed",
         "unknown",
     )
+
+
+def test_a_reason_is_one_caveat_however_often_the_system_restarts():
+    why = f"cannot decide whether linearizable holds: {UNCONFIRMED}"
+    first, second = (f"stock ({runs}): {why}" for runs in ("run 2", "runs 3 to 4"))
+    cut = [printable(f"{first}; {second}", len(first) + n) for n in (*range(3, 90), 1000)]
+    unchecked = [Unchecked("consistency", reason, 1) for reason in (first, second, *cut)]
+    unchecked += [Unchecked("race", "span 49: a gap", 5), Unchecked("lock", "span 7: a gap", 4)]
+    unchecked.append(Unchecked("consistency", f"cart (run 2): {why}", 3))
+    assert [caveat.text for caveat in describe(unchecked=unchecked).caveats] == [
+        f"consistency on 90 spans: stock: {why}",
+        "race, lock on up to 5 spans: a gap",
+        f"consistency on 3 spans: cart: {why}",
+    ]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from types import MappingProxyType
 from typing import Final, NamedTuple
@@ -11,12 +13,17 @@ from spanproof.findings.printable import label, printable
 from spanproof.findings.skipped import describe_skipped
 from spanproof.page.documents.findings import MESSAGE_MAX, Card, Caveat, Findings
 from spanproof.page.documents.pictures import Tone
-from spanproof.serve.status import LEFT_OUT, Status
+from spanproof.serve.status import LEFT_OUT, Status, Unchecked
 
 ACTIVE: Final = ("open", "regressed")
 _LAG_S_MAX: Final = 10
 _RECENT_US: Final = 15 * 60 * 10**6
 _DAMAGE_MAX: Final = 20
+# A window numbers its runs and spans for itself. The end of a long reason may be cut off.
+_WINDOW_NUMBERS: Final = re.compile(
+    r" \(runs? \d+(?: to \d+)?\)(?=: )| \([runs to\d]*\)?:?(?=…$)|^span \d+: "
+)
+_BETWEEN_REASONS: Final = re.compile(r"; (?![^()]*\))")
 _Row = tuple[Tone, str, str]
 
 
@@ -172,7 +179,26 @@ def _list_unchecked(status: Status) -> Iterator[_Row]:
             "not checked",
             f"the checks are {roughly(round(checking.lag_seconds) * 10**9)} behind",
         )
-    for gap in checking.unchecked:
+    yield from _list_reasons(checking.unchecked)
+
+
+def _list_reasons(gaps: list[Unchecked]) -> Iterator[_Row]:
+    """One row for each reason, however many checks, windows and runs have it."""
+    spans_by_reason: dict[str, Counter[str]] = defaultdict(Counter)
+    for gap in gaps:
         check = "all checks" if gap.check == "all" else gap.check
-        spans = f" on {plural(gap.spans, 'span')}" if gap.spans else ""
-        yield "unknown", "unknown", f"{check}{spans}: {gap.reason}"
+        spans_by_reason[_simplify_reason(gap.reason)][check] += gap.spans
+    for reason, spans in spans_by_reason.items():
+        counts = set(spans.values())
+        amount = f" on {'up to ' * (len(counts) > 1)}{plural(max(counts), 'span')}" * any(counts)
+        yield "unknown", "unknown", f"{', '.join(spans)}{amount}: {reason}"
+
+
+def _simplify_reason(reason: str) -> str:
+    """Without the numbers of a window, and without the parts that then repeat an earlier one."""
+    parts: list[str] = []
+    for part in _BETWEEN_REASONS.split(_WINDOW_NUMBERS.sub("", reason)):
+        is_cut, start = part.endswith("…"), part.rstrip(" …")
+        if not any(each.startswith(start) if is_cut else each == part for each in parts):
+            parts.append(part)
+    return "; ".join(parts)
