@@ -38,7 +38,7 @@ def test_a_paragraph_for_each_code() -> None:
         "  cart · GetCart starts 21 µs before its parent frontend · cart.GetCart\n"
         "    trace 5b8efff798038103d269b633813fc60c, span 22f067aa0ba902b7\n"
         "  … 9,900 more: --all lists them\n"
-        "  help: run spanproof skew on the same file\n"
+        "  help: run spanproof skew on the same file or store\n"
     ) in told
     assert told.endswith(
         "unknown: structure: 3 spans were dropped by the SDK\ndetails: spanproof explain CODE\n"

@@ -185,7 +185,7 @@ def test_a_value_that_nobody_wrote() -> None:
     h = history([Access(A, 0, put=1), Access(B, 0, seen=2)])
     assert told(h, "read-your-writes")[0] == "violated"
     verdict, reason = told(replace(h, complete=False), "read-your-writes")
-    assert (verdict, "no write in this file" in reason) == ("unknown", True)
+    assert (verdict, "no recorded write" in reason) == ("unknown", True)
 
 
 def test_a_failed_write_that_was_read() -> None:

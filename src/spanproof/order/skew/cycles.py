@@ -83,7 +83,7 @@ class _Component:
         if spent >= 0:
             raise LimitError(
                 f"the shortest contradiction among {self.n} clocks takes too long to find",
-                hint="join clocks with --same-clock A,B, or read fewer files at a time",
+                hint="join clocks with --same-clock A,B, or check fewer spans at a time",
             )
         return int(best[0]), int(best[1]), int(best[2])
 

@@ -281,6 +281,6 @@ def _relax(
         raise LimitError(
             f"reconciling {graph.n} clocks takes too long "
             f"(pairs that communicate: {graph.source.size})",
-            hint="join clocks with --same-clock A,B, or read fewer files at a time",
+            hint="join clocks with --same-clock A,B, or check fewer spans at a time",
         )
     return distance.tolist(), knot, via

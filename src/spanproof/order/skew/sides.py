@@ -42,7 +42,7 @@ class Effort:
         """Raises LimitError when all is spent."""
         self._left -= max(constraints, _LOOK)
         if self._left < 0:
-            raise LimitError("too large to search", hint="fewer files at a time")
+            raise LimitError("too large to search", hint="check fewer spans at a time")
 
 
 class Split(NamedTuple):

@@ -12,7 +12,7 @@ CODES: Final[dict[str, Code]] = {
         "a span starts before its parent or linked span",
         "A span cannot start before its parent or a span that it links to: latencies and critical "
         "paths from these times are wrong.",
-        "Run spanproof skew on the same file.",
+        "Run spanproof skew on the same file or store.",
         many="{} spans start before their parent or linked span",
         harm=Harm.BROKEN_TRACE,
         flag="starts early",

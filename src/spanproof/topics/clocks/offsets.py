@@ -195,7 +195,7 @@ def adjusted(scene: Scene, moved: Moved) -> Finding:
         details=(detail,),
         advice="fetch the trace from Jaeger with ?raw=true to get the times as recorded"
         if moved.tool == JAEGER
-        else "check the original file instead",
+        else "check the original spans instead",
         subject=moved.tool,
         services=tuple(services),
     )

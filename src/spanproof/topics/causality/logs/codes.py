@@ -20,7 +20,7 @@ CODES: Final[dict[str, Code]] = {
         "log records are out of time order within their batch",
         "A batch lists records in the order in which they were written. Sorting these by time "
         "gives a different order.",
-        "Read the records in file order, or take the time when each is emitted.",
+        "Read the records in the order of their batch, or take the time when each is emitted.",
     ),
     "log.same_time": Code(
         Severity.NOTE,

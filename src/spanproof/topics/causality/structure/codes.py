@@ -26,7 +26,7 @@ CODES: Final[dict[str, Code]] = {
         Severity.WARNING,
         "a parent span is missing",
         "The trace is incomplete: work that it does not show may still have happened.",
-        "Pass the files of all services together, and check for sampling, dropped batches and "
+        "Bring the spans of all services together, and check for sampling, dropped batches and "
         "open spans.",
         many="{} parent spans are missing",
         harm=Harm.BROKEN_TRACE,

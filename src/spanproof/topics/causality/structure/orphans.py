@@ -27,7 +27,7 @@ CODE: Final = "structure.missing_parent"
 _TRACES_MIN: Final = 2
 _WHERE: Final = {
     "process": ": it ran in the same process, and either never ended or was lost",
-    "elsewhere": ": it ran in another process, which did not export it to this file",
+    "elsewhere": ": it ran in another process, which did not export it here",
     "unknown": "",
 }
 Operation = tuple[object, str]

@@ -290,7 +290,7 @@ def _describe_stack_trace(text: str) -> tuple[str, str, dict[str, Any]]:
     """(a line of detail, the advice, more evidence)."""
     from spanproof.calls.stack_traces import find_application_frame
 
-    how = "open the span on the page (-o report.html)"
+    how = "open the span in an HTML report or on the server's page"
     frame = find_application_frame(text)
     if frame is None:
         return f"The span has a stack trace. To see it, {how}.", "start with that stack trace", {}

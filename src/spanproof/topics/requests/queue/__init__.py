@@ -22,7 +22,7 @@ from spanproof.topics.requests.queue import lines, pools, sizes
 from spanproof.topics.requests.wording import advise, describe_cost, name_place
 
 _SIDES: Final = {
-    "inside": "They wait inside {0}; the file does not show for what",
+    "inside": "They wait inside {0}; the spans do not show for what",
     "caller": "They wait before {1} takes them: in the connection pool of {0}, or to be accepted",
     "callee": "They wait inside {1}",
     "unknown": "They wait in a pool of {0} or inside the callee, which has no spans",
@@ -77,7 +77,7 @@ def _describe_pool(total: Total) -> Finding:
         f"{facts['tasks']:,} spans of {name_place(total)} under {facts['parent']} run "
         f"{facts['servers']:,} at a time{describe_cost(total, 'request')}"
     )
-    detail = "Each starts when another ends. The file does not show what limits them."
+    detail = "Each starts when another ends. The spans do not show what limits them."
     advice = f"look for a pool or limit of {facts['servers']:,}; raise it if the work allows"
     return total.finding(
         CODES,

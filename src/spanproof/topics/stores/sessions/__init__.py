@@ -64,7 +64,7 @@ CAS: Final = (
     "a compare-and-set, which this level does not treat as atomic; help: check another level"
 )
 TOUCHING: Final = "operations of one session that share a timestamp; help: use a finer clock"
-UNSEEN: Final = "values with no write in this file; help: record every operation"
+UNSEEN: Final = "values with no recorded write; help: record every operation"
 
 
 def answers(history: History, levels: frozenset[str], budget: Budget) -> Iterable[Answer]:

@@ -73,7 +73,7 @@ class Search:
         if searched.size < asked.size:
             self.lacking = (
                 f"{searched.size:,} of {asked.size:,} locations without a common lock were searched"
-                " for sync-preserving races; --all searches the rest"
+                " for sync-preserving races; spanproof check --all searches the rest"
             )
         self.laid = lines(execution, where, ends)
         self._meetings = Meetings(execution, where, self.laid)

@@ -175,7 +175,7 @@ def details(cause: Cause, pasts: Pasts) -> Iterator[str]:
     if unseen := [p.label for p in (*root.members, *root.victims) if not p.process.has_stacks]:
         yield f"no stacks were recorded of {few(unseen)}"
     if n_more := sum(map(len, list(groups.values())[_LINES_MOST:])):
-        yield f"{n_more:,} more threads and tasks; --format json has the stacks of {_PARTIES_MOST}"
+        yield f"{n_more:,} more threads and tasks; a JSON report has the stacks of {_PARTIES_MOST}"
     yield _lasted(lead.process)
 
 
