@@ -129,7 +129,6 @@ def test_the_index_gives_the_figures_of_the_shop(tmp_path):
 @pytest.mark.parametrize("seed", [0, 1, 3])
 def test_the_index_gives_the_figures_of_odd_traces(tmp_path, monkeypatch, seed):
     if seed % 2:
-        monkeypatch.setattr(periods, "_JOINED_ROWS_MIN", 1)
         monkeypatch.setattr(periods, "_SORTED_KEYS_MAX", 30)
         monkeypatch.setattr(links, "_WAITING_MAX", 5)
     spans = make_odd_traffic(random.Random(seed))

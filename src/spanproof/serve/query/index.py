@@ -7,6 +7,7 @@ are missing, damaged or of another version. Those of the open log are kept in me
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -15,7 +16,7 @@ from typing import Final, TypeVar
 from spanproof.formats.store.directory import locate_index
 from spanproof.formats.store.disk import describe_error
 from spanproof.formats.store.reader import StoreReader
-from spanproof.formats.store.records import POSITIONS_PER_FILE
+from spanproof.formats.store.records import POSITIONS_PER_FILE, Summary
 from spanproof.serve.query.building import ColumnsBuilder
 from spanproof.serve.query.columns import (
     ColumnsFile,
@@ -31,6 +32,8 @@ _END: Final = 2**64
 _ATTEMPTS: Final = 3
 _PAUSE_S: Final = 0.5
 _FAILURE_PAUSE_S: Final = 30.0
+_REST_S: Final = 2.0  # files close more often only in a burst, which needs the processor
+_PAUSE_PER_PREPARATION: Final = 9
 
 
 class SpanIndex:
@@ -47,6 +50,7 @@ class SpanIndex:
         self._open: tuple[str, ColumnsBuilder] | None = None
         self._newest: SpanColumns | None = None
         self._notify: Callable[[str], None] | None = None
+        self._prepare: Callable[[threading.Event], None] | None = None
         self._is_failing = self._has_reported = False
 
     def read_newest_first(
@@ -66,10 +70,21 @@ class SpanIndex:
             if numbers is not None and number not in numbers:
                 continue
             summary, _size = self._files.summarize(number)
-            may_fit = summary.latest_start >= since and summary.earliest_start < until
-            if summary.spans and may_fit and summary.first < stop:
+            if _may_have(summary, since, until) and summary.first < stop:
                 source = Source(number, Path(files[number]).stem, summary.records, summary.spans)
                 yield self._load(source, summary.end, is_open=number == max(files))
+
+    def find_files(self, since: int, until: int) -> set[int]:
+        """The numbers of the same files. This builds nothing."""
+        numbers = self._files.refresh().files
+        return {one for one in numbers if _may_have(self._files.summarize(one)[0], since, until)}
+
+    def call_at_rest(self, prepare: Callable[[threading.Event], None]) -> None:
+        """While it is `kept_current`: whenever the files have changed, and then stayed a while.
+
+        It gets an event that asks it to stop. It takes at most a tenth of the time.
+        """
+        self._prepare = prepare
 
     def retry(self, query: Callable[[], T]) -> T:
         """The answer of a query, which starts again if one of its files is evicted or damaged."""
@@ -93,12 +108,18 @@ class SpanIndex:
 
     def _run(self, stopping: threading.Event) -> None:
         done: list[str] = []
+        is_prepared, due = True, 0.0
         while not stopping.wait(_FAILURE_PAUSE_S if self._is_failing else _PAUSE_S):
             try:
                 files = self._files.refresh().files
                 stems = [Path(name).stem for name in files.values()]
                 if stems == done and not self._is_failing:
+                    if not is_prepared and self._prepare and (begun := time.monotonic()) >= due:
+                        is_prepared = True
+                        self._prepare(stopping)
+                        due = (now := time.monotonic()) + (now - begun) * _PAUSE_PER_PREPARATION
                     continue
+                is_prepared, due = False, max(due, time.monotonic() + _REST_S * bool(done))
                 self._tested = {s: one for s, one in self._tested.copy().items() if s in stems}
                 done, self._is_failing = stems, False
                 for _file in self.read_newest_first(
@@ -174,3 +195,7 @@ class SpanIndex:
         if self._notify and not self._has_reported:
             self._notify(f"cannot write the index, so searches are slower: {describe_error(error)}")
         self._is_failing = self._has_reported = True
+
+
+def _may_have(summary: Summary, since: int, until: int) -> bool:
+    return bool(summary.spans) and summary.latest_start >= since and summary.earliest_start < until

@@ -14,7 +14,8 @@ from spanproof.page.documents.endpoints import Endpoint
 from spanproof.page.documents.findings import Location
 from spanproof.serve.query.spans import KeySet, hash_traces
 from spanproof.serve.views.endpoints.listing import EndpointList, Name
-from spanproof.serve.views.endpoints.series import Series
+from spanproof.serve.views.endpoints.requests import RequestFinder
+from spanproof.serve.views.endpoints.series import list_steps
 from spanproof.serve.views.services.sample import SampleReader, find_rows, take_traces
 from spanproof.serve.views.services.survey import Survey
 
@@ -32,25 +33,29 @@ class Faults(Protocol):
         """The traces of a finding, and a note if some are missing."""
 
 
+def count_endpoint(survey: Survey, name: Name, samples: SampleReader) -> Endpoint | None:
+    """Without what needs its traces. None if the period has no such request."""
+    return _count(survey, name, EndpointList(survey, samples))
+
+
 def describe_endpoint(
-    survey: Survey, name: Name, samples: SampleReader, faults: Faults
+    survey: Survey, name: Name, samples: SampleReader, finder: RequestFinder, faults: Faults
 ) -> Endpoint | None:
     """None if the period has no such request. Raises UsageError if findings cannot be read."""
     endpoints = EndpointList(survey, samples)
-    if name not in endpoints.groups:
+    if (counted := _count(survey, name, endpoints)) is None:
         return None
-    (row,) = endpoints.describe_rows([name])
-    cases = _Cases(faults, survey.asked_ns)
-    series = Series(survey, endpoints.groups[name], cases.traces)
-    traces = take_traces((one.trace_id, one.n_spans) for one in series.sample)
+    row, cases = counted.endpoint, _Cases(faults, survey.asked_ns)
+    sample, is_reached = finder.find(survey.homes, endpoints.groups[name], cases.traces)
+    traces = take_traces((one.trace_id, one.n_spans) for one in sample)
     recording = samples.read_once(traces)
-    requests = find_rows(recording, series.sample)
+    requests = find_rows(recording, sample)
     requests, calls = (
         np.unique(requests[requests >= 0]).astype(np.int32),
         calls_of(recording.identity),
     )
     time, outgoing = share_time(recording, calls, requests), count_calls(recording, calls, requests)
-    findings, is_complete = cases.list_findings(series.is_reached)
+    findings, is_complete = cases.list_findings(is_reached)
 
     notes = []
     if requests.size < row.traffic.calls:
@@ -65,13 +70,20 @@ def describe_endpoint(
         notes.append("A finding may be missing, since not all of its cases are kept or were read.")
     return Endpoint(
         row,
-        series.list_steps(),
+        counted.steps,
         requests.size,
         time[:_ROWS_MAX],
         outgoing[:_ROWS_MAX],
         findings,
         notes + endpoints.notes,
     )
+
+
+def _count(survey: Survey, name: Name, endpoints: EndpointList) -> Endpoint | None:
+    if name not in endpoints.groups:
+        return None
+    (row,) = endpoints.describe_rows([name])
+    return Endpoint(row, list_steps(survey, endpoints.groups[name]), 0, [], [], [], endpoints.notes)
 
 
 class _Cases:

@@ -12,7 +12,8 @@ from spanproof.serve.api.parameters import read_text
 from spanproof.serve.api.schemas import TEXT
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
-from spanproof.serve.views.services.period import PARAMETERS, PART, read_question
+from spanproof.serve.views.endpoints.requests import RequestFinder
+from spanproof.serve.views.services.period import PARAMETERS, PART, read_question, wants_only_counts
 from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import COUNTING, Survey
 from spanproof.serve.web import Request, Response, error_response, json_response
@@ -30,6 +31,7 @@ _DESCRIPTION: Final = (
     " producer, or a root. A period has the traces that began in it. Calls, errors and rates count"
     " every request, and quantiles are within 1 %."
 )
+_WITH_COUNTS: Final = "With `part=counts`, `time`, `calls` and `findings` are empty."
 _UNKNOWN: Final = "the period has no request of this service and operation"
 
 
@@ -38,6 +40,7 @@ class EndpointRoutes:
 
     def __init__(self, task: Task, reader: StoreReader, index: SpanIndex, faults: Faults) -> None:
         self._samples, self._index, self._faults = SampleReader(reader, task), index, faults
+        self._finder = RequestFinder()
 
     def list_routes(self) -> list[Route]:
         errors = describe_errors(400, 500) | {413: "The period has too many different operations."}
@@ -56,7 +59,7 @@ class EndpointRoutes:
             self._describe,
             "One endpoint over time, where its time goes, its calls and its findings",
             Answer("The endpoint.", Endpoint),
-            description=_DESCRIPTION,
+            description=f"{_DESCRIPTION} {_WITH_COUNTS}",
             parameters=(*_NAME, *PARAMETERS, PART),
             errors=errors | describe_errors(404),
             pool="child",
@@ -69,13 +72,16 @@ class EndpointRoutes:
         return self._answer(request, lambda survey: EndpointList(survey, self._samples).describe())
 
     def _describe(self, request: Request) -> Response:
-        from spanproof.serve.views.endpoints.details import describe_endpoint  # slow to import
+        from spanproof.serve.views.endpoints import details  # slow to import
 
         service, operation = (read_text(request.query, each.name) for each in _NAME)
         if not service or not operation:
             raise UsageError(f"the parameter {'operation' if service else 'service'} is required")
-        arguments = (service, operation), self._samples, self._faults
-        return self._answer(request, lambda survey: describe_endpoint(survey, *arguments))
+        shared = (service, operation), self._samples
+        if wants_only_counts(request.query):
+            return self._answer(request, lambda survey: details.count_endpoint(survey, *shared))
+        arguments = *shared, self._finder, self._faults
+        return self._answer(request, lambda survey: details.describe_endpoint(survey, *arguments))
 
     def _answer(
         self, request: Request, describe: Callable[[Survey], Endpoints | Endpoint | None]

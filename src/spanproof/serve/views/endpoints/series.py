@@ -1,4 +1,4 @@
-"""A second pass over the index, for the requests of one endpoint."""
+"""The requests of one endpoint over time."""
 
 from __future__ import annotations
 
@@ -7,19 +7,15 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, is_in
 from spanproof.page.documents.endpoints import Step
 from spanproof.page.services import measure_traffic
-from spanproof.serve.query.periods import Part
-from spanproof.serve.query.spans import KeySet, hash_traces
 from spanproof.serve.views.services.durations import N_BUCKETS, Histograms
-from spanproof.serve.views.services.groups import Counted, Example, Group, GroupCounter
+from spanproof.serve.views.services.groups import Group
 from spanproof.serve.views.services.survey import Survey
-from spanproof.table.hashes import hash_columns
 from spanproof.table.schema import TIME_MAX
 
 STEPS_MAX: Final = 120
-SAMPLED_MAX: Final = 100
 _SECOND_US: Final = 10**6
 _STEPS_US: Final = (
     *(n * 10**power for power in (3, 4, 5) for n in (1, 2, 5)),
@@ -29,60 +25,26 @@ _STEPS_US: Final = (
 )
 
 
-class Series:
-    """`sample` has requests that were chosen by their ids. `is_reached` is by `traces`."""
-
-    def __init__(self, survey: Survey, groups: Sequence[Group], traces: KeySet) -> None:
-        self._traces = traces
-        self._keys = np.array([group.key for group in groups], np.int64)
-        self._is_own = np.zeros(len(survey.table.operations), np.bool_)
-        self._is_own[[group.operation for group in groups]] = True
-        self._has_failed = np.array([one.failed for one in survey.table.operations], np.bool_)
-        self._bounds_us = _choose_bounds(survey, groups)
-        self._counts = np.zeros((self._bounds_us.size - 1, N_BUCKETS), np.int64)
-        self._errors = np.zeros(self._bounds_us.size - 1, np.int64)
-        self._sample: list[tuple[int, Example]] = []
-        self.is_reached = np.zeros(len(traces), np.bool_)
-        counter = GroupCounter(survey.since, survey.until)
-        for part, key in survey.read_parts():
-            if (rows := np.flatnonzero(self._is_own.take(part.operation))).size:
-                self._add(part, rows, counter.add(part, key, rows))
-
-    @property
-    def sample(self) -> list[Example]:
-        return [example for _rank, example in self._sample]
-
-    def list_steps(self) -> list[Step]:
-        """A request that started outside the period, unlike its trace, counts at its edge."""
-        step, bucket = np.nonzero(self._counts)
-        histograms = Histograms(step, bucket, self._counts[step, bucket])
-        quantiles = histograms.find_quantiles(np.arange(self._errors.size))
-        bounds, counts = self._bounds_us.tolist(), self._counts.sum(axis=1).tolist()
-        rows = zip(bounds[:-1], bounds[1:], counts, self._errors.tolist(), strict=True)
-        return [
-            Step(a, b, measure_traffic(n, n_errors, quantiles.get(at, ()), (b - a) / _SECOND_US))
-            for at, (a, b, n, n_errors) in enumerate(rows)
-        ]
-
-    def _add(self, part: Part, rows: Int64, counted: Counted) -> None:
-        is_own = (counted.group >= 0) & np.isin(counted.key, self._keys)
-        rows, bucket = rows[is_own], counted.bucket[is_own]
-        start_us = (part.start[rows].view(np.uint64) // 1000).view(np.int64)
-        step = np.searchsorted(self._bounds_us[1:-1], start_us, "right")
-        np.add.at(self._counts.reshape(-1), step * N_BUCKETS + bucket, 1)
-        np.add.at(self._errors, step[self._has_failed[part.operation[rows]]], 1)
-        trace = part.trace[rows]
-        hashes = hash_traces(part.trace_ids[trace])
-        number = self._traces.find(hashes)
-        self.is_reached[number[number >= 0]] = True
-        rank = hash_columns(hashes, part.span_id[rows])
-        last = self._sample[-1][0] if len(self._sample) == SAMPLED_MAX else np.iinfo(np.int64).max
-        best = np.flatnonzero(rank <= last)
-        best = best[np.argsort(rank[best])[:SAMPLED_MAX]]
-        ids = part.trace_ids[trace[best]].view("V16"), part.span_id[rows[best]]
-        examples = map(Example, *(one.tolist() for one in (*ids, counted.size[trace[best]])))
-        self._sample += zip(rank[best].tolist(), examples, strict=True)
-        self._sample = sorted(self._sample)[:SAMPLED_MAX]
+def list_steps(survey: Survey, groups: Sequence[Group]) -> list[Step]:
+    """A request that started outside the period, unlike its trace, counts at its edge."""
+    keys = np.array([group.key for group in groups], np.int64)
+    failing = keys[[survey.table.operations[group.operation].failed for group in groups]]
+    bounds_us = _choose_bounds(survey, groups)
+    errors = np.zeros(bounds_us.size - 1, np.int64)
+    counts = np.zeros((errors.size, N_BUCKETS), np.int64)
+    for count in survey.homes.read_counts():
+        key, start_ms, bucket = count.list_requests(keys)
+        step = np.searchsorted(bounds_us[1:-1], 1000 * start_ms, "right")  # at whole milliseconds
+        np.add.at(counts.reshape(-1), step * N_BUCKETS + bucket, 1)
+        np.add.at(errors, step[is_in(key, failing)], 1)
+    step, bucket = np.nonzero(counts)
+    histograms = Histograms(step, bucket, counts[step, bucket])
+    quantiles, bounds = histograms.find_quantiles(np.arange(errors.size)), bounds_us.tolist()
+    rows = zip(bounds[:-1], bounds[1:], counts.sum(axis=1).tolist(), errors.tolist(), strict=True)
+    return [
+        Step(a, b, measure_traffic(n, n_errors, quantiles.get(at, ()), (b - a) / _SECOND_US))
+        for at, (a, b, n, n_errors) in enumerate(rows)
+    ]
 
 
 def _choose_bounds(survey: Survey, groups: Sequence[Group]) -> Int64:

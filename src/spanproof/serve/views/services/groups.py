@@ -10,12 +10,27 @@ from spanproof.arrays import Int32, Int64
 from spanproof.errors import LimitError
 from spanproof.kernels import span_groups as k
 from spanproof.serve.query.periods import Part
-from spanproof.serve.views.services.durations import Histograms
+from spanproof.serve.views.services.durations import (
+    Histograms,
+    add_up_cells,
+    pack_cells,
+    renumber_cells,
+    unpack_cells,
+)
 from spanproof.serve.views.services.operations import OperationTable
 from spanproof.table.schema import TIME_MAX
 
 GROUPS_MAX: Final = 2**17
 _PAGES_MAX: Final = 2**18  # memory is taken only for those that are used
+_LOOSE_CELLS_MAX: Final = 2**19
+_TOO_MANY: Final = "there are too many different operations"
+GROUP: Final = np.dtype(
+    [
+        *((field, "<i8") for field in ("key", "first", "last", "n")),
+        ("example", [("trace_id", "V16"), ("span_id", "<i8"), ("n_spans", "<i4")]),
+    ]
+)
+"""A `Group` in an array."""
 
 
 class Example(NamedTuple):
@@ -66,7 +81,7 @@ class GroupCounter:
         self._first_rows = np.zeros(GROUPS_MAX, np.int32)
         self._state = np.zeros(k.STATE_NUMBERS, np.int64)
         self._state[k.FIRST_ROOT_START] = TIME_MAX
-        self._examples: list[Example] = []
+        self._examples = [np.zeros(0, GROUP["example"])]
 
     @property
     def period_ns(self) -> tuple[int, ...]:
@@ -74,40 +89,74 @@ class GroupCounter:
         first, last = self._state[[k.FIRST_ROOT_START, k.LAST_ROOT_END]].tolist()
         return (first, last) if last else ()
 
-    def add(self, part: Part, key: Int64, rows: Int64 | None = None) -> Counted:
-        """All spans, or those of `rows`, to which the result then refers. Raises LimitError."""
+    def choose(self, part: Part) -> Int32:
+        """By trace: its spans if it began in the period, or else 0."""
         times, is_whole = (part.start, part.end), part.is_whole.view(np.uint8)
         size, root = np.empty((2, part.trace_ids.size), np.int32)
         k.choose_traces(
             part.trace, part.parent, *times, is_whole, *self._period, size, root, self._state
         )
-        chosen = slice(None) if rows is None else rows
-        key, trace, start, end = key[chosen], part.trace[chosen], *(one[chosen] for one in times)
+        return np.asarray(size)
+
+    def add(self, part: Part, key: Int64) -> Counted:
+        """Raises LimitError."""
+        size, trace, start, end = self.choose(part), part.trace, part.start, part.end
         group, bucket = np.empty((2, key.size), np.int32)
         tables = (one.reshape(-1) for one in (self._slots, self._groups, self._pages, self._counts))
-        written = self._state, group, bucket, self._first_rows
+        n_known, written = self._state[k.N_GROUPS], (self._state, group, bucket, self._first_rows)
         if k.count_spans(key, trace, start, end, size, *tables, *written) == k.FULL:
-            raise LimitError("there are too many different operations")
-        new = self._first_rows[len(self._examples) : self._state[k.N_GROUPS]]
-        fields = part.trace_ids[trace[new]].view("V16"), part.span_id[chosen][new], size[trace[new]]
-        self._examples += map(Example, *(field.tolist() for field in fields))
+            raise LimitError(_TOO_MANY)
+        new = self._first_rows[n_known : self._state[k.N_GROUPS]]
+        self._examples.append(examples := np.empty(new.size, GROUP["example"]))
+        examples["trace_id"] = part.trace_ids[trace[new]].view("V16")
+        examples["span_id"], examples["n_spans"] = part.span_id[new], size[trace[new]]
         return Counted(size, key, group, bucket)
 
-    def list_groups(self) -> tuple[list[Group], Histograms]:
-        n = len(self._examples)
+    def list_groups(self) -> tuple[np.ndarray, Int64]:
+        """A GROUP for each, and the cells of their histograms."""
+        n = self._state[k.N_GROUPS]
         owner, place = np.nonzero(self._pages[:n])
         counts = self._counts[self._pages[owner, place]]
         page, within = np.nonzero(counts)
-        histograms = Histograms(
-            owner[page], place[page] * k.PAGE_SIZE + within, counts[page, within].astype(np.int64)
-        )
-        sizes = np.bincount(owner, counts.sum(axis=1), n).astype(np.int64).tolist()
-        rows = zip(self._groups[:n].tolist(), sizes, self._examples, strict=True)
+        groups = np.empty(n, GROUP)
+        groups["key"], groups["first"], groups["last"] = self._groups[:n].T
+        groups["n"] = np.bincount(owner, counts.sum(axis=1), n)
+        groups["example"] = np.concatenate(self._examples)
+        buckets = place[page] * k.PAGE_SIZE + within
+        return groups, pack_cells(Histograms(owner[page], buckets, counts[page, within]))
+
+
+class GroupTotal:
+    """Adds up what several counters list. Groups are numbered by their first appearance."""
+
+    def __init__(self) -> None:
+        self._groups, self._cells = np.zeros(0, GROUP), [np.zeros(0, np.int64)]
+        self._numbers: dict[int, int] = {}
+
+    def add(self, groups: np.ndarray, cells: Int64) -> Int64:
+        """Returns the number of each group. Raises LimitError."""
+        known, n_known = self._numbers, len(self._numbers)
+        keys = groups["key"].tolist()
+        numbers = np.array([known.setdefault(key, len(known)) for key in keys], np.int64)
+        if len(known) > GROUPS_MAX:
+            raise LimitError(_TOO_MANY)
+        is_old, total = numbers < n_known, self._groups
+        old = numbers[is_old]
+        for field, merge in (("first", np.minimum), ("last", np.maximum), ("n", np.add)):
+            total[field][old] = merge(total[field][old], groups[field][is_old])
+        if len(known) > n_known:
+            self._groups = np.append(total, groups[~is_old])
+        self._cells.append(renumber_cells(cells, numbers))
+        if sum(loose.size for loose in self._cells[1:]) > _LOOSE_CELLS_MAX:
+            self._cells = [add_up_cells(self._cells)]
+        return numbers
+
+    def list_groups(self) -> tuple[list[Group], Histograms]:
         groups = [
-            Group(key, *_split_key(key), size, (first, last), example)
-            for (key, first, last), size, example in rows
+            Group(key, *_split_key(key), n, (first, last), Example(*example))
+            for key, first, last, n, example in self._groups.tolist()
         ]
-        return groups, histograms
+        return groups, unpack_cells(add_up_cells(self._cells))
 
 
 def write_keys(part: Part, table: OperationTable) -> Int64:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import threading
+import copy
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
@@ -14,7 +14,7 @@ from spanproof.calls.label_words import words_max_after
 from spanproof.calls.labels import NAMES_MIN
 from spanproof.calls.rare_words import MANY, Crowds, Words, condense_words, find_crowds
 from spanproof.errors import LimitError
-from spanproof.serve.query.columns import TEXTS, SpanColumns
+from spanproof.serve.query.columns import TEXTS, Source, SpanColumns
 from spanproof.table.texts import MASK, Style, Texts, encode_texts
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -55,19 +55,42 @@ class OperationTable:
         self._numbers: dict[Operation, int] = {}
         self._of_hash: dict[int, int] = {}
         self._services: dict[str, int] = {}
-        self._of_file: dict[int, Int32] = {}
-        self._lock = threading.Lock()
+        self._of_file: dict[Source, Int32] = {}
+
+    @property
+    def sources(self) -> list[Source]:
+        """Of its files, in their order."""
+        return list(self._of_file)
+
+    @property
+    def is_large(self) -> bool:
+        """Otherwise, its files have no effect on the labels of a further one."""
+        return 3 * len(self.operations) > OPERATIONS_MAX
+
+    def extend(self, files: Sequence[SpanColumns]) -> OperationTable:
+        """A copy that also has these files. Raises LimitError."""
+        table = OperationTable()
+        vars(table).update({name: copy.copy(value) for name, value in vars(self).items()})
+        for file in files:
+            if file.source not in table._of_file:
+                table._of_file[file.source] = table._number(file)
+        table._extend_columns()
+        return table
 
     def number(self, file: SpanColumns) -> Int32:
-        """For each operation of the file. Raises LimitError. Thread-safe."""
-        with self._lock:
-            if file.source.number not in self._of_file:
-                self._of_file[file.source.number] = self._number(file)
-                self._extend_columns()
-            return self._of_file[file.source.number]
+        """For each operation of one of its files."""
+        return self._of_file[file.source]
 
-    def mask_numbered_names(self) -> None:
-        """After the last file. Operations keep their numbers, so some may then be equal."""
+    def finish(self, files: Sequence[SpanColumns]) -> None:
+        """Blank the operations that none of these files has, and mask numbered names.
+
+        Operations keep their numbers, so some may then be equal.
+        """
+        is_unused = np.ones(len(self.operations), np.bool_)
+        for file in files:
+            is_unused[self.number(file)] = False
+        for at in np.flatnonzero(is_unused).tolist():
+            self.operations[at] = Operation("", None, "", "", 0, failed=False, is_pending=False)
         names = [one.label or "" if one.is_name else "" for one in self.operations]
         for at, (name, masked) in enumerate(zip(names, _mask_numbered(names), strict=True)):
             if masked != name:

@@ -27,14 +27,16 @@ from spanproof.topics.speed.critical.overview import (
 from spanproof.topics.speed.critical.totals import Totals, totals_of
 
 
-def count_overview(survey: Survey, samples: SampleReader) -> tuple[Overview, list[str]]:
-    """With its notes. The time for the sample is bounded."""
+def count_overview(
+    survey: Survey, samples: SampleReader, *, has_paths: bool
+) -> tuple[Overview, list[str]]:
+    """With its notes. The time for the sample, which only the paths need, is bounded."""
     operations, groups, notes = (
         survey.table.operations,
         survey.groups,
         describe_mapping(samples.task),
     )
-    labeller, sampled = Labeller(operations), survey.sample.list_traces()
+    labeller, sampled = Labeller(operations), survey.sample.list_traces() if has_paths else []
     examples = labeller.choose_examples(groups, of_all=bool(notes))
     links = READING.submit(survey.links.count)
     labeller.learn(recording := samples.read(sampled, examples))
@@ -77,7 +79,7 @@ def count_overview(survey: Survey, samples: SampleReader) -> tuple[Overview, lis
     )
     if n := sum(n for (_service, label), n in tally.calls.items() if label is None):
         notes.append(f"In no row of operations: {plural(n, 'span')} with too many different names.")
-    return overview, [sample, *notes]
+    return overview, [sample] * has_paths + notes
 
 
 def _add_up_paths(recording: Recording, traces: list[Trace]) -> Totals:

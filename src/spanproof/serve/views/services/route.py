@@ -6,8 +6,6 @@ import threading
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-import numpy as np
-
 from spanproof.errors import LimitError, UsageError
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.findings import Location
@@ -15,9 +13,15 @@ from spanproof.page.documents.services import Services
 from spanproof.serve.decoding import explain_failure
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.routing import Answer, Route, describe_errors
-from spanproof.serve.views.services.period import PARAMETERS, PART, Question, read_question
+from spanproof.serve.views.services.period import (
+    PARAMETERS,
+    PART,
+    Question,
+    read_question,
+    wants_only_counts,
+)
 from spanproof.serve.views.services.sample import SampleReader
-from spanproof.serve.views.services.survey import COUNTING, TOO_MANY, Survey
+from spanproof.serve.views.services.survey import COUNTING, TOO_MANY, Survey, prepare_counts
 from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.serve.why.task import ITEMS_MAX, Task
 from spanproof.serve.workers import WorkerError, Workers
@@ -32,6 +36,7 @@ _DESCRIPTION: Final = (
     " Beyond that, calls, errors and rates still count every span, and quantiles are within 1 %."
     " The flame graph and `share` then come from a sample, labels from example traces, and a span"
     " counts below the parent that it names, even if its times point to another caller."
+    " With `part=counts`, a period of any size is counted so, `flame` is null and `share` is 0."
 )
 
 
@@ -55,8 +60,10 @@ class ServicesRoute:
     ) -> None:
         self._task, self._reader, self._index = task, reader, index
         self._workers, self._list_locations = workers, list_locations
-        self._samples, self._lock = SampleReader(reader, task), threading.Lock()
-        self._cached: dict[tuple[Question, int, int], Summary] = {}
+        self._samples, self._examples = SampleReader(reader, task), SampleReader(reader, task)
+        self._lock = threading.Lock()
+        self._cached: dict[tuple[Question, bool, int, int], Summary] = {}
+        index.call_at_rest(self._prepare)
 
     def list_routes(self) -> list[Route]:
         route = Route(
@@ -74,9 +81,9 @@ class ServicesRoute:
     def _answer(self, request: Request) -> Response:
         from spanproof.page.services import describe_services  # slow to import
 
-        question = read_question(request.query)
+        question, has_paths = read_question(request.query), not wants_only_counts(request.query)
         try:
-            summary = self._look_up(question)
+            summary = self._look_up(question, has_paths=has_paths)
         except WorkerError as error:
             return error.to_response("summary", "choose a shorter period")
         except UsageError as error:
@@ -90,34 +97,41 @@ class ServicesRoute:
             return error_response(500, str(error))
         return json_response(describe_services(overview, locations, n_traces=n_traces, notes=notes))
 
-    def _look_up(self, question: Question) -> Summary | Response:
+    def _prepare(self, stopping: threading.Event) -> None:
+        if len(self._index.find_files(*Question()[:2])) > 1:
+            COUNTING.submit(prepare_counts, self._index, stopping).result()
+
+    def _look_up(self, question: Question, *, has_paths: bool) -> Summary | Response:
         usage = self._reader.usage()
-        key = question, usage.first, usage.end
+        key = question, has_paths, usage.first, usage.end
         if cached := self._cached.get(key):
             return cached
-        summary = self._index.retry(lambda: self._summarize(question))
+        summary = self._index.retry(lambda: self._summarize(question, has_paths=has_paths))
         if isinstance(summary, Summary):
             with self._lock:
                 self._cached = dict([*self._cached.items(), (key, summary)][-_CACHED_MAX:])
         return summary
 
-    def _summarize(self, question: Question) -> Summary | Response:
+    def _summarize(self, question: Question, *, has_paths: bool) -> Summary | Response:
         from spanproof.serve.views.services.overview import count_overview  # slow to import
 
         task, reader = self._task, self._reader
         try:
-            survey = COUNTING.submit(Survey, self._index, question, task.items_max).result()
+            survey = COUNTING.submit(Survey, self._index, question).result()
         except LimitError:
             return Summary(None, [TOO_MANY])
         if not survey.n_spans:
             return Summary(None, survey.list_notes(reader))
-        if survey.trace_ids is not None:
-            arguments = task, np.concatenate(survey.trace_ids), reader.usage().end
+        if has_paths and survey.n_spans <= task.items_max:
+            trace_ids = COUNTING.submit(survey.homes.list_trace_ids).result()
+            arguments = task, trace_ids, reader.usage().end
             analysis = self._workers.run(_ANALYSE, *arguments, seconds=task.seconds_max)
             if isinstance(analysis, Response):
                 return analysis
             if overview := analysis[0]:
                 return Summary(overview, survey.list_notes(reader, analysis[1]), survey.asked_ns)
-        overview, notes = COUNTING.submit(count_overview, survey, self._samples).result()
+        samples = self._samples if has_paths else self._examples
+        counting = COUNTING.submit(count_overview, survey, samples, has_paths=has_paths)
+        overview, notes = counting.result()
         notes += survey.list_notes(reader)
         return Summary(overview, notes, survey.asked_ns, survey.n_traces)

@@ -5,7 +5,6 @@ Traces that arrived together are chosen together, so that few records have to be
 
 from __future__ import annotations
 
-import heapq
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
@@ -27,6 +26,9 @@ SPANS_MAX: Final = 6000  # the last trace may exceed it
 TRACE_SPANS_MAX: Final = 20_000
 _RUNS_MAX: Final = 64
 _RUN_TRACES: Final = 16
+_RUN: Final = np.dtype(
+    [("rank", "<i8"), ("ids", "V16", _RUN_TRACES), ("sizes", "<i4", _RUN_TRACES)]
+)
 _BYTES_MAX: Final = 32 << 20
 _ITEMS_MAX: Final = 4 * TRACE_SPANS_MAX
 Trace = tuple[bytes, int]
@@ -37,24 +39,28 @@ class TraceSample:
     """Every trace of at most TRACE_SPANS_MAX spans has the same chance."""
 
     def __init__(self) -> None:
-        self._runs: list[tuple[int, list[Trace]]] = []
+        self.runs = np.zeros(0, _RUN)
 
     def add(self, trace_ids: np.ndarray, size: Int32) -> None:
         """The traces of a part, in the order of their arrival; those of size 0 do not count."""
         traces = np.flatnonzero((size > 0) & (size <= TRACE_SPANS_MAX))
         rank = hash_traces(trace_ids[traces[::_RUN_TRACES]])
-        last = self._runs[-1][0] if len(self._runs) == _RUNS_MAX else np.iinfo(np.int64).max
-        runs = np.flatnonzero(rank <= last)
-        for run in runs[np.argsort(rank[runs])[:_RUNS_MAX]].tolist():
-            own = traces[run * _RUN_TRACES :][:_RUN_TRACES]
-            members = zip(trace_ids[own].view("V16").tolist(), size[own].tolist(), strict=True)
-            self._runs.append((int(rank[run]), [*members]))
-        self._runs = heapq.nsmallest(_RUNS_MAX, self._runs)
+        best = np.argsort(rank)[:_RUNS_MAX]
+        places = best[:, None] * _RUN_TRACES + np.arange(_RUN_TRACES)
+        members, runs = traces.take(places, mode="clip"), np.empty(best.size, _RUN)
+        runs["rank"], runs["ids"] = rank[best], trace_ids.view("V16")[members]
+        runs["sizes"] = size[members] * (places < traces.size)
+        self.add_runs(runs)
+
+    def add_runs(self, runs: np.ndarray) -> None:
+        """Those of another sample."""
+        runs = np.append(self.runs, runs)
+        self.runs = runs[np.argsort(runs["rank"], kind="stable")[:_RUNS_MAX]]
 
     def list_traces(self) -> list[Trace]:
         """Large traces take one of each run rather than a few whole runs."""
-        turns = (run[nth : nth + 1] for nth in range(_RUN_TRACES) for _rank, run in self._runs)
-        return take_traces(trace for turn in turns for trace in turn)
+        ids, sizes = (self.runs[field].T.reshape(-1) for field in ("ids", "sizes"))
+        return take_traces(zip(ids[sizes > 0].tolist(), sizes[sizes > 0].tolist(), strict=True))
 
 
 def take_traces(traces: Iterable[Trace], n_spans_max: int = SPANS_MAX) -> list[Trace]:
