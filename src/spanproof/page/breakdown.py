@@ -2,38 +2,49 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 import numpy as np
 
 from spanproof.arrays import Int32, Mask
 from spanproof.calls.paths import paths_below
 from spanproof.calls.trees import Calls
-from spanproof.calls.waits import Waits, waits_of
+from spanproof.calls.waits import waits_of
 from spanproof.drawing.names import service_name
 from spanproof.page.documents.endpoints import OutgoingCall, TimeShare
 from spanproof.page.services import write_label
 from spanproof.recording import Recording
 from spanproof.table.grouping import Groups, mask_of
-from spanproof.topics.speed.critical.totals import totals_of
+from spanproof.topics.speed.critical.totals import Totals, number_operations
 from spanproof.vocabulary.otlp import SpanKind
 
 
-def share_time(
-    recording: Recording, calls: Calls, requests: Int32, waits: Waits | None = None
-) -> list[TimeShare]:
-    """On the critical path of each request, as if it were its trace's root. Most time first."""
-    timed = requests[calls.usable[requests]]
-    totals = totals_of(paths_below((waits or waits_of(calls)).calls, timed), recording.labels)
-    ranked = sorted(zip(totals.exclusive_ns, totals.operations, strict=True), key=_most_first)
-    return [
-        TimeShare(
-            service_name(service),
-            write_label(label),
-            round(ns / totals.total_ns, 6),
-            ns // timed.size,
-        )
-        for ns, (service, label) in ranked
-        if ns
-    ]
+class TimeShares:
+    """What the endpoints of one recording have in common, which takes long to find."""
+
+    def __init__(self, recording: Recording, calls: Calls) -> None:
+        self.waits, self._usable = waits_of(calls), calls.usable
+        self._operations = number_operations(recording.identity, recording.labels)
+        self._write_label = cache(write_label)
+
+    def share(self, requests: Int32) -> list[TimeShare]:
+        """On the critical path of each request, as if it were its trace's root. Most time first."""
+        timed = requests[self._usable[requests]]
+        totals = Totals(paths_below(self.waits.calls, timed), *self._operations)
+        rows = zip(totals.exclusive_ns, totals.operations, strict=True)
+        return [
+            TimeShare(
+                service_name(service),
+                self._write_label(label),
+                round(ns / totals.total_ns, 6),
+                ns // timed.size,
+            )
+            for ns, (service, label) in sorted((row for row in rows if row[0]), key=_most_first)
+        ]
+
+
+def share_time(recording: Recording, calls: Calls, requests: Int32) -> list[TimeShare]:
+    return TimeShares(recording, calls).share(requests)
 
 
 def count_calls(recording: Recording, calls: Calls, requests: Int32) -> list[OutgoingCall]:

@@ -13,13 +13,12 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.trees import calls_of
-from spanproof.calls.waits import waits_of
 from spanproof.drawing.names import service_name
 from spanproof.findings.printable import printable
 from spanproof.kernels import span_groups as k
 from spanproof.order.names import Names
 from spanproof.page import endpoints
-from spanproof.page.breakdown import count_calls, share_time
+from spanproof.page.breakdown import TimeShares, count_calls
 from spanproof.page.documents.endpoints import Endpoint, EndpointRow, Endpoints, Step
 from spanproof.page.documents.findings import Mark
 from spanproof.page.documents.services import Traffic
@@ -60,7 +59,7 @@ class RecordedEndpoints:
         )
         self._place = np.cumsum(self._kept, dtype=np.int32) - 1
         self._sample, self._calls = sample, calls_of(sample.identity)
-        self._waits = waits_of(self._calls)
+        self._time = TimeShares(sample, self._calls)
 
     def describe(self) -> Endpoints:
         n_traces = self._recording.identity.n_traces
@@ -69,7 +68,7 @@ class RecordedEndpoints:
             sampled = self._find_sampled(requests)
             kinds = Counter(dict(enumerate(np.bincount(self._kind[requests]).tolist())))
             figures = +kinds, self._measure(requests, seconds), int(self._is_root[requests].sum())
-            is_waiting = 2 * int(self._waits.idle[sampled].sum()) > sampled.size
+            is_waiting = 2 * int(self._time.waits.idle[sampled].sum()) > sampled.size
             rows.append(endpoints.describe_row(name, *figures, is_waiting=is_waiting))
         return endpoints.list_endpoints(rows, self._period_ns, [])
 
@@ -86,7 +85,7 @@ class RecordedEndpoints:
         for row in endpoints.choose_rows(rows, DETAILS_MAX, DETAILS_MAX // 2):
             requests = self._requests[row.service, row.operation]
             sampled = np.sort(self._find_sampled(requests))
-            time = share_time(self._sample, self._calls, sampled, self._waits)
+            time = self._time.share(sampled)
             calls = count_calls(self._sample, self._calls, sampled)
             reached = marked.keys() & np.unique(trace[requests]).tolist()
             own = {mark.finding for number in reached for mark in marked[number]}

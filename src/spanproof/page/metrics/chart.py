@@ -75,11 +75,14 @@ def draw_streams(
         return MetricChart(name, None, None, 0, [], [], notes)
     chosen = [(groups.stream, groups.of_point >= 0) for groups in every]
     over = choose_period(chosen, *choices.period, choices.steps_max)
+    is_alone = sum(len(groups.names) for groups in every) == 1
     with np.errstate(all="ignore"):  # an infinite point gives an unknown value
         sizes = [
             (-size, groups.names[group], number, group)
             for number, groups in enumerate(every)
-            for group, size in enumerate(_measure_sizes(metrics, groups, over))
+            for group, size in enumerate(
+                [0.0] if is_alone else _measure_sizes(metrics, groups, over)
+            )
         ]
         largest = [(number, group) for *_, number, group in sorted(sizes)[:LINES_MAX]]
         lines, omissions = dict[tuple[int, int], MetricLine](), Counter[str]()
