@@ -125,7 +125,8 @@ function keepLongest(spans) {
  * @param {number} nLogs
  * @returns {Doc.TraceSummary}
  */
-function summarise({ spans, head, data }, nLogs) {
+function summarise({ spans, roots, head, data }, nLogs) {
+  const [root] = keepLongest(roots.filter(({ row }) => data.spans.parent[row] === -1));
   const [first, last] = findExtent(
     spans.flatMap(({ row, duration }) => {
       const start = data.recorded.start_ns[row];
@@ -139,5 +140,7 @@ function summarise({ spans, head, data }, nLogs) {
     duration_ns: head.is_logical ? null : last - first,
     is_partial: head.is_cut,
     n_logs: nLogs,
+    root_id: root?.id ?? "",
+    request: root?.label ?? "",
   };
 }
